@@ -11,7 +11,6 @@
 #include "os/fd.h"
 #include "os/net/events.h"
 #include "os/path.h"
-#include "overlay/short_ways.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -132,10 +131,8 @@ static void on_events(struct loop_watch *w, uint32_t ready)
 	struct err e;
 
 	(void)ready;
-	if (events & NET_FILTER_CHANGED) {
-		overlay_host_filter_changed(self.n->overlay);
+	if (events & NET_FILTER_CHANGED)
 		look_within(SETTLE_MS);
-	}
 	if (!(events & NET_TABLE_DELETED) || self.n->stopping)
 		return;
 	if (overlay_sync_some(self.n->overlay, 0, &e) < 0)

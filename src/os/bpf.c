@@ -57,11 +57,6 @@ void bpf_store(struct bpf_program *p, int size, enum bpf_reg base, int offset, e
 	emit(p, BPF_STX | BPF_MEM | size, base, from, offset, 0);
 }
 
-void bpf_atomic(struct bpf_program *p, int op, enum bpf_reg base, int offset, enum bpf_reg from)
-{
-	emit(p, BPF_STX | BPF_ATOMIC | BPF_DW, base, from, offset, op);
-}
-
 void bpf_call(struct bpf_program *p, enum bpf_func_id helper)
 {
 	emit(p, BPF_JMP | BPF_CALL, 0, 0, 0, (int32_t)helper);
@@ -134,7 +129,19 @@ int bpf_map_set(int map, const void *key, const void *value, struct err *e)
 	return 0;
 }
 
-int bpf_map_delete(int map, const void *key, struct err *e)
+int bpf_map_get(int map, const void *key, void *value, struct err *e)
+{
+	union bpf_attr attr = { 0 };
+
+	attr.map_fd = (uint32_t)map;
+	attr.key = (uintptr_t)key;
+	attr.value = (uintptr_t)value;
+	if (syscall(SYS_bpf, BPF_MAP_LOOKUP_ELEM, &attr, sizeof attr))
+		return err_sys(e, "read a BPF map");
+	return 0;
+}
+
+static int map_delete(int map, const void *key, struct err *e)
 {
 	union bpf_attr attr = { 0 };
 
@@ -153,7 +160,7 @@ int bpf_map_clear(int map, struct err *e)
 	attr.map_fd = (uint32_t)map;
 	attr.next_key = (uintptr_t)first;
 	while (syscall(SYS_bpf, BPF_MAP_GET_NEXT_KEY, &attr, sizeof attr) == 0)
-		if (bpf_map_delete(map, first, e))
+		if (map_delete(map, first, e))
 			return -1;
 	return errno == ENOENT ? 0 : err_sys(e, "read a BPF map");
 }
@@ -168,11 +175,6 @@ static struct bpf_map_info map_info(int map)
 	attr.info.info = (uintptr_t)&info;
 	syscall(SYS_bpf, BPF_OBJ_GET_INFO_BY_FD, &attr, sizeof attr);
 	return info;
-}
-
-uint32_t bpf_map_id(int map)
-{
-	return map_info(map).id;
 }
 
 int bpf_map_reopen(uint32_t id, const char *name)

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define BPF_PROGRAM_MAX 1536
+#define BPF_PROGRAM_MAX 384
 
 enum bpf_reg { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, FP };
 
@@ -28,8 +28,6 @@ void bpf_address(struct bpf_program *p, enum bpf_reg to, enum bpf_reg base, int 
 void bpf_map_address(struct bpf_program *p, enum bpf_reg to, int map);
 void bpf_load(struct bpf_program *p, int size, enum bpf_reg to, enum bpf_reg base, int offset);
 void bpf_store(struct bpf_program *p, int size, enum bpf_reg base, int offset, enum bpf_reg from);
-/* Of 64 bits: BPF_XCHG, or BPF_CMPXCHG, which compares with R0 and leaves the old value there. */
-void bpf_atomic(struct bpf_program *p, int op, enum bpf_reg base, int offset, enum bpf_reg from);
 void bpf_call(struct bpf_program *p, enum bpf_func_id helper);
 void bpf_exit(struct bpf_program *p); /* returns R0 */
 
@@ -44,12 +42,11 @@ int bpf_map_new(enum bpf_map_type type, const char *name, size_t key_bytes, size
                 uint32_t entries, struct err *e);
 
 int bpf_map_set(int map, const void *key, const void *value, struct err *e);
-int bpf_map_delete(int map, const void *key, struct err *e); /* absent is success */
-int bpf_map_clear(int map, struct err *e);                   /* keys have at most 64 bytes */
+int bpf_map_get(int map, const void *key, void *value, struct err *e);
+int bpf_map_clear(int map, struct err *e); /* keys have at most 64 bytes */
 
-/* A map lives as long as a program uses it, and a later process finds it by this number; 0: error.
- * Reopening returns a descriptor, or -1 if the map is gone or has another name. */
-uint32_t bpf_map_id(int map);
+/* A map lives as long as a program uses it, and a later process finds it by its number. Returns a
+ * descriptor, or -1 if the map is gone or has another name. */
 int bpf_map_reopen(uint32_t id, const char *name);
 
 #endif

@@ -6,7 +6,6 @@
 #include "os/tunable.h"
 #include "overlay/balance.h"
 #include "overlay/fast_path.h"
-#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -54,7 +53,6 @@ static void net_release(struct net *n)
 	published_release(&n->published);
 	net_own_release(&n->own);
 	net_balance_free(n);
-	short_way_rules_release(&n->short_way);
 	nft_elems_release(&n->remote[0]);
 	nft_elems_release(&n->remote[1]);
 	nft_elems_release(&n->relays);
@@ -256,8 +254,9 @@ static int begin(struct overlay *o, const struct overlay_config *c, struct err *
 	if (o->dir < 0)
 		return err_sys(e, "open %s", path);
 	o->netns = netns_self(e);
-	if (o->netns < 0 || find_networks(o, e) || short_ways_recover(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e))
+	if (o->netns < 0 || find_networks(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e))
 		return -1;
+	fast_path_take_over(o);
 	for (size_t i = 0; i < o->nnet; i++)
 		if (o->net[i].v6 && node_begin6(o, e))
 			return -1;
@@ -372,7 +371,7 @@ int overlay_network_remove(struct overlay *o, struct str id, struct err *e)
 
 	if (!n)
 		return 0;
-	if (short_ways_guard(o, n, true, e) || netns_drop(o->dir, n->id, e))
+	if (netns_drop(o->dir, n->id, e))
 		return -1;
 	net_forget(o, n);                                 /* the last reference: links go with it, by and by */
 	return ports_apply(o, e);

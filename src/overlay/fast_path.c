@@ -4,14 +4,15 @@
 #include "base/log.h"
 #include "os/machine.h"
 #include "os/net/netns.h"
+#include "os/net/short_way.h"
+#include "os/path.h"
 #include "os/tunable.h"
-#include "overlay/firewall.h"
 #include "overlay/lan.h"
-#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #define TCP             "netfilter/nf_conntrack_tcp_"
@@ -22,6 +23,9 @@
 /* Before this release a veth does not count packets that skip its queue, and the bill would miss
  * them. An uplink's counters are on no bill. */
 #define COUNTS_DIRECT_PACKETS (6 << 16 | 7)
+
+/* The node has a zone for each direction, so that nothing is cached between two LAN links. */
+enum { FROM_LAN = 1, FROM_UPLINK };
 
 /* From a sample, conntrack cannot follow a connection's window. It may also take an idle
  * connection for a stalled one and forget it early. A longer timeout prevents that, but also keeps
@@ -133,24 +137,18 @@ static void unload(struct tc_programs *p)
 
 static int install_node(struct overlay *o, struct err *e)
 {
-	struct short_way_zone lan = short_ways_of_node(o, SHORT_WAY_CLIENTS);
-	struct short_way_zone uplinks = short_ways_of_node(o, SHORT_WAY_SERVERS);
-	struct flow_ingress from_lan = { .zone = FROM_LAN, .mtu = o->mtu, .short_way = &lan };
-	struct flow_egress to_lan = { .zone = FROM_UPLINK, .short_way = &lan };
-	struct flow_ingress from_uplink = { .zone = FROM_UPLINK,
-		                            .mtu = o->mtu,
-		                            .short_way = &uplinks };
 	struct flow_egress to_uplink = { .zone = FROM_LAN,
 		                         .other_zone = FROM_UPLINK,
-		                         .direct = FLOW_ALL_LINKS,
-		                         .short_way = &uplinks };
+		                         .direct = FLOW_ALL_LINKS };
 
-	if (relax_node_conntrack(o, e) || load(&o->cache, from_lan, to_lan, &o->on_lan, e) ||
-	    load(&o->cache, from_uplink, to_uplink, &o->on_uplink, e)) {
+	if (relax_node_conntrack(o, e) ||
+	    load(&o->cache, (struct flow_ingress){ .zone = FROM_LAN, .mtu = o->mtu },
+	         (struct flow_egress){ .zone = FROM_UPLINK }, &o->on_lan, e) ||
+	    load(&o->cache, (struct flow_ingress){ .zone = FROM_UPLINK, .mtu = o->mtu }, to_uplink,
+	         &o->on_uplink, e)) {
 		unload(&o->on_lan);
 		return -1;
 	}
-	short_ways_update_node(o);
 	return set_lan_links(o, true, e);
 }
 
@@ -175,7 +173,6 @@ void fast_path_repair(struct overlay *o)
 		set_lan_links(o, false, NULL);
 	else if (o->on_lan.ingress)
 		set_lan_links(o, relax_conntrack(o->netns, NULL) == 0, NULL);
-	short_ways_update_node(o);
 }
 
 int fast_path_remove(struct overlay *o, struct err *e)
@@ -184,7 +181,6 @@ int fast_path_remove(struct overlay *o, struct err *e)
 
 	unload(&o->on_lan);
 	unload(&o->on_uplink);
-	short_ways_remove(o);
 	if (sysctls < 0 || set_lan_links(o, false, e))
 		return -1;
 	return tunables_restore(&(struct tunables){ sysctls, o->dir }, e);
@@ -195,26 +191,25 @@ void fast_path_close(struct overlay *o)
 	unload(&o->on_lan);
 	unload(&o->on_uplink);
 	flow_cache_close(&o->cache);
-	short_ways_close(o);
 }
 
 /* --- a network --- */
 
-uint32_t fast_path_zone(struct str network)
+static uint32_t zone_of(struct str network)
 {
 	return (uint32_t)overlay_digest(DIGEST_START, network.p, network.n);
 }
 
 uint16_t fast_path_sender(struct str network, struct mac source)
 {
-	return flow_sender(fast_path_zone(network), source);
+	return flow_sender(zone_of(network), source);
 }
 
 /* VXLAN is no veth, so it has an egress program that never skips its queue. */
-static int install_vxlan(const struct flow_cache *cache, struct netlink *nl,
-                         struct short_way_zone z, int ingress, struct err *e)
+static int install_vxlan(const struct flow_cache *cache, struct netlink *nl, uint32_t zone,
+                         int ingress, struct err *e)
 {
-	struct flow_egress out = { .zone = z.zone, .bridged = true, .short_way = &z };
+	struct flow_egress out = { .zone = zone, .bridged = true };
 	auto_fd egress = flow_cache_egress(cache, out, e);
 
 	if (egress < 0)
@@ -225,16 +220,14 @@ static int install_vxlan(const struct flow_cache *cache, struct netlink *nl,
 static int install_network(struct overlay *o, const struct net *n, struct err *e)
 {
 	struct flow_cache *cache = &o->cache;
-	struct short_way_zone all = short_ways_of_network(o, n, SHORT_WAY_BOTH);
-	struct short_way_zone vxlan = short_ways_of_network(o, n, SHORT_WAY_CLIENTS);
-	struct flow_ingress in = { .zone = all.zone, .label = true, .short_way = &all };
-	struct flow_egress out = { .zone = all.zone, .bridged = true, .short_way = &all };
+	struct flow_ingress in = { .zone = zone_of(n->want.id), .label = true };
+	struct flow_egress out = { .zone = in.zone, .bridged = true, .direct = FLOW_ALL_LINKS };
 	__attribute__((cleanup(unload))) struct tc_programs p = { 0 };
 	auto_netlink nl = NETLINK_INIT;
 
-	all.direct = machine_kernel() >= COUNTS_DIRECT_PACKETS;
-	out.direct = all.direct ? FLOW_ALL_LINKS : OVERLAY_UPLINK_INDEX;
-	if (flow_cache_open(cache, e) || short_ways_open(o, e) || load(cache, in, out, &p, e) ||
+	if (machine_kernel() < COUNTS_DIRECT_PACKETS)
+		out.direct = OVERLAY_UPLINK_INDEX;
+	if (flow_cache_open(cache, e) || load(cache, in, out, &p, e) ||
 	    relax_conntrack(n->netns, e) || netlink_open(&nl, n->netns, e))
 		return -1;
 	tc_hooks_add(&nl, OVERLAY_UPLINK_INDEX);
@@ -242,7 +235,7 @@ static int install_network(struct overlay *o, const struct net *n, struct err *e
 	tc_hook_set(&nl, TC_EGRESS, p.egress);
 	if (netlink_commit(&nl, e))
 		return -1;
-	return n->want.vni && o->vtep.family ? install_vxlan(cache, &nl, vxlan, p.ingress, e) : 0;
+	return n->want.vni && o->vtep.family ? install_vxlan(cache, &nl, in.zone, p.ingress, e) : 0;
 }
 
 void fast_path_ensure(struct overlay *o, struct net *n)
@@ -254,8 +247,6 @@ void fast_path_ensure(struct overlay *o, struct net *n)
 		return;
 	}
 	n->fast = install_network(o, n, &e) == 0;
-	if (n->fast)
-		short_ways_guard(o, n, net_has_firewall(n, &e) != 0, NULL);
 	if ((n->fast && (!o->cache_node || install_uplink(o, n, &e) == 0)) || o->cache_failed)
 		return;
 	o->cache_failed = true;
@@ -269,4 +260,40 @@ void fast_path_add_port(struct netlink *nl, int index)
 {
 	tc_hooks_add(nl, index);
 	netlink_commit(nl, NULL);
+}
+
+/* --- the upgrade from release 0.5.0 --- */
+
+#define SHORT_WAY_FILE ".short-way" /* in <run dir>/netns: struct short_way_ids */
+
+static int netns_of_zone(void *overlay, uint32_t zone)
+{
+	const struct overlay *o = overlay;
+
+	for (size_t i = 0; i < o->nnet; i++)
+		if (zone_of(str_of(o->net[i].id)) == zone)
+			return o->net[i].netns;
+	return -1;
+}
+
+/* Without a network the file may be of an earlier boot, and its numbers those of others' maps. */
+void fast_path_take_over(struct overlay *o)
+{
+	auto_arena a = ARENA_INIT;
+	struct short_way_ids ids;
+	struct str found;
+	struct err e;
+	int moved = 0;
+
+	if (path_read(&a, o->dir, SHORT_WAY_FILE, sizeof ids, &found, NULL))
+		return;
+	if (o->nnet && found.n == sizeof ids) {
+		memcpy(&ids, found.p, sizeof ids);
+		moved = short_way_hand_over(ids, netns_of_zone, o, &e);
+	}
+	if (moved < 0)
+		log_failed("connections from before the upgrade may be reset", &e);
+	else if (moved)
+		log_info("connections moved to conntrack", L("count", moved));
+	unlinkat(o->dir, SHORT_WAY_FILE, 0);
 }

@@ -10,8 +10,9 @@
 
 struct net;
 
-/* The node has a zone for each direction, so that nothing is cached between two LAN links. */
-enum { FROM_LAN = 1, FROM_UPLINK };
+/* At the start, once the networks are found: keeps the connections of an earlier release open
+ * (os/net/short_way.h). A failure is logged. */
+void fast_path_take_over(struct overlay *o);
 
 /* Once the network has its uplink. Again with each repair. The first failure is logged. */
 void fast_path_ensure(struct overlay *o, struct net *n);
@@ -26,7 +27,6 @@ void fast_path_repair(struct overlay *o);
 int fast_path_remove(struct overlay *o, struct err *e);
 void fast_path_close(struct overlay *o); /* the cache goes on working */
 
-uint32_t fast_path_zone(struct str network);
 uint16_t fast_path_sender(struct str network, struct mac source); /* flow_sender() */
 
 #endif

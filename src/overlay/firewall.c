@@ -4,7 +4,6 @@
 #include "firewall/rule.h"
 #include "os/net/bridge_filter.h"
 #include "overlay/balance.h"
-#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -208,25 +207,17 @@ int overlay_firewall_flows(struct overlay *o, struct str network, struct arena *
 	return 0;
 }
 
-int net_has_firewall(struct net *n, struct err *e)
-{
-	if (nft_again(&n->nft, n->netns, e))
-		return -1;
-	return nft_table_exists(&n->nft, NFT_IPV4, TABLE, e);
-}
-
 int overlay_firewall_set(struct overlay *o, struct str network, const struct fw_filter *f,
                          bool unchanged, struct err *e)
 {
 	struct net *net = net_get(o, network);
 	struct nft_flows logged[2] = { 0 };
 	auto_arena a = ARENA_INIT;
-	bool guarded = f->table[0].in.guarded.n > 0;
 	int exists[2], balances;
 
 	if (!net)
 		return err_set(e, ENOENT, "network %.*s is not on this node", STR_ARG(network));
-	if ((guarded && short_ways_guard(o, net, true, e)) || nft_again(&net->nft, net->netns, e))
+	if (nft_again(&net->nft, net->netns, e))
 		return -1;
 	for (size_t i = 0; i < 2; i++) {
 		exists[i] = nft_table_exists(&net->nft, families[i].nft, TABLE, e);
@@ -245,8 +236,6 @@ int overlay_firewall_set(struct overlay *o, struct str network, const struct fw_
 	}
 	if (nft_commit(&net->nft, e) || (f->bridged && overlay_bridge_filter_load(o, e)))
 		return -1;
-	if (!guarded)
-		short_ways_guard(o, net, false, NULL);
 	if (!f->bridged && !exists[0])
 		return 0;
 	balances = nft_table_exists(&net->nft, NFT_IPV4, BALANCE_TABLE, e);

@@ -19,8 +19,4 @@ int overlay_firewall_set(struct overlay *o, struct str network, const struct fw_
 int overlay_firewall_flows(struct overlay *o, struct str network, struct arena *a,
                            struct nft_flows *out, bool *full, struct err *e);
 
-/* For the other files of overlay/. 1: the network has rules on this node; 0: none; -1. */
-struct net;
-int net_has_firewall(struct net *n, struct err *e);
-
 #endif

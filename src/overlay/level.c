@@ -3,7 +3,6 @@
 #include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/port_list.h"
-#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -243,7 +242,6 @@ int nodes_apply(struct overlay *o, struct err *e)
 	if (nft_commit(&o->nft, e))
 		return err_wrap(e, "the addresses of the other nodes");
 	o->nodes_known = true;
-	short_ways_update_node(o);
 	return 0;
 }
 

@@ -141,7 +141,6 @@ static int sysctls(struct err *e)
 {
 	static const struct { const char *path, *value; int optional; } v[] = {
 		{ "ipv4/ip_forward", "1", 0 },
-		{ "ipv4/ip_forward_update_priority", "0", 0 }, /* it carries marks: os/net/short_way.h */
 		{ "ipv4/conf/all/rp_filter", "1", 0 },
 		{ "ipv4/conf/all/accept_redirects", "0", 0 },
 		{ "ipv4/conf/all/arp_notify", "1", 0 },

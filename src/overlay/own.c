@@ -1,7 +1,6 @@
 #include "overlay/own.h"
 
 #include "base/map_values.h"
-#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -130,8 +129,7 @@ static int update(struct overlay *o, struct net *n, const struct part *want, boo
 	if ((want->n || n->own.routes.by_key.n) &&
 	    (update_sets(n, want, known, e) || update_routes(o, n, want, known, e)))
 		return -1;
-	short_ways_update(o, n);
-	if (want->digest != n->own.digest && flow_cache_flush(&o->cache, e)) /* and the ways */
+	if (want->digest != n->own.digest && flow_cache_flush(&o->cache, e))
 		return -1;
 	n->own.known = true;
 	n->own.digest = want->digest;

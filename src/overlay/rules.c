@@ -1,7 +1,6 @@
 #include "overlay/rules.h"
 
 #include "model/door.h"
-#include "os/net/short_way.h"
 #include "overlay/firewall.h"
 #include "overlay/leaf.h"
 #include "overlay/relay.h"
@@ -424,24 +423,6 @@ static void network_forward(struct nft *n, const struct side *s, const struct ov
 	nft_verdict(n, NFT_ACCEPT);
 }
 
-/* A service's table comes first, and a connection that it has sent to a task does not get here. */
-static void mark_fixed(struct nft *n)
-{
-	nft_rule(n, "prerouting");
-	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
-	nft_priority(n, NFT_NOT, SHORT_WAY_CLASH);
-	nft_priority_set(n, SHORT_WAY_FIXED);
-}
-
-/* As conntrack does by itself for two connections that it knows. */
-static void resolve_clash(struct nft *n)
-{
-	nft_rule(n, "postrouting");
-	nft_priority(n, NFT_IS, SHORT_WAY_CLASH);
-	nft_l4proto(n, IPPROTO_TCP);
-	nft_snat_port(n, 1024, RULES_NAT_LAST);
-}
-
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net)
 {
 	const struct side *s = side_of(f);
@@ -451,8 +432,6 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 	nft_set(n, RULES_NET_PORTS, port_key, s->target);
 	nft_set(n, RULES_REMOTE, s->address, NULL);
 	nft_chain(n, "prerouting", NFT_NAT, NFT_PREROUTING, DSTNAT, NFT_ACCEPT);
-	if (f == NFT_IPV4)
-		mark_fixed(n);
 	nft_rule(n, "prerouting");
 	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
 	nft_daddr_local(n);
@@ -468,8 +447,6 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 		nft_daddr_in(n, NFT_IS, RULES_REMOTE);
 		nft_snat(n, self);
 	}
-	if (f == NFT_IPV4)
-		resolve_clash(n);
 	network_input(n, s, net);
 	network_forward(n, s, net);
 	if (net->vni)

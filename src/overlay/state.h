@@ -40,8 +40,6 @@ struct net {
 	bool        ensured;                          /* `want` is what this process brought about */
 	bool        present;                          /* has its links: ensured, or found so after a restart */
 	bool        fast;                             /* this process has given it the flow cache (fast_path.h) */
-	bool        unguarded;                        /* known to have no table of firewall.h */
-	struct short_way_rules short_way;             /* short_ways.h */
 	bool        v6;                               /* it has IPv6; its uplink's addresses follow from the IPv4 ones (plan_uplink6) */
 	int         leaf;                             /* where the next container is attached (leaf.h); 0: the bridge itself */
 	uint64_t    leaves_made;                      /* a bit for each, by this process */
@@ -69,8 +67,6 @@ struct overlay {
 	int         netns;                            /* the node's */
 	struct nft  nft;                              /* in there */
 	struct flow_cache cache;
-	struct short_way short_way;
-	struct short_way_rules node_short_way;
 	bool        cache_node;                       /* overlay_config's */
 	struct tc_programs on_lan, on_uplink;         /* of the node's namespace (fast_path.c); 0: not loaded */
 	bool        cache_failed;                     /* and the log says so */

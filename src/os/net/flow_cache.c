@@ -2,8 +2,11 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
-#include "os/net/flow_program.h"
+#include "os/bpf.h"
 
+#include <arpa/inet.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
 #include <linux/pkt_cls.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,6 +17,41 @@
 #define LIFETIME_NS NS_PER_SECOND
 #define PAUSE_NS    100000 /* after which a link's queue has passed a packet on */
 #define SENDERS     65003  /* a prime */
+
+/* Offsets in a frame with an IPv4 header without options. */
+enum {
+	AT_MACS = 0,
+	AT_SENDER = 8, /* the last four bytes of the source MAC */
+	AT_TYPE = 12,
+	AT_VERSION = 14,
+	AT_ID = 18,
+	AT_FRAGMENT = 20,
+	AT_TTL = 22,
+	AT_PROTOCOL = 23,
+	AT_IP_CHECKSUM = 24,
+	AT_ADDRESSES = 26,
+	AT_PORTS = 34,
+	AT_SEQUENCE = 38,
+	AT_ACKNOWLEDGED = 42,
+	AT_DATA_OFFSET = 46,
+	AT_FLAGS = 47,
+	AT_TCP_CHECKSUM = 50,
+	AT_END = 54,
+};
+enum { FIN = 0x01, SYN = 0x02, RST = 0x04, ACK = 0x10 };
+enum { IPV4_NO_OPTIONS = 0x45, FRAGMENT_BITS = 0x3fff, GROUP_BIT = 1 };
+
+/* What the ordinary way may change. Members that share a checksum are adjacent. */
+struct headers {
+	uint32_t macs[3];
+	uint16_t ttl_and_protocol, zero;
+	uint32_t addresses[2], ports;
+};
+
+struct flow_key {
+	uint32_t zone, link;
+	struct headers in;
+};
 
 enum { SKIP_QUEUE = 0, ALWAYS_QUEUE = -1 };
 
@@ -27,12 +65,32 @@ struct flow {
 	uint16_t generation; /* flow_cache.flushes when it was learned */
 };
 
-enum { FLOW = GENERATION - (int)sizeof(struct flow) }; /* on the stack */
-_Static_assert(FLOW % 8 == 0, "expires_ns is aligned");
-#define ENTRY R8
+/* The last packet that missed on this CPU, and what recognizes it after any translation. */
+struct pending {
+	struct flow_key key;
+	uint32_t sequence, acknowledged, id;
+	uint16_t generation;
+	uint16_t decoy; /* see precede_with_fin() */
+};
 
-enum { MISS = FLOW_CACHE_LABELS, FORGET, SEGMENTS, SIZED, TRANSLATE, REWRITTEN, DIRECT, PAUSED };
-enum { QUEUE = PAUSED + 1, WARM, STORE, TAUGHT, UNKNOWN, IN_ZONE, NO_SYN };
+#define AT(type, member) ((int)offsetof(struct type, member))
+
+/* The stack, and the registers that keep their meaning across calls. */
+enum {
+	KEY = -(int)sizeof(struct flow_key),
+	INDEX = KEY - 4,
+	GENERATION = INDEX - 8,
+	FLOW = GENERATION - (int)sizeof(struct flow)
+};
+_Static_assert(FLOW % 8 == 0, "expires_ns is aligned");
+#define SKB     R6
+#define FRAME   R7
+#define ENTRY   R8
+#define PENDING R9
+
+/* Labels. */
+enum { PASS = 1, MISS, FORGET, DROP, SEGMENTS, SIZED, TRANSLATE, REWRITTEN, DIRECT, PAUSED, QUEUE };
+enum { WARM = QUEUE + 1, STORE, TAUGHT, UNKNOWN, IN_ZONE };
 
 static const struct {
 	int size, in_frame, in_pending;
@@ -42,6 +100,26 @@ static const struct {
 	{ BPF_H, AT_ID, AT(pending, id) },
 };
 
+static void copy(struct bpf_program *p, int size, enum bpf_reg to, int to_offset, enum bpf_reg from,
+                 int from_offset)
+{
+	bpf_load(p, size, R0, from, from_offset);
+	bpf_store(p, size, to, to_offset, R0);
+}
+
+static void copy_words(struct bpf_program *p, size_t bytes, enum bpf_reg to, int to_offset,
+                       enum bpf_reg from, int from_offset)
+{
+	for (int i = 0; i < (int)bytes; i += 4)
+		copy(p, BPF_W, to, to_offset + i, from, from_offset + i);
+}
+
+static void store_word(struct bpf_program *p, enum bpf_reg to, int offset, uint32_t value)
+{
+	bpf_op32(p, BPF_MOV, R0, value);
+	bpf_store(p, BPF_W, to, offset, R0);
+}
+
 static void finish(struct bpf_program *p, int label, int action)
 {
 	bpf_label(p, label);
@@ -49,16 +127,51 @@ static void finish(struct bpf_program *p, int label, int action)
 	bpf_exit(p);
 }
 
+static void need_bytes(struct bpf_program *p, int bytes)
+{
+	bpf_load(p, BPF_W, FRAME, SKB, AT(__sk_buff, data));
+	bpf_load(p, BPF_W, R1, SKB, AT(__sk_buff, data_end));
+	bpf_address(p, R0, FRAME, bytes);
+	bpf_jump_reg(p, BPF_JGT, R0, R1, PASS);
+}
+
+static void need_field(struct bpf_program *p, int size, int offset, int mask, int value,
+                       int or_else)
+{
+	bpf_load(p, size, R0, FRAME, offset);
+	bpf_op(p, BPF_AND, R0, mask);
+	bpf_jump(p, BPF_JNE, R0, value, or_else);
+}
+
 /* Puts the headers of a plain unicast TCP packet on the stack. All others pass. */
 static void read_headers(struct bpf_program *p, int to)
 {
 	need_bytes(p, AT_END);
-	need_plain(p, IPPROTO_TCP);
+	need_field(p, BPF_B, AT_PROTOCOL, 0xff, IPPROTO_TCP, PASS);
+	need_field(p, BPF_H, AT_TYPE, 0xffff, htons(ETH_P_IP), PASS);
+	need_field(p, BPF_B, AT_VERSION, 0xff, IPV4_NO_OPTIONS, PASS);
+	need_field(p, BPF_H, AT_FRAGMENT, htons(FRAGMENT_BITS), 0, PASS);
+	need_field(p, BPF_B, AT_MACS, GROUP_BIT, 0, PASS);
+	bpf_load(p, BPF_W, R0, SKB, AT(__sk_buff, vlan_present));
+	bpf_jump(p, BPF_JNE, R0, 0, PASS);
 	copy_words(p, 2 * ETH_ALEN, FP, to + AT(headers, macs), FRAME, AT_MACS);
 	store_word(p, FP, to + AT(headers, ttl_and_protocol), 0);
 	copy(p, BPF_H, FP, to + AT(headers, ttl_and_protocol), FRAME, AT_TTL);
 	copy_words(p, AT_SEQUENCE - AT_ADDRESSES, FP, to + AT(headers, addresses), FRAME,
 	           AT_ADDRESSES);
+}
+
+static void need_established(struct bpf_program *p, int or_else)
+{
+	need_field(p, BPF_B, AT_FLAGS, FIN | SYN | RST | ACK, ACK, or_else);
+}
+
+static void map_call(struct bpf_program *p, enum bpf_func_id helper, int map, enum bpf_reg base,
+                     int key)
+{
+	bpf_map_address(p, R1, map);
+	bpf_address(p, R2, base, key);
+	bpf_call(p, helper);
 }
 
 static void find_pending(struct bpf_program *p, const struct flow_cache *c)
@@ -89,6 +202,14 @@ static void label_sender(struct bpf_program *p, uint32_t network)
 	bpf_store(p, BPF_W, SKB, AT(__sk_buff, tc_index), R0);
 }
 
+static void read_generation(struct bpf_program *p, const struct flow_cache *c)
+{
+	store_word(p, FP, INDEX, 0);
+	map_call(p, BPF_FUNC_map_lookup_elem, c->generation, FP, INDEX);
+	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
+	copy(p, BPF_H, FP, GENERATION, R0, 0);
+}
+
 static void need_fresh(struct bpf_program *p)
 {
 	bpf_load(p, BPF_H, R0, FP, GENERATION);
@@ -97,6 +218,23 @@ static void need_fresh(struct bpf_program *p)
 	bpf_call(p, BPF_FUNC_ktime_get_coarse_ns);
 	bpf_load(p, BPF_DW, R1, ENTRY, AT(flow, expires_ns));
 	bpf_jump_reg(p, BPF_JGT, R0, R1, MISS);
+}
+
+/* RFC 1624, equation 3. */
+static void fix_ip_checksum(struct bpf_program *p)
+{
+	bpf_load(p, BPF_H, R0, FRAME, AT_IP_CHECKSUM);
+	bpf_op(p, BPF_XOR, R0, 0xffff);
+	bpf_load(p, BPF_W, R1, ENTRY, AT(flow, ip_change));
+	bpf_op_reg(p, BPF_ADD, R0, R1);
+	for (int folds = 0; folds < 3; folds++) {
+		bpf_op_reg(p, BPF_MOV, R1, R0);
+		bpf_op(p, BPF_RSH, R1, 16);
+		bpf_op(p, BPF_AND, R0, 0xffff);
+		bpf_op_reg(p, BPF_ADD, R0, R1);
+	}
+	bpf_op(p, BPF_XOR, R0, 0xffff);
+	bpf_store(p, BPF_H, FRAME, AT_IP_CHECKSUM, R0);
 }
 
 /* Only the kernel knows whether this checksum is offloaded. It fails only without memory, and a
@@ -118,8 +256,7 @@ static void rewrite(struct bpf_program *p)
 
 	copy_words(p, 2 * ETH_ALEN, FRAME, AT_MACS, ENTRY, AT(flow, out.macs));
 	copy(p, BPF_H, FRAME, AT_TTL, ENTRY, AT(flow, out.ttl_and_protocol));
-	bpf_load(p, BPF_W, R1, ENTRY, AT(flow, ip_change));
-	add_to_checksum(p, AT_IP_CHECKSUM);
+	fix_ip_checksum(p);
 	for (int i = 0; i < translated; i += 4) {
 		bpf_load(p, BPF_W, R0, FRAME, AT_ADDRESSES + i);
 		bpf_load(p, BPF_W, R1, ENTRY, AT(flow, out.addresses) + i);
@@ -131,6 +268,14 @@ static void rewrite(struct bpf_program *p)
 	fix_tcp_checksum(p, AT(flow, address_change), BPF_F_PSEUDO_HDR);
 	fix_tcp_checksum(p, AT(flow, port_change), 0);
 	bpf_label(p, REWRITTEN);
+}
+
+static void redirect(struct bpf_program *p, enum bpf_func_id helper)
+{
+	bpf_load(p, BPF_W, R1, ENTRY, AT(flow, link));
+	bpf_op(p, BPF_MOV, R2, 0);
+	bpf_call(p, helper);
+	bpf_exit(p);
 }
 
 /* bpf_redirect_peer skips a veth's queue, and would overtake a sampled packet that waits there. So
@@ -145,13 +290,16 @@ static void send_on(struct bpf_program *p)
 	bpf_jump_reg(p, BPF_JGT, R0, R9, PAUSED);
 	bpf_store(p, BPF_DW, ENTRY, AT(flow, queued_ns), R0);
 	bpf_label(p, QUEUE);
-	redirect(p, BPF_FUNC_redirect, ENTRY, AT(flow, link));
+	redirect(p, BPF_FUNC_redirect);
 
 	bpf_label(p, PAUSED);
 	bpf_op(p, BPF_MOV, R0, SKIP_QUEUE);
 	bpf_store(p, BPF_DW, ENTRY, AT(flow, queued_ns), R0);
 	bpf_label(p, DIRECT);
-	redirect(p, BPF_FUNC_redirect_peer, ENTRY, AT(flow, link));
+	bpf_op_reg(p, BPF_MOV, R1, SKB);
+	bpf_op(p, BPF_MOV, R2, PACKET_HOST); /* it was judged by the MAC of the link it came from */
+	bpf_call(p, BPF_FUNC_skb_change_type);
+	redirect(p, BPF_FUNC_redirect_peer);
 }
 
 /* No driver expects a packet, or a segment of one, above its MTU. */
@@ -227,16 +375,6 @@ static void forget(struct bpf_program *p, const struct flow_cache *c)
 	precede_with_fin(p, c);
 }
 
-/* The short way learns from it. */
-static void note_syn(struct bpf_program *p, const struct flow_cache *c)
-{
-	need_flags(p, SYN, NO_SYN);
-	read_generation(p, c->generation);
-	note_pending(p, c, false);
-	copy(p, BPF_H, PENDING, AT(pending, generation), FP, GENERATION);
-	bpf_label(p, NO_SYN);
-}
-
 int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struct err *e)
 {
 	struct bpf_program program = { 0 }, *p = &program;
@@ -244,15 +382,13 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 	bpf_op_reg(p, BPF_MOV, SKB, R1);
 	if (in.label)
 		label_sender(p, in.zone);
-	short_way_errors(p, in.short_way);
 	read_headers(p, KEY + AT(flow_key, in));
 	store_word(p, FP, KEY + AT(flow_key, zone), in.zone);
 	copy(p, BPF_W, FP, KEY + AT(flow_key, link), SKB, AT(__sk_buff, ifindex));
+	need_established(p, FORGET);
 	if (in.mtu)
 		need_size(p, in.mtu);
-	short_way_forward(p, in.short_way, c->generation);
-	need_flags(p, ACK, FORGET);
-	read_generation(p, c->generation);
+	read_generation(p, c);
 	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY);
 	bpf_jump(p, BPF_JEQ, R0, 0, UNKNOWN);
 	bpf_op_reg(p, BPF_MOV, ENTRY, R0);
@@ -269,7 +405,6 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 	bpf_jump(p, BPF_JA, R0, 0, PASS);
 
 	bpf_label(p, FORGET);
-	note_syn(p, c);
 	forget(p, c);
 	finish(p, PASS, TC_ACT_UNSPEC); /* TC_ACT_OK would clear tc_index */
 	finish(p, DROP, TC_ACT_SHOT);
@@ -358,17 +493,12 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 
 	bpf_op_reg(p, BPF_MOV, SKB, R1);
 	need_bytes(p, AT_END);
-	short_way_confirm(p, out.short_way);
 	find_pending(p, c);
 	need_pending(p, out);
 	bpf_load(p, BPF_H, R0, PENDING, AT(pending, decoy));
 	bpf_jump(p, BPF_JNE, R0, 0, DROP);
 	read_headers(p, FLOW + AT(flow, out));
-	need_flags(p, SYN, NO_SYN);
-	short_way_learn(p, out.short_way);
-	bpf_jump(p, BPF_JA, R0, 0, TAUGHT);
-	bpf_label(p, NO_SYN);
-	need_flags(p, ACK, PASS);
+	need_established(p, PASS);
 	warm_up(p, c);
 	note_change(p, AT(flow, ip_change), AT(headers, ttl_and_protocol), AT(headers, ports));
 	note_change(p, AT(flow, address_change), AT(headers, addresses), AT(headers, ports));

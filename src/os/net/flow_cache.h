@@ -8,15 +8,12 @@
  * IPv6, fragments and IP options. Where the link is a veth, packets may also skip its queue.
  *
  * Conntrack so sees only a sample of each connection, and the namespace must be set up for that.
- * A redirect cannot leave the namespace by any other way than its links.
- *
- * The same programs hold the short way (short_way.h), whose connections never get here. */
+ * A redirect cannot leave the namespace by any other way than its links. */
 #ifndef OS_NET_FLOW_CACHE_H
 #define OS_NET_FLOW_CACHE_H
 
 #include "base/err.h"
 #include "base/ip.h"
-#include "os/net/short_way.h"
 
 /* The maps, which all namespaces share. All zeros: none yet. */
 struct flow_cache {
@@ -36,7 +33,6 @@ struct flow_ingress {
 	uint32_t zone;
 	bool label; /* with flow_sender(zone, ...) */
 	int mtu; /* larger packets take the ordinary way; 0: the links that they go to check it */
-	const struct short_way_zone *short_way;
 };
 
 #define FLOW_ALL_LINKS (-1)
@@ -45,7 +41,6 @@ struct flow_egress {
 	uint32_t other_zone; /* that it learns from as well; 0: none */
 	bool bridged;        /* the links of the ingress program may be ports of a bridge */
 	int direct;          /* the index of a veth whose queue packets may skip; 0: none */
-	const struct short_way_zone *short_way;
 };
 
 /* Both return the descriptor of a program. */

@@ -33,13 +33,10 @@ static void add_chain(void *ctx, struct nlmsghdr *h)
 	struct host_chain chain = { .family = family == NFPROTO_INET ? "inet" : "ip" };
 	struct listing *l = ctx;
 
-	if ((family != NFPROTO_INET && family != NFPROTO_IPV4 && family != NFPROTO_NETDEV) ||
+	if ((family != NFPROTO_INET && family != NFPROTO_IPV4) ||
 	    nlmsg_parse(h, sizeof(struct nfgenmsg), tb, NFTA_CHAIN_MAX, NULL) ||
 	    !tb[NFTA_CHAIN_TABLE] || !tb[NFTA_CHAIN_NAME] ||
 	    str_starts(str_of(nla_get_string(tb[NFTA_CHAIN_TABLE])), l->own))
-		return;
-	l->out->any = true;
-	if (family == NFPROTO_NETDEV)
 		return;
 	chain.table = arena_cstr(l->a, str_of(nla_get_string(tb[NFTA_CHAIN_TABLE])));
 	chain.name = arena_cstr(l->a, str_of(nla_get_string(tb[NFTA_CHAIN_NAME])));
@@ -83,11 +80,9 @@ static int read_legacy(struct listing *l, struct err *e)
 	auto_fd proc = open("/proc/self/net", O_PATH | O_DIRECTORY | O_CLOEXEC), s = -1;
 	struct ipt_getinfo info = { .name = "filter" };
 	socklen_t size = sizeof info;
-	struct str tables = tunable_read(l->a, proc, "ip_tables_names");
 	struct ipt_get_entries *all;
 
-	l->out->any |= tables.n > 0;
-	if (!str_contains(tables, "filter"))
+	if (!str_contains(tunable_read(l->a, proc, "ip_tables_names"), "filter"))
 		return 0;
 	s = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
 	if (s < 0 || getsockopt(s, IPPROTO_IP, IPT_SO_GET_INFO, &info, &size))

@@ -17,7 +17,6 @@ struct host_chain {
 struct host_filters {
 	struct host_chain *v;
 	size_t n;
-	bool any;        /* of these, or a chain of netdev, or any other table of legacy iptables */
 	uint64_t digest; /* changes with their chains, policies and numbers of rules */
 };
 

@@ -504,19 +504,6 @@ void nft_snat(struct nft *n, struct ip to)
 	nat(n, NFT_NAT_SNAT, SLOT(0), 0);
 }
 
-void nft_snat_port(struct nft *n, uint16_t first, uint16_t last)
-{
-	immediate(n, SLOT(0), (uint8_t[]){ first >> 8, first & 255 }, 2);
-	immediate(n, SLOT(1), (uint8_t[]){ last >> 8, last & 255 }, 2);
-	expr(n, "nat");
-	be32(n, NFTA_NAT_TYPE, NFT_NAT_SNAT);
-	be32(n, NFTA_NAT_FAMILY, n->family);
-	be32(n, NFTA_NAT_REG_PROTO_MIN, SLOT(0));
-	be32(n, NFTA_NAT_REG_PROTO_MAX, SLOT(1));
-	be32(n, NFTA_NAT_FLAGS, NF_NAT_RANGE_PROTO_RANDOM_FULLY);
-	expr_end(n);
-}
-
 void nft_dnat(struct nft *n, struct ip to)
 {
 	immediate(n, SLOT(0), to.b, to.family == 6 ? 16 : 4);

@@ -136,8 +136,6 @@ void nft_frame_saddr(struct nft *n, enum nft_cmp c, struct cidr net); /* nft_sad
 void nft_deliver_to(struct nft *n, struct mac bridge);           /* in a bridge's prerouting: up to IP, whoever it was for */
 void nft_marked(struct nft *n, enum nft_cmp c);                  /* the packet has any mark */
 void nft_mark_clear(struct nft *n);
-void nft_priority(struct nft *n, enum nft_cmp c, uint32_t priority);
-void nft_priority_set(struct nft *n, uint32_t priority);
 void nft_mark_from_sender(struct nft *n);                        /* the last four bytes of its MAC */
 void nft_mark_from_ct(struct nft *n);
 void nft_ct_mark_from_packet(struct nft *n);
@@ -151,7 +149,6 @@ void nft_reject_tcp(struct nft *n);                              /* a reset; aft
 void nft_masquerade(struct nft *n);
 void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these; after nft_l4proto */
 void nft_snat(struct nft *n, struct ip to);
-void nft_snat_port(struct nft *n, uint16_t first, uint16_t last); /* draws one and keeps the address; after nft_l4proto */
 void nft_dnat(struct nft *n, struct ip to);                      /* keeps the port */
 void nft_counter(struct nft *n);
 void nft_notrack(struct nft *n);                      /* in a chain before conntrack's priority, -200 */

@@ -67,18 +67,6 @@ void nft_mark_clear(struct nft *n)
 	meta_set(n, NFT_META_MARK);
 }
 
-void nft_priority(struct nft *n, enum nft_cmp c, uint32_t priority)
-{
-	meta(n, NFT_META_PRIORITY, SLOT(0));
-	cmp(n, c, &priority, sizeof priority);
-}
-
-void nft_priority_set(struct nft *n, uint32_t priority)
-{
-	immediate(n, SLOT(0), &priority, sizeof priority);
-	meta_set(n, NFT_META_PRIORITY);
-}
-
 void nft_mark_from_sender(struct nft *n)
 {
 	sender_tail(n, MARK_BYTES);

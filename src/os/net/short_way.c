@@ -1,113 +1,129 @@
-/* The maps of the short way. short_way_program.c has what runs in the kernel. */
 #include "os/net/short_way.h"
 
+#include "base/clock.h"
 #include "base/fd.h"
-#include "base/map_values.h"
 #include "os/bpf.h"
-#include "os/net/short_way_maps.h"
+#include "os/net/conntrack_add.h"
 
+#include <arpa/inet.h>
 #include <string.h>
-#include <unistd.h>
+#include <time.h>
 
-#define WAYS  4096
-#define RULES 8192
+#define SLOTS            32768
+#define TICK_SHIFT       20 /* from nanoseconds of CLOCK_MONOTONIC */
+#define TICKS_PER_SECOND 954
+#define PATIENCE_TICKS   (TICKS_PER_SECOND / 2)
 
-#define CONNECTIONS_NAME "triton_conns_1"
-#define RULES_NAME       "triton_rules_1"
+/* The server as one end of the connection knows it. */
+struct side {
+	uint32_t link, macs[3];
+	uint8_t address[4];
+	uint16_t port, flags;
+};
 
-int short_way_open(struct short_way *w, struct short_way_ids earlier, struct err *e)
+/* A slot of the table. Times are ticks, and ports are in network byte order. */
+struct slot {
+	int64_t expires;
+	int64_t limit; /* if set, it is not translated and goes over to conntrack by itself */
+	int64_t asked; /* since when the server owes an acknowledgement; 0: it does not */
+	uint32_t zone;
+	uint8_t client[4];
+	uint16_t client_port, generation;
+	uint8_t state, unused;
+	uint8_t sent_fin[2];
+	struct side outside, inside;
+	uint32_t sequence_numbers[3];
+};
+_Static_assert(sizeof(struct slot) == 104, "the layout is that of release 0.5.0");
+
+enum { SYN_SENT, ANSWERED }; /* slot.state; any other is established */
+
+static int64_t ticks_now(void)
 {
-	auto_fd connections = bpf_map_reopen(earlier.connections, CONNECTIONS_NAME);
-	auto_fd rules = bpf_map_reopen(earlier.rules, RULES_NAME), ways = -1;
+	struct timespec t;
 
-	if (rules < 0)
-		rules = bpf_map_new(BPF_MAP_TYPE_HASH, RULES_NAME, sizeof(struct rule), 1, RULES,
-		                    e);
-	if (rules < 0 || bpf_map_clear(rules, e))
-		return -1;
-	if (connections < 0)
-		connections = bpf_map_new(BPF_MAP_TYPE_ARRAY, CONNECTIONS_NAME, sizeof(uint32_t),
-		                          sizeof(struct connection), 1 << SLOT_BITS, e);
-	if (connections < 0)
-		return -1;
-	ways = bpf_map_new(BPF_MAP_TYPE_LRU_HASH, "triton_ways", sizeof(struct way_key),
-	                   sizeof(struct way), WAYS, e);
-	if (ways < 0)
-		return -1;
-	*w = (struct short_way){ .open = true,
-		                 .connections = fd_take(&connections),
-		                 .ways = fd_take(&ways),
-		                 .rules = fd_take(&rules) };
-	return 0;
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	return (t.tv_sec * NS_PER_SECOND + t.tv_nsec) >> TICK_SHIFT;
 }
 
-struct short_way_ids short_way_ids(const struct short_way *w)
+static uint8_t tcp_state(const struct slot *s)
 {
-	return (struct short_way_ids){ bpf_map_id(w->connections), bpf_map_id(w->rules) };
+	if (s->expires <= ticks_now())
+		return TCP_CONNTRACK_TIME_WAIT;
+	if (s->state == SYN_SENT)
+		return TCP_CONNTRACK_SYN_SENT;
+	if (s->state == ANSWERED)
+		return TCP_CONNTRACK_SYN_RECV;
+	if (s->sent_fin[0] && s->sent_fin[1])
+		return TCP_CONNTRACK_LAST_ACK;
+	if (s->sent_fin[0] || s->sent_fin[1])
+		return TCP_CONNTRACK_FIN_WAIT;
+	return TCP_CONNTRACK_ESTABLISHED;
 }
 
-void short_way_close(struct short_way *w)
+static struct conntrack_end end_of(const uint8_t address[4], uint16_t port)
 {
-	if (!w->open)
-		return;
-	close(w->connections);
-	close(w->ways);
-	close(w->rules);
-	w->open = false;
+	struct conntrack_end end = { .ip.family = 4, .port = ntohs(port) };
+
+	memcpy(end.ip.b, address, 4);
+	return end;
 }
 
-static int set_rule(const struct short_way *w, struct rule r, bool present, struct err *e)
+/* While a server is silent, its client's packets go by conntrack already, and may belong to a newer
+ * connection with the same ports. */
+static int track(int netns, const struct slot *s, struct err *e)
 {
-	return present ? bpf_map_set(w->rules, &r, "", e) : bpf_map_delete(w->rules, &r, e);
+	int64_t now = ticks_now(), left = s->expires > now ? s->expires - now : 0;
+	struct conntrack_tcp c = {
+		.client = end_of(s->client, s->client_port),
+		.entrance = end_of(s->outside.address, s->outside.port),
+		.server = end_of(s->inside.address, s->inside.port),
+		.state = tcp_state(s),
+		.timeout_s = (uint32_t)(left / TICKS_PER_SECOND + 1),
+		.yields = s->asked && now > s->asked + PATIENCE_TICKS,
+	};
+
+	return conntrack_add_tcp(netns, &c, e);
 }
 
-/* Those of `all` that are not among `but`. */
-static int set_barred(const struct short_way *w, uint32_t zone, const struct map *all,
-                      const struct map *but, bool present, struct err *e)
+/* The programs forward by the slot until conntrack is ready, so the connection may move on
+ * meanwhile. Without its zone, the slot matches no packet. */
+static int move_slot(int table, uint32_t index, struct slot *s, int netns, struct err *e)
 {
-	for (struct map_entry it = { 0 }; map_next_entry(all, &it);) {
-		struct rule r = { .zone = zone };
+	uint8_t tracked;
 
-		memcpy(&r.client, it.key.p, sizeof r.client);
-		if (r.client && !map_get(but, it.key) && set_rule(w, r, present, e))
+	do {
+		tracked = tcp_state(s);
+		if (track(netns, s, e) || bpf_map_get(table, &index, s, e))
 			return -1;
-	}
-	return 0;
+	} while (tcp_state(s) > tracked);
+	s->zone = 0;
+	return bpf_map_set(table, &index, s, e);
 }
 
-static int change_rules(const struct short_way *w, uint32_t zone, const struct short_way_rules *has,
-                        const struct short_way_rules *want, struct err *e)
+int short_way_hand_over(struct short_way_ids ids, short_way_netns_fn *netns_of, void *ctx,
+                        struct err *e)
 {
-	struct rule open = { .zone = zone };
+	auto_fd open_zones = bpf_map_reopen(ids.rules, "triton_rules_1");
+	auto_fd table = bpf_map_reopen(ids.connections, "triton_conns_1");
+	bool failed = false;
+	int moved = 0;
 
-	if ((has->open && !want->open && set_rule(w, open, false, e)) ||
-	    set_barred(w, zone, &has->barred, &want->barred, false, e) ||
-	    set_barred(w, zone, &want->barred, &has->barred, true, e))
+	if (open_zones < 0 || table < 0)
+		return 0;
+	if (bpf_map_clear(open_zones, e))
 		return -1;
-	return want->open && !has->open ? set_rule(w, open, true, e) : 0;
-}
+	for (uint32_t index = 0; index < SLOTS; index++) {
+		struct slot s;
+		int netns;
 
-int short_way_rules_become(const struct short_way *w, uint32_t zone, struct short_way_rules *has,
-                           struct short_way_rules *want, struct err *e)
-{
-	const struct short_way_rules closed = { 0 };
-	int rc = change_rules(w, zone, has, want, e);
-
-	if (rc) { /* the map is full */
-		bool stuck = change_rules(w, zone, has, &closed, NULL) != 0;
-
-		change_rules(w, zone, want, &closed, NULL);
-		short_way_rules_release(want);
-		want->open = stuck;
+		if (bpf_map_get(table, &index, &s, e))
+			return -1;
+		netns = s.limit || s.expires <= ticks_now() ? -1 : netns_of(ctx, s.zone);
+		if (netns < 0)
+			continue;
+		failed |= move_slot(table, index, &s, netns, e) != 0;
+		moved++;
 	}
-	short_way_rules_release(has);
-	*has = *want;
-	*want = closed;
-	return rc;
-}
-
-void short_way_rules_release(struct short_way_rules *r)
-{
-	map_release(&r->barred);
-	*r = (struct short_way_rules){ 0 };
+	return failed ? -1 : moved;
 }

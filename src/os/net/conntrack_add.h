@@ -1,0 +1,27 @@
+/* Telling conntrack of a connection whose beginning it has not seen. */
+#ifndef OS_NET_CONNTRACK_ADD_H
+#define OS_NET_CONNTRACK_ADD_H
+
+#include "base/err.h"
+#include "base/ip.h"
+
+#include <linux/netfilter/nf_conntrack_tcp.h>
+
+struct conntrack_end {
+	struct ip ip; /* IPv4 */
+	uint16_t port;
+};
+
+struct conntrack_tcp {
+	struct conntrack_end client;
+	struct conntrack_end entrance, server; /* its destination before and after NAT */
+	uint8_t state;                         /* TCP_CONNTRACK_ESTABLISHED or the like */
+	uint32_t timeout_s;
+	bool yields; /* to an entry that leads from this client and entrance to another server */
+};
+
+/* Replaces the entries that are in its way. The new one knows nothing of the window, so the
+ * namespace needs nf_conntrack_tcp_be_liberal. */
+int conntrack_add_tcp(int netns, const struct conntrack_tcp *c, struct err *e);
+
+#endif
