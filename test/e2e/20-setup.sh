@@ -28,6 +28,7 @@ works_with() { # NAME KEY
 test_rsa_openssh_format() { ssh-keygen -q -t rsa -b 2048 -N '' -f "$TMP/k"; works_with rsa "$TMP/k"; }
 test_rsa_pem_format() { ssh-keygen -q -t rsa -b 2048 -m PEM -N '' -f "$TMP/k"; works_with rsa "$TMP/k"; }
 test_rsa_pkcs8_format() { ssh-keygen -q -t rsa -b 2048 -m PKCS8 -N '' -f "$TMP/k"; works_with rsa "$TMP/k"; }
+test_rsa_of_4096_bits() { ssh-keygen -q -t rsa -b 4096 -N '' -f "$TMP/k"; works_with rsa "$TMP/k"; }
 test_ecdsa_openssh_format() { ssh-keygen -q -t ecdsa -N '' -f "$TMP/k"; works_with ecdsa "$TMP/k"; }
 test_ecdsa_pem_format() { ssh-keygen -q -t ecdsa -m PEM -N '' -f "$TMP/k"; works_with ecdsa "$TMP/k"; }
 test_ecdsa_384() { ssh-keygen -q -t ecdsa -b 384 -N '' -f "$TMP/k"; works_with ecdsa "$TMP/k"; }

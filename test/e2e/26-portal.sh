@@ -116,7 +116,7 @@ test_files_are_served_compressed_and_revalidated() {
 
 test_a_public_certificate_serves_its_names_only() {
 	local port=${CLOUD_ADDR#*:} name
-	openssl req -x509 -newkey rsa:2048 -nodes -keyout "$TMP/key" -out "$TMP/cert" -subj /CN=portal \
+	openssl req -x509 -newkey rsa:4096 -nodes -keyout "$TMP/key" -out "$TMP/cert" -subj /CN=portal \
 		-addext 'subjectAltName=DNS:portal.test,DNS:*.rack.example.test' 2>/dev/null
 	refused "key does not belong" "$TRITON" serve --data-dir "$DATA" --run-dir "$RUN" \
 		--tls-cert "$TMP/cert" --tls-key "$DATA/tls/key.pem"

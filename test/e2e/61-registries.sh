@@ -97,6 +97,18 @@ test_certificates_and_their_errors() {
 	refused "TLS 1.3*--registry-mirror" docker pull $FAR:25604/app
 }
 
+test_rsa_keys_of_4096_bits_work_at_both_ends() {
+	local certs=$DATA/certs.d/$FAR:25606
+	openssl req -x509 -newkey rsa:4096 -nodes -subj /CN=both -addext "subjectAltName=IP:$FAR" \
+		-keyout "$TMP/key" -out "$TMP/cert" 2>/dev/null
+	cat "$TMP/key" "$TMP/cert" >"$TMP/both.pem"
+	mock $FAR 25606 "$TMP/both.pem" "$TMP/cert"
+	install -D -m 644 "$TMP/cert" "$certs/ca.crt"
+	install -m 644 "$TMP/cert" "$certs/node.cert"
+	install -m 600 -o $((UID_BASE + 4)) "$TMP/key" "$certs/node.key"
+	docker pull -q $FAR:25606/app
+}
+
 test_insecure_registries_and_redirects() {
 	self_signed server
 	mock $FAR 25600

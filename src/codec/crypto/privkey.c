@@ -102,15 +102,24 @@ static struct str put_mod(uint8_t **at, struct str given, struct str d, struct s
 	return r;
 }
 
-/* p * q == n? A file with a damaged modulus must not become a key. */
+/* Byte `i` of a big-endian number, counted from its end. */
+static uint32_t digit(struct str number, size_t i)
+{
+	return i < number.n ? (uint8_t)number.p[number.n - 1 - i] : 0;
+}
+
+/* p * q == n? A file with a damaged modulus must not become a key. BearSSL 0.6 cannot multiply the primes of the largest keys. The time
+ * depends only on the lengths. */
 static bool modulus_fits(const struct privkey *k)
 {
-	br_rsa_compute_modulus modulus = br_rsa_compute_modulus_get_default();
-	br_rsa_private_key sk;
-	uint8_t n[1024];
+	uint32_t column = 0, difference = 0;
 
-	bearkey_rsa_private(k, &sk);
-	return modulus(NULL, &sk) == k->pub.n.n && modulus(n, &sk) == k->pub.n.n && memcmp(n, k->pub.n.p, k->pub.n.n) == 0;
+	for (size_t i = 0; i < k->p.n + k->q.n || i < k->pub.n.n; i++, column >>= 8) {
+		for (size_t j = 0; j <= i; j++)
+			column += digit(k->p, j) * digit(k->q, i - j);
+		difference |= (column & 0xff) ^ digit(k->pub.n, i);
+	}
+	return difference == 0;
 }
 
 int privkey_set_rsa(struct arena *a, const struct rsa_parts *r, struct privkey *out, struct err *e)
@@ -118,7 +127,7 @@ int privkey_set_rsa(struct arena *a, const struct rsa_parts *r, struct privkey *
 	uint8_t *at;
 	struct pubkey raw = { .kind = PUBKEY_RSA, .n = r->n, .e = r->e };
 
-	if (r->n.n == 0 || r->n.n > 1024 || r->e.n == 0 || r->e.n > 8)
+	if (r->n.n == 0 || r->n.n > PUBKEY_LINE_MAX / 2 || r->e.n == 0 || r->e.n > 8)
 		return damaged(e);
 	/* Through the wire form: the checks of size live there. */
 	if (pubkey_parse_blob(a, pubkey_blob(a, &raw), &out->pub, e))

@@ -53,7 +53,10 @@ static int decrypt(struct envelope *v, struct str pass, struct err *e)
 		return 0;
 	sshwire_str(&w, &salt);
 	sshwire_u32(&w, &rounds);
-	if (!str_is(v->kdf, "bcrypt") || !sshwire_done(&w) || rounds < 1 || rounds > ROUNDS_MAX || salt.n == 0 || salt.n > 64)
+	if (rounds > ROUNDS_MAX)
+		return err_set(e, EINVAL, "the key's passphrase is hashed in more than %d rounds; convert it (ssh-keygen -p -a 100) or use ssh-agent",
+			       ROUNDS_MAX);
+	if (!str_is(v->kdf, "bcrypt") || !sshwire_done(&w) || rounds < 1 || salt.n == 0 || salt.n > 64)
 		return err_set(e, EINVAL, "the key's encryption parameters are not supported");
 	if (!pass.p)
 		return err_set(e, ENOKEY, "the private key is encrypted");
@@ -112,7 +115,8 @@ int privkey_parse_openssh(struct arena *a, struct str bytes, struct str pass, st
 	struct pubkey pub;
 	uint32_t check1 = 0, check2 = 1;
 
-	if (read_envelope(bytes, &v, e) || decrypt(&v, pass, e))
+	/* The public half comes first, so that nobody types the passphrase of a key that is refused. */
+	if (read_envelope(bytes, &v, e) || pubkey_parse_blob(a, v.pub, &pub, e) || decrypt(&v, pass, e))
 		return -1;
 	w = sshwire_of(v.data);
 	sshwire_u32(&w, &check1);
@@ -122,7 +126,7 @@ int privkey_parse_openssh(struct arena *a, struct str bytes, struct str pass, st
 						    : err_set(e, EKEYREJECTED, "wrong passphrase");
 	if (parse_key(a, &w, out, e))
 		return -1;
-	if (!tail_fits(&w) || pubkey_parse_blob(a, v.pub, &pub, NULL) || !pubkey_eq(&pub, &out->pub))
+	if (!tail_fits(&w) || !pubkey_eq(&pub, &out->pub))
 		return err_set(e, EINVAL, "the private key is damaged");
 	return 0;
 }

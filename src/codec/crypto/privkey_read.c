@@ -42,6 +42,11 @@ static enum pubkey_curve curve_of_oid(struct str oid)
 	return str_eq(oid, STR("\x2b\x81\x04\x00\x23")) ? CURVE_P521 : CURVE_NONE;
 }
 
+static int unnamed_curve(struct err *e)
+{
+	return err_set(e, EINVAL, "the ECDSA key has the parameters of its curve in place of a name; convert it (ssh-keygen -p)");
+}
+
 /* RFC 5915. `curve` comes from PKCS#8 around it, or is CURVE_NONE and the file must say. */
 static int parse_sec1(struct arena *a, struct str bytes, enum pubkey_curve curve, struct privkey *out, struct err *e)
 {
@@ -54,6 +59,8 @@ static int parse_sec1(struct arena *a, struct str bytes, enum pubkey_curve curve
 	if (der_peek(&seq) == DER_CONTEXT_CONS(0)) {
 		struct der params = der_enter(&seq, DER_CONTEXT_CONS(0));
 
+		if (der_peek(&params) == DER_SEQ)
+			return unnamed_curve(e);
 		if (!der_get(&params, DER_OID, &oid) || !der_done(&params))
 			return malformed(e);
 		if (curve != CURVE_NONE && curve != curve_of_oid(oid))
@@ -95,6 +102,8 @@ static int parse_pkcs8(struct arena *a, struct str bytes, struct privkey *out, s
 	if (str_eq(oid, STR("\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01")))
 		return parse_pkcs1(a, key, out, e);
 	if (str_eq(oid, STR("\x2a\x86\x48\xce\x3d\x02\x01"))) {
+		if (der_peek(&alg) == DER_SEQ)
+			return unnamed_curve(e);
 		if (curve_of_oid(curve) == CURVE_NONE)
 			return err_set(e, EINVAL, "ECDSA keys must be on P-256, P-384 or P-521");
 		return parse_sec1(a, key, curve_of_oid(curve), out, e);
@@ -106,6 +115,8 @@ static int parse_pkcs8(struct arena *a, struct str bytes, struct privkey *out, s
 			return malformed(e);
 		return privkey_set_ed25519(a, seed, out, e);
 	}
+	if (str_eq(oid, STR("\x2a\x86\x48\xce\x38\x04\x01")))
+		return err_set(e, EINVAL, "DSA keys are not supported");
 	return err_set(e, EINVAL, "the private key is neither RSA, ECDSA nor Ed25519");
 }
 
@@ -128,6 +139,14 @@ static int decrypt_pem(struct pem *pem, struct str pass, struct err *e)
 	return ok ? 0 : err_set(e, EKEYREJECTED, "wrong passphrase");
 }
 
+/* One wrong passphrase in 256 leaves a valid padding: what comes out is then no key at all. Every key is a sequence that begins with a version. */
+static int check_decrypted(struct str plain, struct err *e)
+{
+	struct der all = der_of(plain), seq = der_enter(&all, DER_SEQ);
+
+	return der_done(&all) && der_peek(&seq) == DER_INT ? 0 : err_set(e, EKEYREJECTED, "wrong passphrase");
+}
+
 static int parse_block(struct arena *a, struct pem *pem, struct str pass, struct privkey *out, struct err *e)
 {
 	const struct str *proc = pairs_get(&pem->headers, STR("Proc-Type"));
@@ -140,19 +159,15 @@ static int parse_block(struct arena *a, struct pem *pem, struct str pass, struct
 	if (str_is(pem->label, "ENCRYPTED PRIVATE KEY")) {
 		if (crypt_pkcs8(a, pem->bytes, pass, &plain, e))
 			return -1;
-		r = parse_pkcs8(a, plain, out, e);
+		r = check_decrypted(plain, e) ?: parse_pkcs8(a, plain, out, e);
 		secret_wipe((void *)plain.p, plain.n);
-		encrypted = true;
 	} else {
-		if (encrypted && decrypt_pem(pem, pass, e))
+		if (encrypted && (decrypt_pem(pem, pass, e) || check_decrypted(pem->bytes, e)))
 			return -1;
 		r = str_is(pem->label, "RSA PRIVATE KEY") ? parse_pkcs1(a, pem->bytes, out, e)
 		    : str_is(pem->label, "EC PRIVATE KEY") ? parse_sec1(a, pem->bytes, CURVE_NONE, out, e)
 		    : parse_pkcs8(a, pem->bytes, out, e);
 	}
-	/* One wrong passphrase in 256 leaves a valid padding: what comes out is then no key at all. */
-	if (r && encrypted && !out->secret)
-		return err_set(e, EKEYREJECTED, "wrong passphrase");
 	return r;
 }
 
