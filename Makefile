@@ -77,12 +77,12 @@ LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,re
 
 # --- the program ------------------------------------------------------------------------------------
 
-.PHONY: help all deps test api-table test-vm check layers asan fuzz fuzz-smoke bench leaks install up down clean dist-cache
-.PHONY: FORCE harness soak fuzz-long test-long test-programs
+.PHONY: help all deps api-table test-vm check layers asan fuzz fuzz-smoke bench leaks install up down clean dist-cache
+.PHONY: FORCE harness soak fuzz-long
 .SUFFIXES:
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z_.-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile packaging/release.mk test/loop.mk packaging/client.mk
+	@awk -F ':.*## ' '/^[a-z_.-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile packaging/release.mk test/suites.mk test/loop.mk packaging/client.mk
 
 all: $B/triton ## build/triton (the default); with ARCH=aarch64, build/aarch64/triton
 
@@ -348,20 +348,6 @@ fuzz-smoke: ## run each fuzzer over its corpus, and for a second at least
 fuzz-long: fuzz ## fuzz until it is ended, at idle priority, what was fuzzed least first
 	@test/fuzz/long
 
-# What the tiers e2e and cluster need. test/run builds the other tiers' programs while those two run.
-test-programs:
-	@DEBIAN_ONLY=1 packaging/deps build test
-	@mkdir -p build/test
-	@+packaging/deps test & \
-	$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/apitable harness >build/test/build.log 2>&1 || { tail -60 build/test/build.log; wait; exit 1; }; \
-	wait $$!
-
-test: test-programs ## install what is missing, build, run every tier; ends in "N passed, N failed, N skipped"
-	@test/run
-
-test-long: test-programs ## the same with exhaustive walks, more seeds, fuzzing, a long soak and test/long/*: hours
-	@TEST_LONG=1 test/run
-
 # All the end to end tests on Debian's own kernel under software emulation: hours; it goes on where it was ended. N=20: so many now.
 test-vm: build/triton build/unit build/apitable build/next/triton ## run every end to end test in an emulated machine (cgroup v2, project quotas): N=n
 	@packaging/deps test
@@ -417,4 +403,4 @@ clean: ## remove what was built; downloaded packages (build/cache) stay
 	@mkdir -p build
 	find build -mindepth 1 -maxdepth 1 ! -name cache -exec rm -rf {} +
 
-include packaging/client.mk packaging/release.mk test/loop.mk
+include packaging/client.mk packaging/release.mk test/suites.mk test/loop.mk

@@ -3,7 +3,7 @@
 .PHONY: quick coverage compile_commands.json build/tags
 
 quick: ## build, then layers, the linter on changed files and the unit tests; needs no root
-	@+$(MAKE) --no-print-directory $(JOBS) all build/unit
+	@+$(MAKE) --no-print-directory $(JOBS) WERROR=1 all build/unit
 	@test/run layers lint-changed unit
 
 # The flags are those of the build with clang, which is what editors run.

@@ -23,6 +23,21 @@ wanted() { # NAME [PART...]: true without parts
 	return 1
 }
 
+# TEST_SET=core selects the tests that test/core names, and TEST_SET=rest the others.
+in_set() { # TIER <LINES that end in a test's name
+	awk -v tier="$1" -v set="${TEST_SET:-}" '
+		NR == FNR { if ($1 == tier) core[$2]; next }
+		{ file = $NF; sub("/.*", "/", file) }
+		set == "" || (set == "core") == ($NF in core || file in core)
+	' test/core -
+}
+
+skip_unless_privileged() { # NAME...
+	test/privileged && return
+	printf 'skip %s needs root and namespaces\n' "$@"
+	exit 0
+}
+
 skipped_as_long() { # NAME [PART...]: says so, too
 	[ ! "${TEST_LONG:-}" ] && [ $# = 1 ] && grep -qxF "$1" test/long-only && echo "skip $1 only in make test-long"
 }

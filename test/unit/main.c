@@ -70,6 +70,11 @@ _Noreturn void test_skip(const char *reason)
 	_exit(failures ? EXIT_FAILED_CHECKS : EXIT_SKIPPED);
 }
 
+bool test_is_privileged(void)
+{
+	return geteuid() == 0 && !getenv("TEST_UNPRIVILEGED");
+}
+
 void test_check_int(const char *file, int line, const char *text, int64_t got, int64_t want)
 {
 	if (got != want)
@@ -269,7 +274,7 @@ static int run(const struct test *t, const char *name, bool verbose)
 		printf("# ended by signal %d (%s)\n", WTERMSIG(status), strsignal(WTERMSIG(status)));
 	else if (WEXITSTATUS(status) != EXIT_FAILED_CHECKS)
 		printf("# exited with %d\n", WEXITSTATUS(status));
-	printf("not ok %s\n", name);
+	printf("# repeat: %s %s\nnot ok %s\n", program_invocation_name, name, name);
 	return 1;
 }
 

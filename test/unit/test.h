@@ -32,6 +32,7 @@ void test_register(struct test *t);
 void test_failed(const char *file, int line, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 _Noreturn void test_skip(const char *reason);
 _Noreturn void test_stop(void);
+bool test_is_privileged(void);                        /* as test/privileged has found */
 void test_check_int(const char *file, int line, const char *text, int64_t got, int64_t want);
 void test_check_str(const char *file, int line, const char *text, struct str got, struct str want);
 
@@ -68,7 +69,7 @@ static inline struct str test_str_same(struct str s) { return s; }
 	test_failed(__FILE__, __LINE__, "%s: wanted an error with \"%s\", got \"%s\"", #call, part, (e).msg))
 
 #define SKIP(reason) test_skip(reason)
-#define SKIP_UNLESS_ROOT() (geteuid() == 0 ? (void)0 : test_skip("needs root"))
+#define SKIP_UNLESS_ROOT() (test_is_privileged() ? (void)0 : test_skip("needs root and namespaces"))
 
 /* Their library has much memory, and makes system calls that our filters forbid. */
 #if defined(SANITIZED) || defined(__GLIBC__)          /* `make coverage` uses the same libc */

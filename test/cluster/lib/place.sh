@@ -6,7 +6,7 @@ skip_all() {
 	echo "skip all $1"
 	exit 0
 }
-[ "$(id -u)" = 0 ] || skip_all "needs root"
+test/privileged || skip_all "needs root and namespaces"
 for tool in docker curl jq busybox ip nsenter strace openssl ssh-keygen; do
 	command -v "$tool" >/dev/null || skip_all "there is no $tool (packaging/deps test installs it)"
 done

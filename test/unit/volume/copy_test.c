@@ -498,8 +498,7 @@ TEST(with_a_barrier_an_open_file_is_read_once_and_its_watchers_see_no_write)
 	struct stat before, after;
 	char *map, event[512];
 
-	if (geteuid())
-		SKIP("needs root");
+	SKIP_UNLESS_ROOT();
 	fill("db", 0, 8 * COPY_BLOCK);
 	map = map_file("db", 8 * COPY_BLOCK);
 	map[0] ^= 1; /* the page is dirty, so the next store leaves the ctime alone */
