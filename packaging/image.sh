@@ -1,16 +1,27 @@
 # shellcheck shell=bash
 # What the scripts for system images share. It sets $work, which goes at exit, and $root in it.
-# The files are this machine's, or those below $IMAGE_TREE, which packaging/images sets together
-# with the tree's Debian architecture, the prefix of its tools and the release.
 umask 022
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
 stubs=$root/usr/lib
-mkdir -p "$stubs" "$root/usr/share/doc"
+layer=$work/layer.tar
 
-from=${IMAGE_TREE:-}
-cross=${IMAGE_CROSS:-}
+from=''       # the tree that files are taken from, if not this machine's
+cross=''      # the prefix of the tools for that tree
+release=local # the release that the image comes with
+image_arch=${IMAGE_ARCH:-$(uname -m)}
+
+empty_root() { rm -rf "$root" && mkdir -p "$stubs" "$root/usr/share/doc"; }
+empty_root
+
+debian_arch() { # ARCH
+	case $1 in
+	x86_64) echo amd64 ;;
+	aarch64) echo arm64 ;;
+	*) echo "$0: the architecture must be x86_64 or aarch64, not $1" >&2 && return 2 ;;
+	esac
+}
 
 # ldd runs the loader, which another release or architecture rules out. A stub needs nothing.
 needed_by() { # FILE
@@ -73,14 +84,26 @@ add_files() { # PROGRAMS FILE...: the first PROGRAMS files are programs
 	cp -rL "$from/usr/share/common-licenses" "$root/usr/share"
 }
 
+pack() { tar -C "$root" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner "$@"; }
+
+# With IMAGE_RELEASE=local, the image counts as the operator's own, which no upgrade replaces.
+begin_with_layer() { # door|backup PROGRAM
+	local layers program=$2
+	layers=$(packaging/image-layers "$image_arch")
+	cp "$layers/$1.tar" "$layer"
+	# A program for another architecture cannot say its version, but build/triton has the same.
+	[ "$image_arch" = "$(uname -m)" ] || program=build/triton
+	release=${IMAGE_RELEASE:-$("$program" version)}
+}
+
 # The tag and the label are how a data center tells whose image it has (src/tool/system_images.h).
-write_image() { # NAME: $root to the standard output, as `docker save` would
-	local digest tags="\"$1:latest\"${IMAGE_RELEASE:+,\"$1:bundled\"}"
-	tar -C "$root" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner -cf "$work/layer.tar" .
-	digest=$(sha256sum <"$work/layer.tar")
+write_image() { # NAME: $layer to the standard output, as `docker save` would
+	local digest tags="\"$1:latest\""
+	[ "$release" = local ] || tags+=",\"$1:bundled\""
+	digest=$(sha256sum <"$layer")
 	cat >"$work/config.json" <<-EOF
-		{"architecture":"${IMAGE_ARCH:-$(dpkg --print-architecture)}","os":"linux","created":"$(date -u +%FT%TZ)",
-		 "config":{"Labels":{"org.opencontainers.image.version":"${IMAGE_RELEASE:-local}"}},
+		{"architecture":"$(debian_arch "$image_arch")","os":"linux","created":"$(date -u +%FT%TZ)",
+		 "config":{"Labels":{"org.opencontainers.image.version":"$release"}},
 		 "rootfs":{"type":"layers","diff_ids":["sha256:${digest%% *}"]}}
 	EOF
 	printf '[{"Config":"config.json","RepoTags":[%s],"Layers":["layer.tar"]}]\n' "$tags" \

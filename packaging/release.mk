@@ -24,50 +24,45 @@ install: $B/triton ## copy the program, its systemd unit and the files of `make 
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
 	sed 's,@PREFIX@,$(PREFIX),' packaging/triton.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/triton.service
 
-.PHONY: deb images
+.PHONY: programs deb images image-layers door backup
+# A cross-build takes its texts and its version from this machine's program.
+programs:
+	@packaging/deps build
+	@+$(MAKE) --no-print-directory $(JOBS) ARCH=$(HOST) all
+	@+$(if $(CROSS),$(MAKE) --no-print-directory $(JOBS) all)
+
 # `make deb DEB_IMAGES=` leaves them out, and then needs no mirror of Debian 13.
 DEB_IMAGES ?= $(patsubst %,build/triton-%-$(ARCH).tar.gz,door backup)
-deb: ## install what is missing, build, write build/triton_VERSION_ARCH.deb
-	@packaging/deps build
-	@+$(MAKE) --no-print-directory $(JOBS) ARCH=$(HOST) all
-	@+$(if $(CROSS),$(MAKE) --no-print-directory $(JOBS) all)
-	@$(if $(DEB_IMAGES),packaging/images $(ARCH) $B/triton build)
+deb: programs $(if $(DEB_IMAGES),images) ## install what is missing, build, write build/triton_VERSION_ARCH.deb
 	@DEB_IMAGES="$(DEB_IMAGES)" packaging/deb $(VERSION) build $B/triton
 
-images: ## install what is missing, build, write the images that `triton install` brings along
-	@packaging/deps build
-	@+$(MAKE) --no-print-directory $(JOBS) ARCH=$(HOST) all
-	@+$(if $(CROSS),$(MAKE) --no-print-directory $(JOBS) all)
+# For how many days Debian's packages are reused. Whoever asks for one image wants a security fix.
+IMAGE_DAYS ?= $(if $(filter door backup,$(MAKECMDGOALS)),0,7)
+images: programs ## install what is missing, build, write the images of the door and for backups
+	@packaging/image-layers $(ARCH) $(IMAGE_DAYS) >/dev/null
 	@packaging/images $(ARCH) $B/triton build
 
+image-layers: ## fetch Debian's part of those images once, so that tests need no network for them
+	@packaging/image-layers >/dev/null
+
+door: ## the same images with today's Debian packages; build/triton-door.tar.gz has HAProxy
+backup: ## the same; build/triton-backup.tar.gz has restic
+door backup: images
+	@ln -sf triton-$@-$(ARCH).tar.gz build/triton-$@.tar.gz
+	@echo "Install it with: triton system add build/triton-$@.tar.gz"
+
 .PHONY: vmm
-vmm: ## install what is missing, build, write build/triton-vmm.tar.gz: qemu, for VMs
-	@packaging/deps build vmm
-	@+$(MAKE) --no-print-directory $(JOBS) all
+vmm: programs ## install what is missing, build, write build/triton-vmm.tar.gz: qemu, for VMs
+	@packaging/deps vmm
 	@packaging/vmm >build/triton-vmm.tar && gzip -f build/triton-vmm.tar
 	@echo "Install it with: triton system add build/triton-vmm.tar.gz"
-
-.PHONY: door
-door: ## install what is missing, build, write build/triton-door.tar.gz: HAProxy, for HTTPS
-	@packaging/deps build door
-	@+$(MAKE) --no-print-directory $(JOBS) all
-	@packaging/door >build/triton-door.tar && gzip -f build/triton-door.tar
-	@echo "Install it with: triton system add build/triton-door.tar.gz"
-
-.PHONY: backup
-backup: ## install what is missing, write build/triton-backup.tar.gz: restic, for scheduled backups
-	@packaging/deps backup
-	@mkdir -p build
-	@packaging/backup >build/triton-backup.tar && gzip -f build/triton-backup.tar
-	@echo "Install it with: triton system add build/triton-backup.tar.gz"
 
 .PHONY: usb iso usb-sources
 USB_VMM ?= build/triton-vmm.tar.gz
 USB_DOOR ?= build/triton-door.tar.gz
 USB_BACKUP ?= build/triton-backup.tar.gz
-usb: $(if $(USB_VMM),vmm) $(if $(USB_DOOR),door) $(if $(USB_BACKUP),backup) ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
-	@packaging/deps build usb
-	@+$(MAKE) --no-print-directory $(JOBS) all
+usb: programs $(if $(USB_VMM),vmm) $(if $(USB_DOOR),door) $(if $(USB_BACKUP),backup) ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
+	@packaging/deps usb
 	@USB_VMM=$(USB_VMM) USB_DOOR=$(USB_DOOR) USB_BACKUP=$(USB_BACKUP) packaging/usb/image
 
 iso: usb ## also write build/triton.iso, with the files in ISO_FILES (triton.conf, keys)
@@ -86,3 +81,7 @@ dist: ## install what is missing, build, write a release to build/dist
 
 usb-sources: usb ## download the sources of the image's Debian packages to build/usb-sources
 	@packaging/usb/sources
+
+.PHONY: dist-cache
+dist-cache: $(VENDOR) build/npm/.made ## build/cache.tar: the source packages, to build without a network
+	@vendor/pinned-files | tar -cf build/cache.tar -C "$${TRITON_CACHE:-build/cache}" --transform 's,^,cache/,' -T -

@@ -1,5 +1,7 @@
 # shellcheck shell=bash
 # Reads the system's Debian suite through private apt directories: nothing is installed here.
+# shellcheck source=vendor/mirrors.sh
+. vendor/mirrors.sh
 
 SUITE=${USB_SUITE:-trixie}
 CACHE=${TRITON_CACHE:-$PWD/build/cache}/usb-$SUITE
@@ -11,11 +13,8 @@ backports) NEWEST=(-t "$SUITE-backports") ;;
 esac
 
 apt_update() { # deb|deb-src
-	local keyring=/usr/share/keyrings/debian-archive-keyring.gpg dir=$CACHE/apt known mirror security
-	known=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian'
-		apt-get indextargets --no-release-info --format '$(REPO_URI)')
-	mirror=${DEBIAN_MIRROR:-$(grep -m 1 -v security <<<"$known")}
-	security=${DEBIAN_SECURITY_MIRROR:-$(grep -m 1 debian-security <<<"$known" || echo "${mirror%/}-security")}
+	local keyring=/usr/share/keyrings/debian-archive-keyring.gpg dir=$CACHE/apt mirror security
+	mirror=$(debian_mirror) security=$(debian_security_mirror)
 	mkdir -p "$dir"/{lists,archives}/partial
 	printf "$1 [arch=$APT_ARCH signed-by=$keyring] %s %s main non-free-firmware\n" \
 		"$mirror" "$SUITE" "$security" "$SUITE-security" ${NEWEST:+"$mirror" "$SUITE-backports"} >"$dir/sources.list"

@@ -1,8 +1,7 @@
 # shellcheck shell=bash
 # Part of test/bench/nodes: HTTPS requests through the door to nginx in a container on the same node,
 # beside a bare HAProxy of the same version on that node, with a bare nginx.
-# DOOR_ONLY_RATE=1 leaves out the other figures. DOOR_BUNDLED=1 takes the HAProxy of the releases
-# instead of this machine's.
+# DOOR_ONLY_RATE=1 leaves out the other figures.
 # shellcheck disable=SC1091
 . test/cluster/lib/door.sh
 

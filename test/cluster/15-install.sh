@@ -265,7 +265,7 @@ test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
 	until_is 20 $((version + 1)) backup_job .Version.Index
 	is "$(backup_job .Spec)" "$job"
 
-	"$ROOT/packaging/backup" | server 1 sh -c 'cat >/tmp/own.tar && triton system add /tmp/own.tar'
+	IMAGE_RELEASE=local "$ROOT/packaging/backup" | server 1 sh -c 'cat >/tmp/own.tar && triton system add /tmp/own.tar'
 	has "$(triton_install --yes $N1)" "with the package"
 	is "$(server 1 dpkg-query -W -f '${Version}' triton)" "$("$TRITON" version --json | jq -r .version)"
 	is "$(door_releases)" "$("$TRITON" version)"

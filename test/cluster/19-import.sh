@@ -269,7 +269,7 @@ test_the_plan_says_what_would_not_work() {
 test_the_plan_finds_what_the_account_cannot_see() {
 	local before
 	import_begin
-	"$ROOT/packaging/door" "$TRITON" >"$C/door.tar"
+	"$ROOT/test/online" "$ROOT/packaging/door" "$TRITON" >"$C/door.tar"
 	operator system add "$C/door.tar"
 	operator door enable --acme none
 	trap 'operator door disable; docker_at 1 rm -f neighbour; import_end' EXIT

@@ -14,7 +14,7 @@ schedule_begin() {
 	head -c 32 /dev/urandom | od -An -tx1 >key
 	[ -e "$C/backup.tar" ] && return
 	refused "that of \`make backup\`" schedule dest --key key
-	"$ROOT/packaging/backup" >"$C/backup.tar"
+	"$ROOT/test/online" "$ROOT/packaging/backup" >"$C/backup.tar"
 	admin system add "$C/backup.tar"
 }
 

@@ -73,7 +73,7 @@ populate_door() {
 	since_dc2e7c4 nap_sleeps
 	laptop_jobs_end
 	admin door disable
-	docker_at 1 rmi triton-door
+	docker_at 1 rmi triton-door triton-door:bundled
 	until_is 60 "" find "$C"/[12]/data -name haproxy
 }
 

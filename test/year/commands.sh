@@ -34,7 +34,7 @@ open_account() {
 open_door() { # old|new
 	local program=$TRITON
 	[ "$1" = new ] || program=$C/triton-old
-	(cd "$ROOT" && packaging/door "$program") >"$C/door.tar"
+	(cd "$ROOT" && test/online packaging/door "$program") >"$C/door.tar"
 	operator system add "$C/door.tar"
 	operator door enable --acme none
 }

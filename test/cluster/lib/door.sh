@@ -6,19 +6,13 @@ ACME=https://10.77.0.9:14000/dir
 
 door_needs() {
 	local program
-	for program in /usr/sbin/haproxy uacme htpasswd pebble wrk; do
+	for program in htpasswd pebble wrk; do
 		command -v $program >/dev/null || skip "no $program; run packaging/deps"
 	done
 }
 
-# With DOOR_BUNDLED=1 it is the image of a release, whose HAProxy may be newer than this machine's.
 door_image() { # prints its path
-	if [ ! -e "$C/door.tar" ] && [ "${DOOR_BUNDLED:-}" ]; then
-		mkdir "$C/bundled"
-		IMAGE_GZIP_LEVEL=1 "$ROOT/test/online" "$ROOT/packaging/images" "$(uname -m)" "$TRITON" "$C/bundled"
-		mv "$C"/bundled/triton-door-*.tar.gz "$C/door.tar"
-	fi
-	[ -e "$C/door.tar" ] || "$ROOT/packaging/door" "$TRITON" >"$C/door.tar"
+	[ -e "$C/door.tar" ] || "$ROOT/test/online" "$ROOT/packaging/door" "$TRITON" >"$C/door.tar"
 	echo "$C/door.tar"
 }
 
