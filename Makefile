@@ -11,7 +11,7 @@ MAKEFLAGS += --no-builtin-rules
 HOST     := $(shell uname -m)
 ARCH     := $(HOST)
 VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.6.0)
-REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
+REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null || grep -Eo '^[0-9a-f]{12}' packaging/revision)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
 RECORDS  ?= 12
 PREFIX   ?= /usr/local
@@ -53,18 +53,19 @@ A     := build/asan$(if $(QUICK),-quick)
 UNITS := $(UNIT:%.c=$B/obj/%.o)
 SIM   := $(sort $(wildcard src/cluster/*.c src/replica/*.c src/store/db.c test/sim/*.c)) test/unit/cluster/simdisk.c
 # One stamp for all libraries, named by the content of what makes them: copying build/ between trees stays valid.
-VENDOR := $B/vendor/.made-$(shell cd vendor && cat packages.txt SHA256SUMS fetch build.mk raft-edits *.c *.h \
+VENDOR := $B/vendor/.made-$(shell cd vendor && cat packages.txt SHA256SUMS build.mk raft-edits *.c *.h \
 	include/*.h | sha256sum | cut -c 1-16)
 LIBS  := $(patsubst %,$B/vendor/lib%.a,nghttp2 nanopb raft nl lmdb bearssl signify zstd lzma bz2 z)
 
 # --- flags ------------------------------------------------------------------------------------------
 
-WARN   := -Wall -Wextra -Werror
+# Each compiler brings new warnings, so they are errors only with WERROR=1: for developers and CI.
+WARN   := -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror)
 HARDEN := -fPIE -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero \
 	-fno-strict-aliasing -fno-strict-overflow -fno-delete-null-pointer-checks \
 	$(if $(filter x86_64,$(ARCH)),-fcf-protection=full)
 # The kernel's headers come last (-idirafter), so that musl's own always win.
-FLAGS   = -std=gnu17 -D_GNU_SOURCE -include base/banned.h -Isrc -MMD -MP -g -ffile-prefix-map=$(CURDIR)=.
+FLAGS   = -std=gnu17 -D_GNU_SOURCE -include base/banned.h -Isrc -MMD -MP -g -ffile-prefix-map="$(CURDIR)"=.
 CFLAGS  = -O2 -ffunction-sections -fdata-sections $(HARDEN) $(FLAGS) -isystem $B/vendor/include -idirafter $B/uapi
 
 # The link line is our own because `musl-gcc -static-pie` silently makes a dynamic program.
@@ -77,7 +78,7 @@ LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,re
 
 # --- the program ------------------------------------------------------------------------------------
 
-.PHONY: help all deps api-table test-vm check layers asan fuzz fuzz-smoke bench leaks install up down clean dist-cache
+.PHONY: help all deps api-table test-vm check layers asan fuzz fuzz-smoke bench leaks install up down clean
 .PHONY: FORCE harness soak fuzz-long
 .SUFFIXES:
 
@@ -153,7 +154,9 @@ $B/musl.specs:
 	@sed 's,/usr/,$B/sysroot&,g' $(MUSL)/musl-gcc.specs >$@
 
 $(VENDOR): | $(if $(CROSS),$B/musl.specs)
-	vendor/fetch
+	@[ "$$($(CC) -dumpversion | cut -d . -f 1)" -ge 12 ] 2>/dev/null || \
+		{ echo "triton needs musl-gcc with gcc 12 or newer; on Debian 12 or 13, run packaging/deps build" >&2; exit 1; }
+	@vendor/fetch
 	+@$(MAKE) --no-print-directory -f vendor/build.mk DIR=$B/vendor UAPI=$B/uapi CROSS=$(CROSS) CC="$(CC)" \
 		CFLAGS="$(HARDEN) -ffunction-sections -fdata-sections"
 	@rm -f $B/vendor/.made-*
@@ -207,9 +210,6 @@ $B/obj/src/tool/metrics.o $A/obj/src/tool/metrics.o: $(wildcard packaging/promet
 
 pins: ## say which third-party sources have a newer version in Debian
 	@vendor/fetch --outdated
-
-dist-cache: $(VENDOR) build/npm/.made ## build/cache.tar: the source packages, to build without a network
-	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude='cache/usb-*' --exclude='cache/npm*' --exclude=cache/clients --exclude='cache/debian-*' cache
 
 # --- tests ------------------------------------------------------------------------------------------
 
@@ -397,7 +397,7 @@ up: ## install what is missing, build, start a data center of one node here
 	@packaging/up
 
 down: ## stop it again
-	packaging/down
+	@packaging/down
 
 clean: ## remove what was built; downloaded packages (build/cache) stay
 	@mkdir -p build

@@ -229,7 +229,7 @@ static int kept_manifest(struct push *s, const struct image *img, struct str *ty
 	auto_fd fd = img->manifest.n ? pull_open_blob(p, img->manifest, e) : -1;
 	char *text, digest[DIGEST_TEXT + 1];
 	struct manifest m = { 0 };
-	int64_t size;
+	int64_t size = 0;
 	ssize_t n;
 	size_t i;
 
