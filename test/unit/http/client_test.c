@@ -65,7 +65,7 @@ TEST(proxy_settings)
 static void isolate(void)
 {
 	if (unshare(CLONE_NEWNET | CLONE_NEWNS))
-		SKIP("needs namespaces");
+		SKIP("needs root and namespaces");
 	REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	REQUIRE(KEYTOOL("ip", "link", "set", "lo", "up") == 0);
 }
