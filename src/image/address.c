@@ -14,6 +14,11 @@ const struct cidr address_metadata[ADDRESS_METADATA_COUNT] = {
 	{ { 4, { 168, 63, 129, 16 } }, 32 },                      /* Azure's WireServer */
 	{ { 4, { 100, 100, 100, 200 } }, 32 },                    /* Alibaba */
 	{ { 6, { 0xfd, 0, 0x0e, 0xc2, [14] = 2, 0x54 } }, 128 },  /* AWS: fd00:ec2::254 */
+	{ { 6, { 0xfd, 0x20, 0, 0xce, [14] = 2, 0x54 } }, 128 },  /* Google: fd20:ce::254 */
+	{ { 6, { 0xfd, 0, 0, 0x42, [15] = 0x42 } }, 128 },        /* Scaleway: fd00:42::42 */
+	{ { 6, { 0xfd, 0, 0xa9, 0xfe, 0xa9, 0xfe, [15] = 1 } }, 128 },       /* Linode: fd00:a9fe:a9fe::1 */
+	{ { 6, { 0xfd, 0, 0, 0xc1, [12] = 0xa9, 0xfe, 0xa9, 0xfe } }, 128 }, /* Oracle: fd00:c1::a9fe:a9fe */
+	{ { 6, { 0xfd, 0, 1, 0, [12] = 1, 0, 2, 0 } }, 128 },                /* Alibaba: fd00:100::100:200 */
 };
 
 static bool is_metadata(struct ip ip)

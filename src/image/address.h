@@ -11,7 +11,7 @@
 enum address_class { ADDRESS_PUBLIC, ADDRESS_PRIVATE, ADDRESS_LOOPBACK, ADDRESS_FORBIDDEN }; /* forbidden: link-local, multicast, ... */
 
 /* Where clouds give the machine's credentials to whoever asks. They are forbidden. */
-#define ADDRESS_METADATA_COUNT 4
+#define ADDRESS_METADATA_COUNT 9
 extern const struct cidr address_metadata[ADDRESS_METADATA_COUNT];
 
 enum address_class address_class_of(const struct sockaddr *sa);
