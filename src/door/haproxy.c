@@ -23,6 +23,7 @@
 #define PROGRAM  "/usr/sbin/haproxy"
 #define FILE_MAX (64 << 20)
 #define REPLY_S  30
+#define UNNAMED_MAX 128 /* connections of one address that have named no site, in a busy door */
 #define HELD_MAX 1000 /* requests of an account that wait for a task */
 
 /* Otherwise malloc returns the buffers of each burst of requests to the kernel. */
@@ -171,6 +172,8 @@ static pid_t launch(const struct door_plan *plan, const int listeners[DOOR_LISTE
 	             arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(plan->thumbprint)).p,
 	             arena_printf(&a, "API_NAME=%.*s", STR_ARG(api_name_of(plan))).p,
 	             arena_printf(&a, "CONNECTIONS=%d", most).p,
+	             arena_printf(&a, "BUSY=%d", most / 2).p,
+	             arena_printf(&a, "UNNAMED=%d", MIN(most / 16, UNNAMED_MAX)).p,
 	             arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
 	             arena_printf(&a, "SHARE=%d", most / 16).p,
 	             arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p, glibc_tunables());

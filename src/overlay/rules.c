@@ -12,6 +12,7 @@
 #define ETHER_IPV6 0x86dd
 #define ICMP_PING  8
 #define DNS_PORT   53
+#define HTTP_PORT  80
 #define HTTPS_PORT 443
 
 /* Broadcast and multicast of one network that leave a node each second: the node sends a copy to every other. */
@@ -137,7 +138,7 @@ static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loo
 
 /* Towards a door, containers get only the ports that no program of the node chooses, by which the door tells them from it (door/haproxy.cfg).
  * A confined account gets half of those. */
-static void door_snat(struct nft *n, const struct rules_node *r)
+static void door_snat(struct nft *n, const struct rules_node *r, uint16_t port)
 {
 	for (int confined = 1; confined >= 0; confined--) {
 		nft_rule(n, "postrouting");
@@ -146,7 +147,7 @@ static void door_snat(struct nft *n, const struct rules_node *r)
 			nft_saddr_in(n, NFT_IS, RULES_CONFINED);
 		nft_service_in(n, RULES_STORES);
 		nft_l4proto(n, IPPROTO_TCP);
-		nft_dport(n, HTTPS_PORT);
+		nft_dport(n, port);
 		nft_masquerade_ports(n, 1024, confined ? RULES_NAT_LAST / 2 : RULES_NAT_LAST);
 	}
 }
@@ -162,7 +163,8 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_saddr(n, NFT_IS, loopback);
 	nft_masquerade(n);
-	door_snat(n, r);
+	door_snat(n, r, HTTP_PORT);
+	door_snat(n, r, HTTPS_PORT);
 	for (size_t i = 0; i < sizeof dns_protos; i++) {
 		nft_rule(n, "postrouting");
 		nft_saddr(n, NFT_IS, r->pool);

@@ -1,0 +1,58 @@
+# shellcheck shell=bash
+# nodes 2
+# The door's guards hold on both of its ports, and in both IP families.
+# shellcheck disable=SC1091
+. test/cluster/lib/shares.sh
+
+guards_begin() { # FLAG... for `triton door enable`
+	local i
+	door_prepare
+	for i in 1 2 9; do on $i ip addr replace "fd77::$i/48" dev e0 nodad; done
+	shares_begin "$@"
+}
+
+served_beside() { # MOST ADDRESS PORT SOURCES: the door keeps at most MOST of their idle connections
+	local page kept
+	read -r page kept < <(on 9 python3 test/cluster/lib/door-idle.py "${@:2}" \
+		curl -sS -m 5 --cacert "$ROOTS" --connect-to ::10.77.0.1: https://mine.bob.test/ | xargs)
+	is "$page" mine "the page beside idle connections to $2 port $3"
+	((kept > 0 && kept <= $1)) || fail "the door has kept $kept idle connections to $2 port $3"
+}
+
+test_connections_that_name_no_site_leave_room_for_those_that_do() {
+	local i port half_and_a_few=$((64 / 2 + 64 / 16))
+	guards_begin --connections 64
+	for i in {20..29}; do on 9 ip addr add "10.77.0.$i/24" dev e0; done
+	for i in 1 2; do on 9 ip addr add "fd77:0:0:1::$i/48" dev e0 nodad; done
+	site bob mine
+	until_is 10 mine get 1 mine.bob.test
+	until_ok 10 on 9 curl -s -m 2 'http://[fd77::1]/'
+	for port in 80 443; do
+		served_beside $half_and_a_few 10.77.0.1 $port 10.77.0.20
+		served_beside $half_and_a_few fd77::1 $port fd77:0:0:1::1,fd77:0:0:1::2
+	done
+	served_beside $half_and_a_few 10.77.0.1 80 10.77.0.9
+	served_beside $((64 * 3 / 4)) 10.77.0.1 80 "$(seq -s, -f 10.77.0.%g 20 29)"
+	is "$(on 9 curl -s -w '%{http_code} %{num_connects} ' --connect-to ::10.77.0.1: http://mine.bob.test/{a,b})" \
+		"308 1 308 1 " "a redirect ends its connection"
+}
+
+as_proxy() { # ADDRESS COMMAND...: prints the statuses on port 80 and on port 443
+	"${@:2}" curl -s -m 10 --cacert "$ROOTS" --connect-to "::$1:" -o /dev/null -o /dev/null -w '%{http_code}\n' \
+		-H 'X-Forwarded-For: 192.0.2.7' -H 'X-Forwarded-Proto: https' {http,https}://office.example.test/ | xargs
+}
+
+test_a_container_is_no_proxy_although_its_node_is() {
+	local door inside
+	guards_begin --trusted-proxy 10.77.0.0/24,fd77::/64
+	site ann office allow=192.0.2.0/24
+	as bob network create --ipv6 both
+	as bob run -d --init --name visitor --network both -e constraint:node==n1 bb:1 sleep 600
+	inside=(nsenter -n -t "$(as bob inspect -f '{{.State.Pid}}' visitor)")
+	for door in 10.77.0.1 10.77.0.2; do
+		until_is 10 "200 200" as_proxy "$door" on 1
+	done
+	for door in 10.77.0.1 10.77.0.2 '[fd77::1]' '[fd77::2]'; do
+		until_is 20 "308 403" as_proxy "$door" "${inside[@]}"
+	done
+}
