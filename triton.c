@@ -79,6 +79,7 @@ static const struct applet applets[] = {
 	{ "volume",  tool_volume,  "move volumes between nodes, and take snapshots", volume_usage, volume_options, false },
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "door",    tool_door,    "HTTPS for your containers: routes and certificates", door_usage, door_options, false },
+	{ "user",    tool_user,    "keys with limited rights, for colleagues and CI", user_usage, user_options, false },
 	{ "accesskey", tool_accesskey, "keys for S3 clients", accesskey_usage, accesskey_options, false },
 	{ "status",  tool_status,  "what is wrong; for operators also nodes and processes", status_usage, status_options, false },
 	{ "alert",   tool_alert,   "send problems to a chat or a pager", alert_usage, alert_options, false },

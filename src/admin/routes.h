@@ -5,6 +5,7 @@
 #include "admin/admin.h"
 
 endpoint_fn admin_accesskeys, admin_accesskey_add, admin_accesskey_remove;
+endpoint_fn admin_users, admin_user_add, admin_user_remove;
 endpoint_fn admin_audit, admin_audit_ssh, admin_audit_syslog;
 endpoint_fn admin_bill, admin_prices, admin_price_set, admin_currency_set;
 endpoint_fn admin_door_enable, admin_door_disable, admin_door_certificate, admin_domains,

@@ -20,11 +20,11 @@
 #include <cpuid.h>
 #endif
 
-#define PROGRAM  "/usr/sbin/haproxy"
-#define FILE_MAX (64 << 20)
-#define REPLY_S  30
-#define UNNAMED_MAX 128 /* connections of one address that have named no site, in a busy door */
-#define HELD_MAX 1000 /* requests of an account that wait for a task */
+#define PROGRAM     "/usr/sbin/haproxy"
+#define FILE_MAX    (64 << 20)
+#define REPLY_S     30
+#define UNNAMED_MAX 128  /* connections of one address that have named no site, in a busy door */
+#define HELD_MAX    1000 /* requests of an account that wait for a task */
 
 /* Otherwise malloc returns the buffers of each burst of requests to the kernel. */
 #define KEEP_HEAP "glibc.malloc.trim_threshold=33554432"
@@ -166,17 +166,16 @@ static pid_t launch(const struct door_plan *plan, const int listeners[DOOR_LISTE
 {
 	auto_arena a = ARENA_INIT;
 	int most = (getdtablesize() - DOOR_SPARE_FILES) / 2;
-	const char *const *env =
-		ARGV(arena_printf(&a, "HTTP=%d", listeners[0]).p,
-	             arena_printf(&a, "HTTPS=%d", listeners[1]).p,
-	             arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(plan->thumbprint)).p,
-	             arena_printf(&a, "API_NAME=%.*s", STR_ARG(api_name_of(plan))).p,
-	             arena_printf(&a, "CONNECTIONS=%d", most).p,
-	             arena_printf(&a, "BUSY=%d", most / 2).p,
-	             arena_printf(&a, "UNNAMED=%d", MIN(most / 16, UNNAMED_MAX)).p,
-	             arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
-	             arena_printf(&a, "SHARE=%d", most / 16).p,
-	             arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p, glibc_tunables());
+	const char *const *env = ARGV(
+		arena_printf(&a, "HTTP=%d", listeners[0]).p,
+		arena_printf(&a, "HTTPS=%d", listeners[1]).p,
+		arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(plan->thumbprint)).p,
+		arena_printf(&a, "API_NAME=%.*s", STR_ARG(api_name_of(plan))).p,
+		arena_printf(&a, "CONNECTIONS=%d", most).p, arena_printf(&a, "BUSY=%d", most / 2).p,
+		arena_printf(&a, "UNNAMED=%d", MIN(most / 16, UNNAMED_MAX)).p,
+		arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
+		arena_printf(&a, "SHARE=%d", most / 16).p,
+		arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p, glibc_tunables());
 	struct subprocess haproxy = { ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")), env,
 		                      .keep = listeners, .keep_count = DOOR_LISTENERS };
 	pid_t pid = subprocess_start(&haproxy, e);

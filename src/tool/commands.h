@@ -38,6 +38,7 @@ int tool_storage(int argc, char **argv);
 int tool_system(int argc, char **argv);
 int tool_token(int argc, char **argv);
 int tool_usage(int argc, char **argv);
+int tool_user(int argc, char **argv);
 int tool_version(int argc, char **argv);
 int tool_volume(int argc, char **argv);
 
@@ -47,6 +48,8 @@ extern const struct option account_options[], backup_options[], restore_options[
 extern const char alert_usage[], datacenter_usage[], door_usage[], install_usage[], log_usage[], network_usage[];
 extern const struct option alert_options[], datacenter_options[], door_options[], install_options[], log_options[], network_options[];
 
+extern const char user_usage[];
+extern const struct option user_options[];
 extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], forward_usage[], fwrule_usage[], image_usage[], import_usage[];
 extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], forward_options[], fwrule_options[], image_options[], import_options[];
 

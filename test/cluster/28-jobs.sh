@@ -82,11 +82,8 @@ test_wait_fails_with_a_job_or_a_task_that_fails() {
 }
 
 test_the_page_deploys_with_a_key_that_cannot_delete() {
-	local npm=$ROOT/build/cache/cloudapi/node_modules/triton/bin/triton
-	[ -e "$npm" ] || skip "npm's triton is missing; run packaging/deps"
 	jobs_begin
 	mkdir "$C/ci" "$C/project" && cd "$C/project" || return 1
-	sed -n '/^```json/,/^```$/{/```/!p}' "$ROOT/docs/ci.md" >rbac.json
 	printf 'FROM bb:1\nCOPY migrate.sh /\nCMD ["sleep", "1000"]\n' >Dockerfile
 	echo 'cat /run/secrets/password >/data/table' >migrate.sh
 	echo sesame >password.txt
@@ -98,11 +95,6 @@ test_the_page_deploys_with_a_key_that_cannot_delete() {
 		*) at_home "$HOST" "$TRITON" "$1" --as ann "${@:2}" ;;
 		esac
 	}
-	npx() {
-		at_home "$HOST" env NODE_EXTRA_CA_CERTS="$A/ca.pem" NO_PROXY='*' no_proxy='*' SDC_ACCOUNT=ann \
-			SDC_URL=https://10.77.0.1:8443 SDC_KEY_ID="$(ssh-keygen -lf "$A/ann/line" | cut -d' ' -f2)" \
-			node "$npm" "${@:2}"
-	}
 	follow_page "$ROOT/docs/ci.md"
 	HOST=ci
 	is "$(triton service run shop_web -- sh -c 'echo /data/*')" '/data/*' "the restore undid the migration"
@@ -110,8 +102,7 @@ test_the_page_deploys_with_a_key_that_cannot_delete() {
 	refused "may not" triton volume remove-snapshot shop_data@kept
 	refused "may not" triton volume restore shop_data kept
 	refused "may not deletevolume" docker volume rm shop_data
-	refused "may not deleteservice" docker service rm shop_web
-	refused "may not getmachine" docker exec "$(docker ps -qf name=^shop_web)" true
+	refused "may not execmachine" docker exec "$(docker ps -qf name=^shop_web)" true
 	unset -f docker
 }
 

@@ -98,6 +98,7 @@ static void set_include(struct arena *a, struct strs *set, struct str item, bool
 		set->v[i] = set->v[--set->n];
 }
 
+/* Default members in a list that is not `given` join those that the role has. */
 static int membership_set(struct command_env *c, struct rbac_entry *user, struct str role,
                           const struct rbac_change *q, struct err *e)
 {
@@ -112,7 +113,7 @@ static int membership_set(struct command_env *c, struct rbac_entry *user, struct
 		return 0;
 	set_include(c->a, &user->roles, role, member);
 	set_include(c->a, &user->default_roles, role,
-	            q->default_members.given ? named : member && was_default);
+	            named || (!q->default_members.given && member && was_default));
 	if (user->roles.n > USER_ROLES_MAX)
 		return err_set(e, EINVAL, "user %.*s is already in %d roles", STR_ARG(user->name),
 		               USER_ROLES_MAX);

@@ -1,0 +1,141 @@
+/* `triton user`: keys with limited rights, for colleagues and for CI. */
+#include "model/user.h"
+#include "tool/commands.h"
+#include "tool/profile.h"
+#include "tool/request.h"
+#include "tool/verbs.h"
+
+#include <errno.h>
+
+#define ROUTE "/triton/v1/users"
+
+const char user_usage[] =
+	"usage: triton user add NAME --role ROLE --key FILE [--host NAME]...\n"
+	"       triton user list\n"
+	"       triton user remove NAME\n"
+	"\n"
+	"Gives a colleague or a CI job a key of their own to your account. `add` prints\n"
+	"what they have to type. The roles are:\n"
+	"\n"
+	"  admin      everything that a user can do, also managing users\n"
+	"  deploy     build and deploy, but delete no volume or snapshot\n"
+	"  read-only  list and inspect, and read logs and objects\n"
+	"\n"
+	"A removed user's keys stop working at once. The services that the user has\n"
+	"deployed keep running.\n";
+
+struct user_flags {
+	struct admin admin;
+	const char *role, *host;
+};
+
+const struct option user_options[] = {
+	OPTION_VALUE(user_flags, role, "role", 0, "ROLE", "admin, deploy or read-only"),
+	OPTION_VALUE(user_flags, admin.key, "key", 0, "FILE",
+	             "the user's SSH public key; - reads it from stdin"),
+	OPTION_VALUE(user_flags, host, "host", 0, "NAME",
+	             "limit the role deploy to this name at the door; may be repeated"),
+	OPTION_VALUE(user_flags, admin.owner, "account", 0, "LOGIN",
+	             "for operators: act on this account"),
+	ACCOUNT_TARGET_AT(user_flags, admin.run_dir, admin.as),
+	OPTION_SWITCH(user_flags, admin.json, "json", 0, "print JSON"),
+	OPTION_END,
+};
+
+static struct str private_key_of(struct str public_path)
+{
+	const struct str suffix = STR(".pub");
+	struct str name = str_drop(public_path, (size_t)(str_rfind(public_path, '/') + 1));
+
+	return str_ends(name, suffix) ? str_head(name, name.n - suffix.n) : STR("PRIVATE_KEY");
+}
+
+/* The address by which the caller reaches the data center is likelier to work than the node's. */
+static struct str setup_url(struct admin *c, const struct user_summary *user)
+{
+	struct profile own = { 0 };
+	struct err none;
+
+	if (!c->as || profile_load(&c->arena, c->as, &own, &none))
+		own.cloudapi = user->cloudapi;
+	return arena_printf(&c->arena, "%.*s#%.*s", STR_ARG(own.cloudapi),
+	                    STR_ARG(user->ca_fingerprint));
+}
+
+static int add(struct admin *c, struct user_request *q, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct user_summary user = { 0 };
+	struct str key = shell_quote(a, private_key_of(str_of(c->key))), url;
+
+	if (key_file_read(c, c->key, &q->key, e) ||
+	    admin_send(c, "POST", admin_query(c, STR(ROUTE), "account", c->owner),
+	               user_request_fields, q, e) ||
+	    admin_decode(c, user_summary_fields, &user, e))
+		return -1;
+	url = shell_quote(a, setup_url(c, &user));
+	admin_report(c,
+	             "User %.*s has the role %.*s. To connect with the private key, run:\n"
+	             "  triton setup -k %.*s -a %.*s %.*s\n"
+	             "  eval \"$(triton env)\"\n",
+	             STR_ARG(user.name), STR_ARG(q->role), STR_ARG(key), STR_ARG(user.account),
+	             STR_ARG(url));
+	return 0;
+}
+
+static int list(struct admin *c, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct table t = table_make(a, "NAME|ROLES|HOSTS|KEYS");
+	struct user_summaries all = { 0 };
+
+	if (admin_get_list(c, admin_query(c, STR(ROUTE), "account", c->owner), user_summary_fields,
+	                   &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		table_row(&t, all.v[i].name, strs_join(a, &all.v[i].roles, ','),
+		          strs_join(a, &all.v[i].hosts, ','), strs_join(a, &all.v[i].keys, ','));
+	admin_report_table(c, &t);
+	return 0;
+}
+
+static int remove_user(struct admin *c, const char *name, struct err *e)
+{
+	struct str target = admin_path(c, ROUTE "/", name, "");
+
+	if (admin_do(c, "DELETE", admin_query(c, target, "account", c->owner), e))
+		return -1;
+	admin_report(c, "User %s is removed, and its keys no longer work.\n", name);
+	return 0;
+}
+
+int tool_user(int argc, char **argv)
+{
+	auto_arena a = ARENA_INIT;
+	struct user_request q = { .hosts = options_take_repeated(&a, "--host", &argc, argv) };
+	struct user_flags flags = { 0 };
+	struct admin *c = &flags.admin;
+	struct err e = { 0 };
+	int words = options_parse(user_options, "user", argc, argv, &flags, &e);
+	struct str verb = words > 0 ? str_of(argv[1]) : STR("");
+	bool has_name = words == 2 && *argv[2];
+
+	if (words < 0)
+		return admin_misuse("user", e.msg);
+	if (c->owner && !*c->owner)
+		return usage_error("user", "--account cannot be empty");
+	if (str_is(verb, "add")) {
+		if (!has_name || !flags.role || !c->key)
+			return usage_error("user", "add needs one NAME, --role and --key");
+		q.name = str_of(argv[2]);
+		q.role = str_of(flags.role);
+		return admin_finish(c, "user", add(c, &q, &e), &e);
+	}
+	if (flags.role || c->key || q.hosts.n)
+		return usage_error("user", "only add takes --role, --key and --host");
+	if ((str_is(verb, "list") || str_is(verb, "ls")) && words == 1)
+		return admin_finish(c, "user", list(c, &e), &e);
+	if ((str_is(verb, "remove") || str_is(verb, "rm")) && has_name)
+		return admin_finish(c, "user", remove_user(c, argv[2], &e), &e);
+	return usage_error("user", "the subcommands are add NAME, list and remove NAME");
+}

@@ -1,0 +1,93 @@
+# shellcheck shell=bash
+# `triton user`. The page on CI is followed in test/cluster/28-jobs.sh.
+. test/e2e/lib/user.sh
+
+user() { "$TRITON" user "$@" --account me --run-dir "$RUN"; }
+users() { user list --json | jq -r '.[] | [.name, .roles[], .hosts[]] | join(":")' | xargs; }
+records() { "$TRITON" state dump --run-dir "$RUN" | grep -cE '^(user|userkey|role|policy)/me/' || :; }
+key_make() { mkdir -p "$TMP/$1" && ssh-keygen -q -t ed25519 -N '' -f "$TMP/$1/key"; }
+
+typed_by() ( # NAME COMMAND
+	triton() { "$TRITON" "$@"; }
+	cd "$TMP/$1" || exit
+	unset "${!DOCKER_@}"
+	export HOME=$PWD SHELL=/bin/sh
+	[ ! -e .triton ] || eval "$(triton env)"
+	eval "$2"
+)
+
+colleague() { # NAME FLAG...: is added, and types what the command prints
+	key_make "$1"
+	typed_by "$1" "$(user add "$@" --key "$TMP/$1/key.pub" | grep '^  ')"
+}
+
+users_begin() {
+	user_create '"CAN listmachines everything"' >/dev/null
+	trap users_end EXIT
+}
+
+users_end() {
+	local name
+	user_remove
+	for name in $(user list --json | jq -r '.[].name'); do user remove "$name"; done
+	for name in {roles,policies}/{admin,deploy,read-only}; do signed_request DELETE "/$name" '{}' || :; done
+	"$TRITON" key rm me "$(ssh-keygen -lf "$TMP/owner.pub" | cut -d' ' -f2)" --run-dir "$RUN"
+} >/dev/null 2>&1
+
+test_each_role_can_do_its_work_and_no_more() {
+	users_begin
+	colleague boss --role admin
+	colleague job --role deploy
+	colleague viewer --role read-only
+	key_make second
+	refused "may not createuser" typed_by job 'triton user add second --as me --role admin --key ../second/key.pub'
+	typed_by boss 'triton user add second --as me --role deploy --key ../second/key.pub'
+	is "$(users)" "boss:admin ci:ci job:deploy second:deploy viewer:read-only"
+
+	typed_by job 'docker volume create data'
+	typed_by job 'docker service create -d --no-resolve-image --replicas 0 --name web --mount src=data,dst=/d busybox'
+	has "$(typed_by viewer 'docker service ls')" web
+	refused "may not deleteservice" typed_by viewer 'docker service rm web'
+	refused "may not deleteuser" typed_by viewer 'triton user remove job --as me'
+	typed_by job 'docker service rm web'
+	refused "may not deletevolume" typed_by job 'docker volume rm data'
+	typed_by boss 'docker volume rm data'
+
+	typed_by boss 'triton user remove job --as me'
+	refused "no account goes with" typed_by job 'docker ps'
+}
+
+test_a_user_with_other_rules_gets_a_role_that_goes_with_it() {
+	local before
+	users_begin
+	signed_request POST /roles '{"name":"read-only","policies":["ci"]}'
+	before=$(records)
+	colleague viewer --role read-only
+	colleague job --role deploy --host Shop.example.test --host '*.staging.example.test'
+	is "$(users)" "ci:ci job:deploy-job:shop.example.test:*.staging.example.test viewer:read-only-viewer"
+	"$TRITON" account domain add me example.test --run-dir "$RUN"
+	docker rm "$(typed_by job 'docker create -l triton.http.host=a.staging.example.test busybox true')"
+	refused "may not usehostname" typed_by job 'docker create -l triton.http.host=example.test busybox true'
+	"$TRITON" account domain remove me example.test --run-dir "$RUN"
+	user remove job
+	user remove viewer
+	is "$(records)" "$before"
+}
+
+test_a_refused_user_leaves_nothing_behind() {
+	local before key=(--key "$TMP/new/key.pub")
+	users_begin
+	key_make new
+	before=$(records)
+	refused "needs one NAME, --role and --key" user add new "${key[@]}"
+	refused "use admin, deploy or read-only" user add new --role root "${key[@]}"
+	refused "only the role deploy" user add new --role admin --host example.test "${key[@]}"
+	refused "not a host name" user add new --role deploy --host '' "${key[@]}"
+	refused "not a host name" user add new --role deploy --host 'a.test and /my/*' "${key[@]}"
+	refused "private" user add new --role deploy --key "$TMP/new/key"
+	refused "already has this key" user add new --role deploy --key "$TMP/owner.pub"
+	refused "user ci already exists" user add ci --role admin "${key[@]}"
+	refused "name another with --account" "$TRITON" user add new --role admin "${key[@]}" --run-dir "$RUN"
+	refused "user new does not exist" user remove new
+	is "$(records) $(users)" "$before ci:ci"
+}
