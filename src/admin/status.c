@@ -8,6 +8,7 @@
 #include "api/problem/list.h"
 #include "base/clock.h"
 #include "model/failover.h"
+#include "model/sizing.h"
 #include "store/restored.h"
 #include "store/sealed.h"
 
@@ -15,6 +16,7 @@
 static const struct field counted_fields[] = {
 	FIELD(4, container, node, "node", 0),
 	FIELD_OBJ(12, container, resources, "resources", 0, resources_fields),
+	FIELD_OBJ(75, container, booking, "booking", 0, booking_fields),
 	FIELD(40, container, status, "status", 0),
 	FIELD_OBJ(224, container, task, "task", 0, container_task_fields),
 	FIELD_END,
@@ -27,8 +29,12 @@ static void count_containers(struct node_status *node, const struct containers *
 			continue;
 		node->containers++;
 		node->running += container_is_running(c);
-		if (c->task.retired)
+		if (c->task.retired || c->booking.released)
 			continue;
+		if (c->booking.overcommits) {
+			node->memory_given += sizing_reservation(c);
+			continue;
+		}
 		node->memory_given += c->resources.memory;
 		if (c->resources.cpu_period_us)
 			node->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;

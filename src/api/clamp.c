@@ -2,14 +2,18 @@
 #include "api/create_steps.h"
 
 #include "api/api.h"
+#include "api/handler.h"
 #include "base/size.h"
 #include "model/drbd_volume.h"
 #include "model/failover.h"
+#include "model/room.h"
 #include "model/share.h"
+#include "model/sizing.h"
 #include "model/volume_snapshot.h"
 #include "os/caps.h"
 
-#define LOG_FILES_MAX 1000
+#define LOG_FILES_MAX  1000
+#define DEFAULT_MEMORY (INT64_C(1) << 30) /* of PACKAGE_DEFAULT */
 
 void log_clamp(struct arena *a, struct log_config *log)
 {
@@ -127,6 +131,54 @@ static void volume_warnings(struct req *r, const struct container *c, const stru
 	volume_size_warn(r, m, c->node, warnings);
 }
 
+void size_warnings(struct req *r, const struct host_config *asked, const struct container *c,
+                   struct strs *warnings)
+{
+	struct node_room room = { 0 };
+	struct err ignored;
+
+	if (c->booking.overcommits && asked->memory)
+		api_get(r, key_make(&r->arena, KEY_ROOM, c->node), node_room_fields, &room,
+		        &ignored);
+	sizing_warnings(&r->arena, asked, c, (struct node_offer){ .memory = room.has.memory },
+	                warnings);
+}
+
+static struct node_offer largest_offer(struct req *r, const struct container *task)
+{
+	LIST_OF(struct node_room) rooms = { 0 };
+	struct node_offer offer = { 0 };
+	struct err ignored;
+
+	if (!task->booking.overcommits || !task->host.memory ||
+	    api_list(r, STR(KEY_ROOM "/"), node_room_fields, sizeof *rooms.v, &rooms, &ignored))
+		return offer;
+	for (size_t i = 0; i < rooms.n; i++)
+		if (rooms.v[i].has.memory > offer.memory)
+			offer.memory = rooms.v[i].has.memory;
+	return offer;
+}
+
+void template_size(struct req *r, struct container *template, struct strs *warnings)
+{
+	struct container task = *template;
+	struct packages packages = { 0 };
+	struct err ignored; /* the command refuses such a service */
+
+	if (api_list(r, STR(KEY_PACKAGE "/"), package_fields, sizeof *packages.v, &packages,
+	             &ignored) ||
+	    sizing_resources(&r->arena, &packages, &task, &task.resources, &ignored))
+		return;
+	if (who(r)->account)
+		sizing_follow_grant(&task, who(r)->account);
+	/* The leader would raise the package by itself, but the hashes of stored templates include
+	 * this. */
+	if (!task.booking.overcommits && !task.host.memory &&
+	    task.host.memory_reservation > DEFAULT_MEMORY)
+		template->host.memory = task.host.memory_reservation;
+	sizing_warnings(&r->arena, &task.host, &task, largest_offer(r, &task), warnings);
+}
+
 void clamp_warnings(struct req *r, const struct host_config *asked, const struct container *c,
                     struct strs *warnings)
 {
@@ -138,6 +190,7 @@ void clamp_warnings(struct req *r, const struct host_config *asked, const struct
 
 	log_warnings(a, &asked->log_config.config, &c->host.log_config.config, warnings);
 	inert_warnings(a, asked, warnings);
+	size_warnings(r, asked, c, warnings);
 	for (size_t i = 0; i < c->mounts.n; i++)
 		volume_warnings(r, c, &c->mounts.v[i], warnings);
 	if ((!limits.n && !volume.n && !c->nesting) ||

@@ -129,7 +129,7 @@ void container_warnings(struct req *r, struct str node, const struct host_config
 	if ((!swappiness && !oom && h->memory_reservation <= 0) ||
 	    api_on(r, node, OP_NODE_INFO, NULL, NULL, node_info_fields, &ni, NULL, 0, NULL, NULL, 2000, &ignored))
 		return;
-	if (h->memory_reservation > 0 && ni.no_soft_limit)
+	if (h->memory_reservation > 0 && ni.no_soft_limit && !(who(r)->account && who(r)->account->overcommit))
 		strs_add(&r->arena, warnings, STR("--memory-reservation has no effect: the node's kernel has it only with control groups of version 2"));
 	if (!str_is(ni.cgroup_version, "2"))
 		return;

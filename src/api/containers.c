@@ -3,6 +3,7 @@
 #include "api/create_steps.h"
 
 #include "api/create.h"
+#include "api/create_steps.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "model/failover.h"
@@ -311,6 +312,7 @@ int api_container_update(struct req *r, const struct container *c, const struct 
 {
 	struct container_update in = { .host = *host };
 	auto_view t = { 0 };
+	struct container updated = { 0 };
 	int64_t cpus;
 
 	if (api_view(r, &t, e))
@@ -322,6 +324,8 @@ int api_container_update(struct req *r, const struct container *c, const struct 
 	in.id = c->id;
 	if (update_apply(r, c, &in, e))
 		return -1;
+	if (named_container(r, c->id, &updated, &(struct err){ 0 }) == 0)
+		size_warnings(r, &in.host, &updated, warnings);
 	container_warnings(r, c->node, &(struct host_config){ .memory_reservation = in.host.memory_reservation,
 		.cpu_count = in.host.cpu_count, .cpu_percent = in.host.cpu_percent }, warnings);
 	return 0;

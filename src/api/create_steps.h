@@ -44,6 +44,13 @@ void log_clamp(struct arena *a, struct log_config *log);
 void clamp_warnings(struct req *r, const struct host_config *asked, const struct container *c,
                     struct strs *warnings);
 
+/* Those about its package. */
+void size_warnings(struct req *r, const struct host_config *asked, const struct container *c,
+                   struct strs *warnings);
+
+/* The same for the template of a service, in which a large reservation becomes the limit. */
+void template_size(struct req *r, struct container *template, struct strs *warnings);
+
 /* One of those: a volume's size holds only with disk quotas. `node` is asked if the volume has no
  * home yet. */
 void volume_size_warn(struct req *r, const struct mount_point *m, struct str node,

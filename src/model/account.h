@@ -14,7 +14,7 @@ struct account {
 	struct str login;
 	bool       operator_;                         /* may use host-level powers (design.md section 5) */
 	bool       disabled;                          /* keys are refused, containers keep running */
-	bool       net_admin, nesting;                /* grants (model/grant.h) */
+	bool       net_admin, nesting, overcommit;    /* grants (model/grant.h) */
 	struct field_time created;
 	struct field_time updated;                    /* of the next two; 0: never */
 	struct pairs contact;                         /* CloudAPI's email, companyName... */

@@ -190,6 +190,14 @@ const struct field resources_fields[] = {
 	FIELD_END
 };
 
+const struct field booking_fields[] = {
+	FIELD(1, booking, overcommits, "overcommits", 0),
+	FIELD(2, booking, may_borrow,  "may_borrow",  0),
+	FIELD(3, booking, disk,        "disk",        0),
+	FIELD(4, booking, released,    "released",    0),
+	FIELD_END
+};
+
 const struct field endpoint_settings_fields[] = {
 	FIELD(1,  endpoint_settings, network,     "network",     0),
 	FIELD(2,  endpoint_settings, network_id,  "network_id",  0),
@@ -356,6 +364,7 @@ const struct field container_fields[] = {
 	FIELD(121, container, author,         "author",          FIELD_OMIT_EMPTY),
 	FIELD_OBJ(240, container, vm,        "vm",        0, vm_settings_fields),
 	FIELD_OBJ(72, container, former,      "former",          0, resources_fields),
+	FIELD_OBJ(75, container, booking,     "booking",         FIELD_OMIT_EMPTY, booking_fields),
 	FIELD(73, container, updated,         "updated",         0),
 	FIELD(74, container, disk_most,       "disk_most",       0),
 	FIELD(250, container, named_image,    "named_image",     FIELD_OMIT_EMPTY),

@@ -133,6 +133,14 @@ struct resources {
 };
 extern const struct field resources_fields[];
 
+struct booking {                                      /* how it counts on its node (model/sizing.h, store/booking.h) */
+	bool    overcommits;                          /* its account had that grant at its creation or last start */
+	bool    may_borrow;                           /* and no limit of memory */
+	int64_t disk;                                 /* bytes that it has in place of its package's disk; or 0 */
+	bool    released;                             /* it holds no room until it is started */
+};
+extern const struct field booking_fields[];
+
 struct endpoint_settings {                            /* one network the container is on */
 	struct str  network;                          /* network's name; element key for JSON maps */
 	struct str  network_id, endpoint_id;
@@ -255,6 +263,7 @@ struct container {
 	struct strs args;
 	struct resources           resources;
 	struct resources           former;            /* with more memory: an update from them may not have reached its processes. Else 0 */
+	struct booking             booking;
 	int64_t     disk_most;                        /* bytes: the largest disk that it had before an update; its files may still take that */
 	int64_t     updated;                          /* revision of the last update */
 	struct endpoints_settings  endpoints;         /* empty with network none and host */
@@ -302,7 +311,7 @@ struct container {
 	struct str  net_error;                        /* why the last connect failed, or "" */
 	int64_t     pid, exit_code;
 	bool        oom_killed;
-	struct str  oom_reason;                       /* if its node killed it for memory, not the kernel */
+	struct str  oom_reason;                       /* if it was not killed at its package's limit */
 	struct str  error;                            /* why the last start failed: one sentence */
 	int64_t     error_code;                       /* errno of it */
 	struct field_time started, finished;

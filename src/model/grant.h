@@ -1,16 +1,18 @@
 /* Grants: what an operator allows an ordinary account beyond the default, all of it inside the
  * container's own namespaces. net-admin gives NET_ADMIN, /dev/net/tun and more sysctls. nesting
- * gives that and what a container runtime needs (runtime/nesting.h). */
+ * gives that and what a container runtime needs (runtime/nesting.h). overcommit is about sizes
+ * instead: see model/sizing.h. */
 #ifndef MODEL_GRANT_H
 #define MODEL_GRANT_H
 
 #include "model/account.h"
 #include "model/container.h"
 
-#define GRANT_NET_ADMIN "net-admin"
-#define GRANT_NESTING   "nesting"
-#define TUN_DEVICE      "/dev/net/tun"
-#define FUSE_DEVICE     "/dev/fuse"
+#define GRANT_NET_ADMIN  "net-admin"
+#define GRANT_NESTING    "nesting"
+#define GRANT_OVERCOMMIT "overcommit"
+#define TUN_DEVICE       "/dev/net/tun"
+#define FUSE_DEVICE      "/dev/fuse"
 
 struct grant_change {
 	struct str login, grant;

@@ -239,6 +239,7 @@ const struct field stats_reply_fields[] = {
 	FIELD_LIST(21, stats_reply, nets,         "nets",              0, net_stats_fields, struct net_stats),
 	FIELD_LIST(22, stats_reply, disks,        "disks",             0, disk_stats_fields, struct disk_stats),
 	FIELD_LIST(23, stats_reply, memory_parts, "memory_parts",      0, stat_part_fields, struct stat_part),
+	FIELD_LIST(24, stats_reply, per_cpu,      "per_cpu",           0, stat_part_fields, struct stat_part),
 	FIELD_END
 };
 

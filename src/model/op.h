@@ -229,6 +229,7 @@ struct stats_reply {
 	uint64_t memory, memory_max, memory_limit, inactive_file, pids, pids_limit, failcnt;
 	struct net_stats_list nets;
 	struct disk_stats_list disks;
+	struct stat_parts per_cpu;                    /* ns on each CPU, without names; only with cgroup v1 */
 	struct stat_parts memory_parts;               /* bytes, by the names of this kernel's memory.stat */
 };
 extern const struct field stats_reply_fields[];

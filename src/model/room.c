@@ -17,11 +17,13 @@ const struct field node_room_fields[] = {
 	FIELD(7, node_room, lost,        "lost",       0),
 	FIELD(8, node_room, lost_since,  "lost_since", FIELD_OMIT_EMPTY),
 	FIELD(112, node_room, disk_free, "disk_free",  FIELD_OMIT_EMPTY),
+	FIELD(75, node_room, memory_used, "memory_used", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(node_room, unknown),
 	FIELD_END
 };
 
 const struct field disk_report_fields[] = {
 	FIELD(1, disk_report, free, "free", 0),
+	FIELD(2, disk_report, memory_used, "memory_used", 0),
 	FIELD_END
 };

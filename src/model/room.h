@@ -17,15 +17,18 @@ struct node_room {
 	int64_t        containers;
 	bool           drained, lost;                 /* as struct node says; then it is in no list of candidates */
 	struct field_time lost_since;                 /* while it is lost, its containers are billed up to this time */
-	int64_t        disk_free;                     /* as struct disk_report */
+	int64_t        disk_free, memory_used;        /* as struct disk_report */
 	struct str     unknown;
 };
 extern const struct field node_room_fields[];
 
 #define DISK_PLENTY (16ll << 30)                      /* free bytes: of more, the leader need not hear */
 
-/* CMD_NODE_DISK: what is really free on a node's disk, which the promises above do not tell. */
-struct disk_report { int64_t free; };                 /* bytes, at least 1; 0: plenty */
+/* CMD_NODE_DISK: what is really free on a node's disk and used of its memory, which the promises above do not tell. */
+struct disk_report {
+	int64_t free;                                 /* bytes, at least 1; 0: plenty */
+	int64_t memory_used;                          /* bytes of what the node offers to containers */
+};
 extern const struct field disk_report_fields[];
 
 #endif

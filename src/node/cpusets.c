@@ -9,6 +9,7 @@
 #include "model/vm.h"
 #include "node/child.h"
 #include "node/image/parts.h"
+#include "node/offer.h"
 #include "os/cgroup/cpuset.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -37,7 +38,7 @@ static struct {
 /* 0 if its CPUs are not ours to choose. */
 static int cpus_wanted(const struct container *c)
 {
-	const struct resources *r = &c->resources;
+	const struct resources limits = offer_limits(c), *r = &limits;
 	int64_t count = CPUS_MAX;
 
 	if (c->host.privileged || r->cpuset_cpus.n || build_step_has_all_cpus(c->id))

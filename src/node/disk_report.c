@@ -3,25 +3,28 @@
 #include "base/version.h"
 #include "model/keys.h"
 #include "model/room.h"
+#include "node/offer.h"
 #include "node/report.h"
+#include "os/machine.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
 
-#define LOOK_MS     2000
-#define CHANGE_PART 4 /* each report is an entry of the log, so smaller changes are not sent */
-#define CHANGE_MIN  (1 << 20)
-#define UNKNOWN     (-1)
+#define LOOK_MS           2000
+#define CHANGE_PART       4 /* each report is an entry of the log, so smaller changes are not sent */
+#define CHANGE_MIN        (1 << 20)
+#define MEMORY_CHANGE_MIN (64 << 20)
+#define UNKNOWN           (-1)
 
 static struct {
 	struct node_role *node;
 	struct loop_timer timer;
-	int64_t told; /* what the leader has, as in struct disk_report; or UNKNOWN */
+	struct disk_report told; /* what the leader has; or `free` is UNKNOWN */
 	bool sending;
 } self;
 
-static int64_t measure(const struct node_role *n)
+static int64_t disk_free(const struct node_role *n)
 {
 	struct statvfs fs;
 	uint64_t bytes;
@@ -32,15 +35,31 @@ static int64_t measure(const struct node_role *n)
 	return bytes >= DISK_PLENTY ? 0 : MAX((int64_t)bytes, 1);
 }
 
-static bool is_news(int64_t free)
+/* What the containers hold. Other programs count once they make memory short. */
+static int64_t memory_used(struct node_role *n)
 {
-	int64_t was = self.told ?: DISK_PLENTY, is = free ?: DISK_PLENTY;
+	int64_t offer = offer_of_node().memory, available = machine_memory_available(), used = 0;
+	struct cgroup_stats all;
 
-	return self.told == UNKNOWN || llabs(is - was) > MAX(was / CHANGE_PART, CHANGE_MIN);
+	if (n->locals.n && cgroup_read_usage(&n->rt.cgroups, ".", &all, NULL) == 0)
+		used = cgroup_memory_held(&all);
+	if (available && available < offer / 2)
+		used = MAX(used, offer - available);
+	return MIN(used, offer);
+}
+
+static bool is_news(const struct disk_report *now)
+{
+	int64_t was = self.told.free ?: DISK_PLENTY, is = now->free ?: DISK_PLENTY;
+	int64_t used = self.told.memory_used, unused = offer_of_node().memory - used;
+
+	return self.told.free == UNKNOWN || llabs(is - was) > MAX(was / CHANGE_PART, CHANGE_MIN) ||
+	       llabs(now->memory_used - used) >
+	               MAX(MIN(used, unused) / CHANGE_PART, MEMORY_CHANGE_MIN);
 }
 
 /* Returns whether the leader takes reports. It may still have one from before a restart. */
-static bool state_read(struct node_role *n)
+static bool state_read(struct node_role *n, struct disk_report *report)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
@@ -50,7 +69,9 @@ static bool state_read(struct node_role *n)
 	if (view_begin(n->view, &t, NULL) || view_cluster(&t, &a, &dc, NULL) != 1)
 		return false;
 	if (view_get(&t, &a, key_make(&a, KEY_ROOM, n->id), node_room_fields, &room, NULL) == 1)
-		self.told = room.disk_free;
+		self.told = (struct disk_report){ room.disk_free, room.memory_used };
+	if (dc.records < RECORDS_OVERCOMMIT)
+		report->memory_used = self.told.memory_used;
 	return dc.records >= RECORDS_FAULT_REPORTS;
 }
 
@@ -60,20 +81,20 @@ static void sent(void *ctx, const struct err *e, struct str payload)
 	(void)payload;
 	self.sending = false;
 	if (e)
-		self.told = UNKNOWN;
+		self.told.free = UNKNOWN;
 }
 
 static void look(struct loop_timer *timer)
 {
 	struct node_role *n = self.node;
-	struct disk_report report = { measure(n) };
+	struct disk_report report = { disk_free(n), memory_used(n) };
 
 	loop_after(&n->loop, timer, LOOK_MS);
-	if (!n->registered || self.sending || !is_news(report.free))
+	if (!n->registered || self.sending || !is_news(&report))
 		return;
-	if (!state_read(n) || !is_news(report.free))
+	if (!state_read(n, &report) || !is_news(&report))
 		return;
-	self.told = report.free;
+	self.told = report;
 	self.sending = true;
 	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_DISK, disk_report_fields, &report, sent,
 	             NULL);
@@ -82,7 +103,7 @@ static void look(struct loop_timer *timer)
 void disk_report_start(struct node_role *n)
 {
 	self.node = n;
-	self.told = UNKNOWN;
+	self.told.free = UNKNOWN;
 	self.timer.fire = look;
 	loop_after(&n->loop, &self.timer, LOOK_MS);
 }

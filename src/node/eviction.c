@@ -3,25 +3,35 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map_values.h"
+#include "model/door.h"
 #include "model/oom.h"
 #include "node/child.h"
+#include "node/offer.h"
 #include "node/stop.h"
 #include "os/fd.h"
 #include "os/machine.h"
+#include "os/path.h"
 #include "os/proc.h"
 #include "sched/eviction.h"
+#include "sched/place.h"
 
-#define LOW_PART     8 /* of the machine's memory, by default */
-#define LOOK_MS      1000
-#define LOOK_SOON_MS 100
-#define FILL_PER_MS  (4 << 20) /* how fast memory can go, for deciding when to look again */
-#define MEASURE_MS   5000      /* for one container */
-#define STUCK_MS     60000
-#define REST_FACTOR  20 /* times as long as a measurement that found nobody */
+#include <fcntl.h>
+
+#define LOW_PART       8     /* of the machine's memory, by default */
+#define EXHAUSTED_PART 4     /* of the node's own reserve, or of --low-memory */
+#define DYING_MS       10000 /* that a killed container may take to free its memory */
+#define LOOK_MS        1000
+#define LOOK_SOON_MS   100
+#define FILL_PER_MS    (4 << 20) /* how fast memory can go, for deciding when to look again */
+#define MEASURE_MS     5000      /* for one container */
+#define STUCK_MS       60000
+#define REST_FACTOR    20 /* times as long as a measurement that found nobody */
+
+DEFINE_LIST(running, const struct local *);
 
 struct verdict {
 	char id[64];
-	int64_t gen;
+	int64_t pid; /* of its init, which tells this run from the next */
 	struct eviction_cause cause;
 };
 
@@ -30,10 +40,27 @@ static struct {
 	struct loop_timer timer;
 	struct loop_watch result; /* fd -1: no child */
 	int child;                /* its pidfd */
-	int64_t low_bytes;
+	int64_t low_bytes, exhausted_bytes;
+	int64_t killed_ms;
 	int64_t began_ms, began_available; /* of the last measurement */
 	int64_t rest_ms;                   /* until then, only a worse shortage starts another */
 } watcher = { .result.fd = -1, .child = -1 };
+
+/* Is memory exhausted where containers overcommit, and is none about to be freed? */
+static bool needs_victim(int64_t available)
+{
+	bool overcommitted = false, just_killed = clock_mono_ms() - watcher.killed_ms < DYING_MS;
+	const struct local *l;
+
+	if (!available || available + machine_swap_free() >= watcher.exhausted_bytes)
+		return false;
+	for (size_t at = 0; (l = map_next_value(&watcher.node->locals, &at));) {
+		if (just_killed && l->evicted.limit && (l->phase == RUNNING || l->phase == ENDING))
+			return false;
+		overcommitted |= l->phase == RUNNING && l->rec.booking.overcommits;
+	}
+	return overcommitted;
+}
 
 /* --- the child --- */
 
@@ -50,7 +77,7 @@ static int measure(struct arena *a, const struct local *l, struct eviction_candi
 	if (cgroup_read_usage(groups, group, &stats, NULL) ||
 	    cgroup_pids(a, groups, group, &pids, &npids, NULL)) /* it has exited */
 		return 0;
-	out->limit = l->rec.resources.memory;
+	out->limit = offer_limits(&l->rec).memory;
 	out->charged_shared = (int64_t)(stats.shmem + stats.swap);
 	uncharged_of_processes(a, pids, npids, clock_mono_ms() + MEASURE_MS, &out->holds);
 	return cgroup_has(groups, group, (pid_t)l->pid)
@@ -58,40 +85,94 @@ static int measure(struct arena *a, const struct local *l, struct eviction_candi
 	               : 0;
 }
 
+static void verdict_against(struct verdict *v, const struct local *l, struct eviction_cause cause)
+{
+	memcpy(v->id, l->id.p, sizeof v->id);
+	v->pid = l->pid;
+	v->cause = cause;
+	v->cause.limit = offer_limits(&l->rec).memory;
+}
+
+static int judge_uncharged(struct arena *a, const struct running *running, struct verdict *v,
+                           struct err *e)
+{
+	struct eviction_candidate *all = arena_new_n(a, struct eviction_candidate, running->n);
+	const struct eviction_candidate *worst;
+
+	for (size_t i = 0; i < running->n; i++)
+		if (measure(a, running->v[i], &all[i], e))
+			return -1;
+	worst = eviction_choose(all, running->n);
+	if (worst)
+		verdict_against(v, running->v[worst - all],
+		                (struct eviction_cause){ .locks = worst->holds.lock_bytes,
+		                                         .sockets = worst->holds.socket_bytes,
+		                                         .shared = worst->shared_bytes });
+	return 0;
+}
+
+static struct memory_user memory_user_of(struct arena *a, const struct local *l)
+{
+	const struct container *c = &l->rec;
+	struct place_need need = place_need_of(c);
+	struct memory_user u = { CLAIM_STATED, .reserved = need.size.memory };
+	struct cgroup_stats stats;
+
+	if (!c->host.memory && pairs_get(&c->config.labels, STR(LABEL_BUILD)))
+		u = (struct memory_user){ .claim = CLAIM_BUILD_STEP };
+	else if (c->booking.overcommits)
+		u.claim = CLAIM_OVERCOMMIT;
+	else if (need.elastic && !container_is_door(c))
+		u.claim = CLAIM_DEFAULT;
+	if (cgroup_read_usage(&l->n->rt.cgroups, arena_cstr(a, l->id), &stats, NULL) == 0)
+		u.used = cgroup_memory_held(&stats);
+	if (need.elastic && container_is_door(c))
+		u.reserved = u.used;
+	return u;
+}
+
+static void judge_overcommitted(struct arena *a, const struct running *running, struct verdict *v)
+{
+	struct memory_user *all = arena_new_n(a, struct memory_user, running->n);
+	const struct memory_user *worst;
+
+	for (size_t i = 0; i < running->n; i++)
+		all[i] = memory_user_of(a, running->v[i]);
+	worst = eviction_choose_overcommitted(all, running->n, offer_of_node().memory);
+	if (worst)
+		verdict_against(v, running->v[worst - all],
+		                (struct eviction_cause){ .used = worst->used,
+		                                         .reserved = worst->reserved });
+}
+
 static int judge(const struct node_role *n, int out, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct eviction_candidate *all = arena_new_n(&a, struct eviction_candidate, n->locals.n);
-	const struct local **locals = arena_new_n(&a, const struct local *, n->locals.n);
-	const struct eviction_candidate *worst;
+	struct running running = { arena_new_n(&a, const struct local *, n->locals.n), 0 };
 	struct verdict v = { 0 };
-	size_t at = 0, count = 0;
 	const struct local *l;
 
-	while ((l = map_next_value(&n->locals, &at))) {
-		locals[count] = l;
-		if (l->phase == RUNNING && !l->kill_sent && l->id.n == sizeof v.id &&
-		    measure(&a, l, &all[count++], e))
-			return -1;
-	}
-	worst = eviction_choose(all, count);
-	if (!worst)
-		return 0;
-	memcpy(v.id, locals[worst - all]->id.p, sizeof v.id);
-	v.gen = locals[worst - all]->gen;
-	v.cause = (struct eviction_cause){ worst->limit, worst->holds.lock_bytes,
-		                           worst->holds.socket_bytes, worst->shared_bytes };
-	return fd_write_all(out, &v, sizeof v) ? err_sys(e, "write") : 0;
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));)
+		if (l->phase == RUNNING && !l->kill_sent && l->id.n == sizeof v.id)
+			running.v[running.n++] = l;
+	if (judge_uncharged(&a, &running, &v, e))
+		return -1;
+	if (!v.cause.limit && needs_victim(machine_memory_available()))
+		judge_overcommitted(&a, &running, &v);
+	return v.cause.limit && fd_write_all(out, &v, sizeof v) ? err_sys(e, "write") : 0;
 }
 
 /* --- the node role --- */
 
-struct str eviction_reason(struct arena *a, const struct local *l)
+static struct str reason_of(struct arena *a, const struct eviction_cause *c)
 {
-	const struct eviction_cause *c = &l->evicted;
-
-	if (!c->limit)
-		return STR_NONE;
+	if (c->used)
+		return arena_printf(
+			a,
+			"out of memory: the node ran short and killed this container, which used "
+			"%lld MiB and had reserved %lld MiB. Run less on the node, or protect it "
+			"with --memory-reservation (mem_reservation in Compose)",
+			(long long)(c->used >> 20), (long long)(c->reserved >> 20));
 	return arena_printf(
 		a,
 		"out of memory: the node ran short and killed this container, which held "
@@ -101,17 +182,55 @@ struct str eviction_reason(struct arena *a, const struct local *l)
 		(long long)(c->shared >> 20), oom_size(a, c->limit).p);
 }
 
+static int container_dir(const struct local *l)
+{
+	auto_arena a = ARENA_INIT;
+
+	return path_open(l->n->rt.data, arena_printf(&a, "containers/%.*s", STR_ARG(l->id)).p,
+	                 O_PATH | O_DIRECTORY, 0, NULL);
+}
+
+struct str eviction_exit_reason(struct arena *a, const struct local *l,
+                                const struct runtime_event *exit)
+{
+	if (l->evicted.limit) {
+		auto_fd dir = container_dir(l);
+
+		unlinkat(dir, RUNTIME_KILL_NOTICE, 0); /* if it came too late for the shim */
+		return reason_of(a, &l->evicted);
+	}
+	if (exit->node_was_short)
+		return STR(OOM_NODE_WAS_SHORT);
+	if (exit->oom_killed && offer_is_its_limit(&l->rec))
+		return oom_message_whole_node(a, offer_of_node().memory);
+	return STR_NONE;
+}
+
 static void evict(const struct verdict *v)
 {
 	struct local *l = map_get(&watcher.node->locals, str_make(v->id, sizeof v->id));
+	auto_arena a = ARENA_INIT;
+	auto_fd dir = -1;
 
-	if (!l || l->phase != RUNNING || l->gen != v->gen)
+	if (!l || l->phase != RUNNING || l->pid != v->pid)
 		return;
-	log_warn("the node is short of memory: killing a container that holds uncharged memory",
-	         L("id", l->id), L("account", l->account), L("limit", v->cause.limit),
-	         L("locks", v->cause.locks), L("sockets", v->cause.sockets),
-	         L("shared", v->cause.shared), L("available", watcher.began_available));
+	if (v->cause.used && !needs_victim(machine_memory_available()))
+		return; /* the kernel has acted meanwhile */
+	if (v->cause.used)
+		log_warn("the node is out of memory: killing a container that is above its "
+		         "reservation",
+		         L("id", l->id), L("container", l->rec.name), L("account", l->account),
+		         L("used", v->cause.used), L("reserved", v->cause.reserved));
+	else
+		log_warn("the node is short of memory: killing a container that holds uncharged "
+		         "memory",
+		         L("id", l->id), L("account", l->account), L("limit", v->cause.limit),
+		         L("locks", v->cause.locks), L("sockets", v->cause.sockets),
+		         L("shared", v->cause.shared), L("available", watcher.began_available));
 	l->evicted = v->cause;
+	watcher.killed_ms = clock_mono_ms();
+	dir = container_dir(l);
+	path_write(dir, RUNTIME_KILL_NOTICE, reason_of(&a, &v->cause), 0600, false, NULL);
 	stop_kill(l);
 }
 
@@ -162,6 +281,7 @@ static void look(struct loop_timer *t)
 	int64_t available = machine_memory_available(), now = clock_mono_ms();
 	int64_t wait_ms = (available - watcher.low_bytes) / FILL_PER_MS;
 	bool worse = available < watcher.began_available - watcher.began_available / 8;
+	bool urgent = now - watcher.began_ms >= LOOK_MS && needs_victim(available);
 
 	loop_after(&watcher.node->loop, t,
 	           !available || wait_ms > LOOK_MS ? LOOK_MS
@@ -170,15 +290,17 @@ static void look(struct loop_timer *t)
 	if (watcher.result.fd >= 0 && now - watcher.began_ms > STUCK_MS)
 		end_child();
 	if (available && available < watcher.low_bytes && watcher.node->locals.n &&
-	    watcher.result.fd < 0 && (now >= watcher.rest_ms || worse))
+	    watcher.result.fd < 0 && (now >= watcher.rest_ms || worse || urgent))
 		start_child(available);
 }
 
 void eviction_open(struct node_role *n, int64_t low_bytes)
 {
 	watcher.node = n;
-	watcher.low_bytes =
-		low_bytes >= 0 ? low_bytes : sysconf(_SC_PHYS_PAGES) * getpagesize() / LOW_PART;
+	watcher.low_bytes = low_bytes >= 0 ? low_bytes : machine_memory() / LOW_PART;
+	watcher.exhausted_bytes =
+		(low_bytes >= 0 ? low_bytes : place_memory_reserve(machine_memory())) /
+		EXHAUSTED_PART;
 	watcher.timer.fire = look;
 	watcher.result.ready = on_result;
 	if (watcher.low_bytes)

@@ -204,7 +204,7 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 {
 	auto_arena a = ARENA_INIT;
 	struct node_report r = { .id = l->id, .account = l->account, .exited = true, .gen = ev->gen, .exit_code = ev->exit_code,
-		.oom_killed = ev->oom_killed || l->evicted.limit, .error = eviction_reason(&a, l), .overdue = l->overdue, .unseen = !seen, .finished = ev->time };
+		.oom_killed = ev->oom_killed || l->evicted.limit, .error = eviction_exit_reason(&a, l, ev), .overdue = l->overdue, .unseen = !seen, .finished = ev->time };
 
 	l->phase = ENDING;
 	list_remove(&l->not_running);

@@ -120,7 +120,7 @@ struct unpack_progress {                              /* node/initial_files.c */
 	struct err  failure;
 };
 
-struct eviction_cause { int64_t limit, locks, sockets, shared; }; /* bytes; node/eviction.c */
+struct eviction_cause { int64_t limit, locks, sockets, shared, used, reserved; }; /* bytes; node/eviction.c */
 
 struct lingering { int64_t since_ms, next_ms; };         /* monotonic; node/linger.c */
 

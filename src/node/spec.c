@@ -11,6 +11,7 @@
 #include "model/vm.h"
 #include "node/net/etc.h"
 #include "node/life.h"
+#include "node/offer.h"
 #include "os/caps.h"
 #include "os/ns.h"
 #include "runtime/guest.h"
@@ -216,13 +217,13 @@ static void io_limits(struct arena *a, const struct host_config *h, int64_t io_w
 
 void spec_limits(struct arena *a, const struct container *c, struct runtime_spec *s)
 {
-	const struct resources *r = &c->resources;
+	const struct resources limits = offer_limits(c), *r = &limits;
 	struct ulimits ulimits = host_ulimits(a, &c->host);
 
 	s->memory = r->memory + vm_overhead(c, r);
 	s->swap = r->swap;
 	if (!pairs_get(&c->config.labels, STR(LABEL_BUILD))) /* the builder has its own words */
-		s->oom_notice = oom_message(a, c);
+		s->oom_notice = offer_is_its_limit(c) ? oom_message_whole_node(a, r->memory) : oom_message(a, c);
 	s->memory_reservation = r->memory_reservation;
 	if (!str_to_i64(c->host.memory_swappiness.json, &s->swappiness))
 		s->swappiness = -1;                   /* null or absent */
@@ -412,7 +413,7 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 		.caps = spec_caps(c), .seccomp = spec_seccomp(c), .profile = c->seccomp, .no_new_privs = spec_no_new_privs(&c->host),
 		.limit_sockets = c->net_admin || c->nesting,
 		.privileged = c->host.privileged, .masked_paths = c->host.masked_paths, .readonly_paths = c->host.readonly_paths,
-		.sysctls = c->host.sysctls, .oom_score_adj = c->host.oom_score_adj, .net = str_is(c->host.network_mode, "host") ? NET_HOST : NET_OWN,
+		.sysctls = c->host.sysctls, .oom_score_adj = offer_oom_score(c), .net = str_is(c->host.network_mode, "host") ? NET_HOST : NET_OWN,
 		.pid_host = str_is(c->host.pid_mode, "host"), .uts_host = str_is(c->host.uts_mode, "host"),
 		.ipc_host = str_is(c->host.ipc_mode, "host"), .no_shm = str_is(c->host.ipc_mode, "none"),
 		.cgroup_host = str_is(c->host.cgroupns_mode, "host"), .device_rules = c->host.device_cgroup_rules, .init = str_is(c->host.init.json, "true"),

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
+#include <sys/sysinfo.h>
 #include <sys/utsname.h>
 
 #define FILES "fs/"
@@ -176,5 +178,28 @@ int64_t machine_memory_available(void)
 	char text[256] = "";
 	const char *at = fd >= 0 && read(fd, text, sizeof text - 1) > 0 ? strstr(text, name) : NULL;
 
-	return at ? strtoll(at + sizeof name - 1, NULL, 10) * 1024 : 0;
+	return at ? MAX(strtoll(at + sizeof name - 1, NULL, 10) * 1024, 1) : 0;
+}
+
+int64_t machine_memory(void)
+{
+	struct sysinfo info;
+
+	return sysinfo(&info) ? 0 : (int64_t)info.totalram * info.mem_unit;
+}
+
+int64_t machine_swap_free(void)
+{
+	struct sysinfo info;
+
+	return sysinfo(&info) ? 0 : (int64_t)info.freeswap * info.mem_unit;
+}
+
+int64_t machine_tasks_max(void)
+{
+	auto_fd pid_max = open("/proc/sys/kernel/pid_max", O_RDONLY | O_CLOEXEC);
+	auto_fd threads_max = open("/proc/sys/kernel/threads-max", O_RDONLY | O_CLOEXEC);
+	int64_t pids, threads;
+
+	return numbers_in(pid_max, &pids, 1) && numbers_in(threads_max, &threads, 1) ? MIN(pids, threads) : 0;
 }

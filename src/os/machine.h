@@ -12,6 +12,9 @@ uint32_t machine_kernel(void);                        /* its release: major << 1
 
 /* Bytes that can be allocated without swapping, reclaimable caches included (MemAvailable). 0: unknown. */
 int64_t machine_memory_available(void);
+int64_t machine_memory(void);                         /* bytes, as the next */
+int64_t machine_swap_free(void);
+int64_t machine_tasks_max(void);                      /* processes and threads that the kernel allows; 0: unknown */
 
 /* Raise the ends of those counts that one container could take up for all others, by default with a single call. What a container takes of them
  * costs memory that its control group counts, so that is its limit. Never lowers one; what this machine does not have or let change stays: those of

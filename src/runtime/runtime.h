@@ -188,12 +188,14 @@ enum event_kind { EVENT_STARTED = 1, EVENT_FAILED, EVENT_EXIT, EVENT_EXEC_EXIT,
 	EVENT_DETACH,                                 /* a client left by the detach keys, and its process goes on */
 	EVENT_HELPER_GONE };                          /* probes wait for SHIM_STAND_IN */
 
+#define RUNTIME_KILL_NOTICE "kill-notice"             /* in containers/<id>: why the node kills it, for attached clients */
+
 struct runtime_event {
 	uint32_t   kind;
 	struct str id, exec;                          /* container; exec id for EXEC_EXIT and, of an exec, DETACH */
 	int64_t    gen, pid;
 	int64_t    exit_code;                         /* FAILED: 126, 127 or 128 as Docker's ExitCode of a failed start */
-	bool       oom_killed;
+	bool       oom_killed, node_was_short;        /* the second: the kernel killed below the container's limit */
 	struct field_time time;
 	int64_t    error_code;                        /* FAILED: errno */
 	struct str error;                             /* FAILED: one sentence in Docker's words */

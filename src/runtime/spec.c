@@ -104,6 +104,7 @@ const struct field runtime_event_fields[] = {
 	FIELD_OBJ(11, runtime_event, health, "health", 0, health_fields),
 	FIELD(12, runtime_event, news, "news", 0),
 	FIELD_OBJ(13, runtime_event, used, "used", 0, run_figures_fields),
+	FIELD(14, runtime_event, node_was_short, "node_was_short", 0),
 	FIELD_END
 };
 

@@ -369,7 +369,7 @@ static int limit_cpu(struct birth *b, struct err *e)
 {
 	struct cgroup_limits l = { .cpu_quota_us = b->s->cpu_quota_us, .cpu_period_us = b->s->cpu_period_us, .swappiness = -1 };
 
-	return l.cpu_quota_us ? cgroup_update(&b->rt->cgroups, b->id, &l, e) : 0;
+	return l.cpu_quota_us > 0 ? cgroup_update(&b->rt->cgroups, b->id, &l, e) : 0;
 }
 
 ONCE static int bring_up(struct birth *b, struct err *e)

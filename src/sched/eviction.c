@@ -64,3 +64,38 @@ const struct eviction_candidate *eviction_choose(struct eviction_candidate *all,
 	}
 	return worst;
 }
+
+static void share_among_defaults(struct memory_user *all, size_t n, int64_t offer)
+{
+	int64_t defaults = 0, share;
+
+	for (const struct memory_user *u = all; u < all + n; u++)
+		if (u->claim == CLAIM_DEFAULT)
+			defaults++;
+		else
+			offer -= u->reserved;
+	share = defaults && offer > 0 ? offer / defaults : 0;
+	for (struct memory_user *u = all; u < all + n; u++)
+		if (u->claim == CLAIM_DEFAULT && u->reserved > share)
+			u->reserved = share;
+}
+
+static bool goes_before(const struct memory_user *a, const struct memory_user *b)
+{
+	if ((a->claim == CLAIM_BUILD_STEP) != (b->claim == CLAIM_BUILD_STEP))
+		return a->claim == CLAIM_BUILD_STEP;
+	return a->used - a->reserved > b->used - b->reserved;
+}
+
+const struct memory_user *eviction_choose_overcommitted(struct memory_user *all, size_t n,
+                                                        int64_t offer)
+{
+	const struct memory_user *worst = NULL;
+
+	share_among_defaults(all, n, offer);
+	for (const struct memory_user *u = all; u < all + n; u++)
+		if (u->claim != CLAIM_STATED && u->used - u->reserved >= EVICTION_EXCESS_MIN &&
+		    (!worst || goes_before(u, worst)))
+			worst = u;
+	return worst;
+}

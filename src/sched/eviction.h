@@ -18,4 +18,24 @@ struct eviction_candidate {
  * container, since shared memory counts for the holder with the highest limit. */
 const struct eviction_candidate *eviction_choose(struct eviction_candidate *all, size_t n);
 
+#define EVICTION_EXCESS_MIN (16 << 20) /* killing for less would not end a shortage */
+
+enum memory_claim {
+	CLAIM_STATED,     /* its whole limit is reserved, or it is the door: never chosen */
+	CLAIM_DEFAULT,    /* the default package, without the grant */
+	CLAIM_OVERCOMMIT, /* only its reservation */
+	CLAIM_BUILD_STEP, /* it borrows, and is the cheapest to run again: chosen before the others
+	                   */
+};
+
+struct memory_user {
+	enum memory_claim claim;
+	int64_t reserved, used; /* bytes */
+};
+
+/* The one that is furthest above its reservation, or NULL. Default packages share what the others
+ * have not reserved of `offer`, and their `reserved` is lowered to that share. */
+const struct memory_user *eviction_choose_overcommitted(struct memory_user *all, size_t n,
+                                                        int64_t offer);
+
 #endif

@@ -1,3 +1,4 @@
+#include "model/sizing.h"
 #include "model/vm.h"
 #include "sched/place.h"
 
@@ -13,10 +14,16 @@
 #define RESERVE_BASE (256ll << 20) /* the roles, and the USB image's system */
 #define RESERVE_PART 32            /* shims, conntrack, and the kernel's memory that no cgroup counts */
 
+#define SIBLING_MEMORY (32ll << 20) /* assumed on top of what a node has reported, so that a burst of new containers is spread */
+
 struct place_need place_need_of(const struct container *c)
 {
 	const struct resources *r = container_holds(c);
 
+	if (c->booking.released)
+		return (struct place_need){ 0 };
+	if (c->booking.overcommits)
+		return (struct place_need){ .size.memory = sizing_reservation(c) };
 	return (struct place_need){ .size = { .memory = r->memory + vm_overhead(c, r), .nano_cpus = r->cpu_shares * NANO / 1024, .disk = r->disk },
 		.elastic = c->host.memory == 0 && !container_is_vm(c) };
 }
@@ -89,6 +96,11 @@ int64_t place_least(const struct place_need *need)
 	return least_of(&need->size);
 }
 
+static bool lacks(int64_t need, int64_t left_over)
+{
+	return need && need > left_over;
+}
+
 enum place_why place_fits(const struct node_room *n, const struct place_need *need)
 {
 	const int64_t part = need->elastic ? PLACE_ELASTIC : 1;
@@ -98,11 +110,11 @@ enum place_why place_fits(const struct node_room *n, const struct place_need *ne
 		return PLACE_LOST;
 	if (n->drained)
 		return PLACE_DRAINED;
-	if (need->size.memory / part > sure.memory)
+	if (lacks(need->size.memory / part, sure.memory))
 		return PLACE_MEMORY;
-	if (need->size.nano_cpus / part > sure.nano_cpus)
+	if (lacks(need->size.nano_cpus / part, sure.nano_cpus))
 		return PLACE_CPU;
-	return need->size.disk / part > sure.disk ? PLACE_DISK_FULL : PLACE_OK;
+	return lacks(need->size.disk / part, sure.disk) ? PLACE_DISK_FULL : PLACE_OK;
 }
 
 bool place_in_full(const struct node_room *n, const struct place_need *need)
@@ -113,6 +125,13 @@ bool place_in_full(const struct node_room *n, const struct place_need *need)
 }
 
 /* --- choosing --- */
+
+int64_t place_load(const struct node_room *n, int64_t siblings)
+{
+	__int128 used = (__int128)n->memory_used + (__int128)siblings * SIBLING_MEMORY;
+
+	return n->has.memory > SIBLING_MEMORY ? (int64_t)(used * 1000000 / n->has.memory) : siblings;
+}
 
 static bool better(const struct place_choice *c, bool in_full, int64_t siblings, int64_t liking)
 {

@@ -4,7 +4,9 @@
  * What is never overbooked is memory that somebody asked for (-m, or a package by its label). A container of which nobody
  * said a size gets the default package, and counts fully while nodes are chosen, but a node that is full of such
  * promises takes more of them until a PLACE_ELASTIC-th of each is all that is left. CPUs are weights and disks are
- * thin, so of both a node promises several times what it has. */
+ * thin, so of both a node promises several times what it has.
+ *
+ * A container that overcommits (model/sizing.h) needs only its stated reservation, and goes where the least memory is really used. */
 #ifndef SCHED_PLACE_H
 #define SCHED_PLACE_H
 
@@ -39,6 +41,9 @@ enum place_why {                                      /* why a node does not tak
 /* By state and size only; the other reasons are the caller's. */
 enum place_why place_fits(const struct node_room *n, const struct place_need *need);
 bool place_in_full(const struct node_room *n, const struct place_need *need); /* without overbooking anything elastic */
+
+/* For a container that overcommits, in place of `siblings` below: the part of the node's memory that is used, in millionths. */
+int64_t place_load(const struct node_room *n, int64_t siblings);
 
 /* Candidates that fit are offered in the order: those that take it in full, fullest first; then the others, emptiest
  * first. The best has the highest liking (soft rules), then takes it in full, then has the fewest siblings (containers of

@@ -21,8 +21,8 @@
 
 /* ENOENT "No such container: X" when the caller's account has none with this id. */
 int container_load(struct command_env *c, struct str id, struct container *ct, struct err *e);
-/* Writes the record and its pending-work key. */
-int container_save(struct command_env *c, const struct container *ct, struct err *e);
+/* Writes the record and its pending-work key. May give back the room of one that has stopped (store/booking.h). */
+int container_save(struct command_env *c, struct container *ct, struct err *e);
 /* The package that these wishes get, and what it means in figures. */
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e);
 

@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "model/instance.h"
 #include "model/share.h"
+#include "model/sizing.h"
 #include "store/cmd.h"
 #include "store/record.h"
 #include "store/restored.h"
@@ -112,7 +113,7 @@ int node_volume_ensure(struct command_env *c, const struct container *ct, struct
 		*v = (struct volume){ .account = existing->account, .name = existing->name };
 	else if (describe_new(c, &all, ct->node, v, e))
 		return -1;
-	v->disk = ct->resources.disk;
+	v->disk = sizing_disk(ct);
 	point_at(m, v);
 	return volume_ensure(c, v, e);
 }

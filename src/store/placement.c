@@ -10,6 +10,7 @@
 #include "sched/place.h"
 #include "sched/rules.h"
 #include "sched/spread.h"
+#include "store/booking.h"
 #include "store/cmd.h"
 #include "store/image_choice.h"
 #include "store/ledger.h"
@@ -25,6 +26,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define ROOM_BIAS (1ll << 61)                         /* keys sort as unsigned numbers */
 #define DISK_SPARE (16 << 20)                         /* bytes that a container needs beside its image */
@@ -96,16 +98,21 @@ int place_resize(struct command_env *c, const struct container *before, const st
 {
 	struct place_need old = place_need_of(before), need = place_need_of(after);
 	struct node_room was = { 0 }, n, open;
-	int rc = room_load(c, after->node, &was, e);
+	int rc;
 
+	if (old.elastic == need.elastic && memcmp(&old.size, &need.size, sizeof old.size) == 0)
+		return 0;
+	rc = room_load(c, after->node, &was, e);
 	if (rc <= 0)
 		return rc;
 	n = was;
 	room_book(&n, &old, -1);
 	open = n;
 	open.drained = open.lost = false;
-	if ((need.size.memory > old.size.memory || (old.elastic && !need.elastic)) && place_fits(&open, &need) == PLACE_MEMORY)
-		return err_set(e, ENOSPC, "the container's node has too little memory left for %lld MiB", (long long)(need.size.memory >> 20));
+	if ((need.size.memory > old.size.memory || (old.elastic && !need.elastic)) && place_fits(&open, &need) == PLACE_MEMORY) {
+		err_set(e, ENOSPC, "the container's node has too little memory left for %lld MiB", (long long)(need.size.memory >> 20));
+		return booking_suggest_grant(c, after, e);
+	}
 	room_book(&n, &need, 1);
 	return room_save(c, &was, &n, e);
 }
@@ -192,6 +199,7 @@ COMMAND(cmd_node_disk)
 	if (n.disk_free && (q->free <= 0 || q->free > n.disk_free) && standbys_node_has_room(c, c->node, e))
 		return -1;
 	n.disk_free = q->free > 0 ? q->free : 0;
+	n.memory_used = MAX(0, MIN(q->memory_used, n.has.memory));
 	return txn_put(c->t, room_key(c, c->node), node_room_fields, &n, e);
 }
 
@@ -233,6 +241,9 @@ struct search {
 	struct command_env *c;
 	struct str          id, account;              /* of the container */
 	struct place_need   need;
+	bool                overcommits;
+	int64_t             memory_limit;             /* as stated; 0: none */
+	const struct container *instead_of;           /* its room counts as free; or NULL */
 	struct str          pin;                      /* the only node that can be; "" any */
 	struct reach        tie;                      /* the volume that chose it, if one did */
 	bool                may_serve;                /* ordinary volumes, too, may be served from their homes */
@@ -437,6 +448,11 @@ static enum place_why fits_on(const struct search *s, struct node_room n)
 {
 	if (s->c->placement && s->tie.site && str_eq(s->pin, n.node) && !s->tie.site->home.shutdown)
 		n.drained = false;
+	if (s->instead_of && str_eq(s->instead_of->node, n.node)) {
+		struct place_need freed = place_need_of(s->instead_of);
+
+		room_book(&n, &freed, -1);
+	}
 	return place_fits(&n, &s->need);
 }
 
@@ -465,7 +481,7 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 /* Failover is faster where the image is. That counts for less than any soft rule, and is no reason to overcommit a node. */
 static bool starts_sooner(struct search *s, const struct node_room *n)
 {
-	return s->replaced && place_in_full(n, &s->need) &&
+	return s->replaced && !s->overcommits && place_in_full(n, &s->need) &&
 	       txn_has(s->c->t, key_make(s->c->a, "H", n->node, s->replaced->account, image_choice_for(s->c, &s->images, n->node)->id));
 }
 
@@ -504,6 +520,8 @@ static bool lacks_disk(struct search *s, const struct node_room *n)
 /* Such a node has the fewest containers, and so would get each new one. It is not ruled out, since it may have most of the image's layers. */
 static bool is_likely_to_fail(struct search *s, const struct node_room *n)
 {
+	if (s->overcommits && n->has.memory && n->has.memory < s->memory_limit)
+		return true;
 	return lacks_disk(s, n) || (s->c->placement && strs_has(&s->c->placement->failed, n->node));
 }
 
@@ -513,7 +531,7 @@ static int offer(struct search *s, struct str id)
 	struct node_room n = { 0 };
 	struct str val;
 
-	if (s->choice.found && !s->choice.liking_counts && (s->choice.in_full || !s->in_full) && siblings >= s->choice.siblings)
+	if (s->choice.found && !s->choice.liking_counts && !s->overcommits && (s->choice.in_full || !s->in_full) && siblings >= s->choice.siblings)
 		return 0;                             /* no better than what we have */
 	if (txn_get_raw(s->c->t, room_key(s->c, id), &val, s->e) != 1 || rec_decode(s->c->a, val, node_room_fields, &n, s->e)) {
 		s->failed = true;
@@ -523,6 +541,8 @@ static int offer(struct search *s, struct str id)
 		return s->failed || place_done(&s->choice, s->in_full);
 	if (!s->last_resort && is_likely_to_fail(s, &n))
 		strs_add(s->c->a, &s->put_off, arena_str(s->c->a, id));
+	else if (s->overcommits)
+		place_offer(&s->choice, id, siblings < NETWORK_PORTS_MAX, place_load(&n, siblings), score(s, &n, liking));
 	else                                          /* the siblings may all run on one network: then rather overcommit another node */
 		place_offer(&s->choice, id, siblings < NETWORK_PORTS_MAX && place_in_full(&n, &s->need), siblings, score(s, &n, liking));
 	return s->failed || place_done(&s->choice, s->in_full);
@@ -597,7 +617,7 @@ static int walk(struct search *s, struct err *e)
 		return s->failed ? -1 : 0;
 	if (txn_scan(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed)
 		return -1;
-	if (s->choice.found && s->choice.in_full && !s->choice.liking_counts)
+	if (s->choice.found && s->choice.in_full && !s->choice.liking_counts && !s->overcommits)
 		return 0;
 	s->in_full = false;
 	return txn_scan_down(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed ? -1 : 0;
@@ -691,10 +711,10 @@ static int add_remedy(struct search *s, struct err *e)
 	return err_set(e, e->code, "%s; %s", arena_cstr(a, str_of(e->msg)), remedy.p);
 }
 
-static int choose(struct command_env *c, struct container *ct, bool may_serve, struct err *e)
+static int choose(struct command_env *c, struct container *ct, const struct container *old, bool may_serve, struct err *e)
 {
 	__attribute__((cleanup(search_release))) struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve,
-		.account = ct->account, .nests = ct->nesting, .e = e };
+		.account = ct->account, .nests = ct->nesting, .overcommits = ct->booking.overcommits, .memory_limit = ct->host.memory, .instead_of = old, .e = e };
 
 	if (c->placement && ct->task.dormant)         /* a reservation takes no room */
 		s.need = (struct place_need){ 0 };
@@ -718,7 +738,9 @@ static int choose(struct command_env *c, struct container *ct, bool may_serve, s
 		place_refused(&s.tally, &s.need, e);
 		if (s.tally.n[PLACE_ARCHITECTURE])
 			return image_choice_explain(c, &s.images, ct, e);
-		return c->placement ? add_remedy(&s, e) : -1;
+		if (c->placement)
+			add_remedy(&s, e);
+		return s.tally.n[PLACE_MEMORY] || s.tally.n[PLACE_CPU] || s.tally.n[PLACE_DISK_FULL] ? booking_suggest_grant(c, ct, e) : -1;
 	}
 	ct->node = arena_str(c->a, s.choice.node);
 	image_choice_apply(c, &s.images, ct);
@@ -726,9 +748,14 @@ static int choose(struct command_env *c, struct container *ct, bool may_serve, s
 }
 
 /* A served volume is slower, so an ordinary one is served only where the container would be refused otherwise. */
+int place_choose_instead_of(struct command_env *c, struct container *ct, const struct container *old, struct err *e)
+{
+	if (choose(c, ct, old, false, e) == 0)
+		return 0;
+	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) ? choose(c, ct, old, true, e) : -1;
+}
+
 int place_choose(struct command_env *c, struct container *ct, struct err *e)
 {
-	if (choose(c, ct, false, e) == 0)
-		return 0;
-	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) ? choose(c, ct, true, e) : -1;
+	return place_choose_instead_of(c, ct, NULL, e);
 }

@@ -22,7 +22,8 @@ const char account_usage[] =
 	"       triton account operator LOGIN on|off\n"
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
 	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
-	"       triton account deny LOGIN GRANT        such containers cannot start again; those that nest are killed\n"
+	"       triton account allow LOGIN overcommit  as with Docker, a limit reserves nothing, and without one a container may use its whole node\n"
+	"       triton account deny LOGIN GRANT        containers lose it at their next start; those that nest are killed\n"
 	"       triton account domain add LOGIN DOMAIN   the door serves this name, and those below it, for the account\n"
 	"       triton account domain remove LOGIN DOMAIN\n"
 	"       triton account domain list [LOGIN]\n"
@@ -122,6 +123,14 @@ static struct str limit_text(struct admin *c, int64_t limit, struct str (*text)(
 	return limit ? arena_printf(&c->arena, "limit %s", text(&c->arena, limit).p) : STR("no limit");
 }
 
+static const char *grants_text(struct arena *a, const struct account *account)
+{
+	struct str all = arena_printf(a, "%s%s%s", account->net_admin ? ", " GRANT_NET_ADMIN : "", account->nesting ? ", " GRANT_NESTING : "",
+				      account->overcommit ? ", " GRANT_OVERCOMMIT : "");
+
+	return all.n ? all.p + strlen(", ") : "none";
+}
+
 static int account_show(struct admin *c, char **word, struct err *e)
 {
 	struct str answer;
@@ -143,8 +152,7 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	printf("Addresses   %lld; %s\n", (long long)d.held.addresses, limit_text(c, d.account.limits.addresses, count_text).p);
 	printf("Storage     %s; %s\n", table_size(&c->arena, d.held.storage).p, limit_text(c, d.account.limits.storage, table_size).p);
 	printf("Objects     %lld; %s\n", (long long)d.held.objects, limit_text(c, d.account.limits.objects ?: OBJECTS_PER_ACCOUNT, count_text).p);
-	printf("Grants      %s\n", !d.account.nesting ? (d.account.net_admin ? GRANT_NET_ADMIN : "none") :
-				   d.account.net_admin ? GRANT_NET_ADMIN ", " GRANT_NESTING : GRANT_NESTING);
+	printf("Grants      %s\n", grants_text(&c->arena, &d.account));
 	printf("Images      %lld\nVolumes     %lld\n", (long long)d.images, (long long)d.volumes);
 	for (size_t i = 0; i < d.keys.n; i++) {
 		table_cellf(&t, "  %.*s", STR_ARG(d.keys.v[i].fingerprint));
@@ -254,7 +262,11 @@ static int grant_change(struct admin *c, const char *method, char **word, struct
 	if (json_decode(&c->arena, answer, grant_change_fields, &done, e))
 		return -1;
 	printf("Account %s %s the grant %s.\n", word[0], done.allow ? "has" : "does not have", word[1]);
-	if (done.running.n && str_is(done.grant, GRANT_NESTING))
+	if (done.allow && str_is(done.grant, GRANT_OVERCOMMIT))
+		printf("From its next start, a container reserves only its --memory-reservation, and without a limit may use its whole node.\n");
+	else if (done.running.n && str_is(done.grant, GRANT_OVERCOMMIT))
+		printf("These containers keep it until `docker restart`: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
+	else if (done.running.n && str_is(done.grant, GRANT_NESTING))
 		printf("These containers are killed, and need the grant and `docker start` to run again: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
 	else if (done.running.n)
 		printf("These containers keep it until they stop, and then cannot start: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));

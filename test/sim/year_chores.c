@@ -367,6 +367,9 @@ static void administer_owner(struct target at)
 	OPERATOR_SENDS(
 		CMD_ACCOUNT_GRANT, grant_change,
 		{ .login = STR(OWNER), .grant = STR(GRANT_NET_ADMIN), .allow = year_roll(2) });
+	OPERATOR_SENDS(
+		CMD_ACCOUNT_GRANT, grant_change,
+		{ .login = STR(OWNER), .grant = STR(GRANT_OVERCOMMIT), .allow = year_roll(2) });
 	OPERATOR_SENDS(CMD_ACCOUNT_LIMIT, account_limit, { STR(OWNER), { .containers = 100 } });
 	OWNER_SENDS(CMD_ACCOUNT_UPDATE, account_update, { .default_network = year.network });
 	told(year_send(NULL, OWNER, CMD_KEY_ADD, account_key_fields, &key));

@@ -265,6 +265,7 @@ static int container_plan(struct req *r, struct service_request *q, struct conta
 	if (api_container_plan(r, STR_NONE, STR_NONE, &q->create, &plan, e))
 		return -1;
 	*out = plan.c;
+	template_size(r, out, &q->create.warnings);
 	for (size_t i = 0; i < out->mounts.n; i++)
 		for (size_t k = 0; k < given.n && out->mounts.v[i].name.n; k++)
 			if (str_eq(out->mounts.v[i].name, checked->v[k].source))

@@ -11,9 +11,8 @@
 
 #include <errno.h>
 
-#define SHOWN(s)       STR_ARG(str_head(s, 100))
-#define SPAN_MAX_DAYS  3650
-#define DEFAULT_MEMORY (INT64_C(1) << 30) /* of PACKAGE_DEFAULT */
+#define SHOWN(s)      STR_ARG(str_head(s, 100))
+#define SPAN_MAX_DAYS 3650
 
 bool spec_part_is_set(struct raw part)
 {
@@ -143,14 +142,11 @@ static int resources_decode(struct arena *a, struct task_json *j, struct err *e)
 		MEMBER(generic, "GenericResources"),
 		FIELD_END,
 	};
-	struct host_config *h = &j->create.host;
 
 	if (spec_part_decode(a, j->resources, both, j, e) ||
 	    spec_part_decode(a, j->limits, limits, j, e) ||
 	    spec_part_decode(a, j->reservations, reservations, j, e))
 		return -1;
-	if (!h->memory && h->memory_reservation > DEFAULT_MEMORY)
-		h->memory = h->memory_reservation;
 	if (j->reserved_cpus)
 		strs_add(a, &j->create.warnings,
 		         STR("A reservation of CPUs has no effect: a task gets the share of its "

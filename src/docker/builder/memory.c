@@ -120,6 +120,8 @@ struct str step_memory_explain(struct build *b, const struct step_memory *m,
 	const struct resources *r = &c->resources;
 	const char *remedy = "raise -m (--memory) or --build-arg " ARG_MEMORY "=SIZE";
 
+	if (c->oom_reason.n)
+		return c->oom_reason;
 	if (m->by_account)
 		remedy = "that is all that the account's limit leaves, also with -m (--memory): "
 			 "remove containers, or ask the operator for more";

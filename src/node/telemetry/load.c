@@ -6,6 +6,7 @@
 #include "base/map_values.h"
 #include "model/service.h"
 #include "node/net/door.h"
+#include "node/offer.h"
 #include "node/report.h"
 
 #include <stdlib.h>
@@ -28,7 +29,8 @@ static void cpu_sample(struct node_role *n, struct view_txn *t, int64_t period_m
 	self.cpu_ns = (struct map){ 0 };
 	map_release(&self.percent);
 	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
-		const struct resources *cap = &l->rec.resources;
+		const struct resources limits = offer_limits(&l->rec);
+		const struct resources *cap = limits.cpu_quota_us > 0 ? &limits : &l->rec.resources;
 		auto_arena a = ARENA_INIT;
 		struct str key = key_make(&a, KEY_SCALES_BY_CPU, l->account, l->rec.task.service);
 		struct str name = str_drop(key, sizeof KEY_SCALES_BY_CPU), val;

@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "model/metrics.h"
 #include "node/life.h"
+#include "node/offer.h"
 #include "os/path.h"
 #include "os/quota.h"
 
@@ -31,9 +32,11 @@ static int64_t limit_or_none(uint64_t bytes)
 	return bytes < UINT64_C(1) << 62 ? (int64_t)bytes : -1;
 }
 
-static int64_t cpu_cap_percent(const struct resources *r)
+static int64_t cpu_cap_percent(const struct container *c)
 {
-	return r->cpu_period_us ? r->cpu_quota_us * 100 / r->cpu_period_us : 0;
+	struct resources r = offer_limits(c);
+
+	return r.cpu_period_us && r.cpu_quota_us > 0 ? r.cpu_quota_us * 100 / r.cpu_period_us : 0;
 }
 
 int op_metrics(struct ipc_req *r, void *in, struct err *e)
@@ -52,7 +55,7 @@ int op_metrics(struct ipc_req *r, void *in, struct err *e)
 		.cpu_user_ns = s.cpu_user,
 		.cpu_kernel_ns = s.cpu_kernel,
 		.throttled_ns = s.throttled_time,
-		.cpu_cap_percent = cpu_cap_percent(&l->rec.resources),
+		.cpu_cap_percent = cpu_cap_percent(&l->rec),
 		.memory = (int64_t)(s.memory > s.inactive_file ? s.memory - s.inactive_file
 		                                               : s.memory),
 		.memory_limit = limit_or_none(s.memory_limit),

@@ -391,6 +391,20 @@ int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, str
 	return g->version == 1 ? cgroup_v1_read(g, name, true, s, e) : cgroup_v2_read(g, name, s, e);
 }
 
+bool cgroup_cpu_times(const struct cgroups *g, const char *name, char *text, size_t cap)
+{
+	auto_fd dir = g->version == 1 ? cgroup_kind_dir(g, CGROUP_CPUACCT, name) : -1;
+
+	return dir >= 0 && cgroup_get(dir, "cpuacct.usage_percpu", text, cap);
+}
+
+int64_t cgroup_memory_held(const struct cgroup_stats *s)
+{
+	uint64_t cached = s->active_file + s->inactive_file;
+
+	return (int64_t)(s->swap + (s->memory > cached ? s->memory - cached : 0));
+}
+
 bool cgroup_memory_lines(struct cgroups *g, const char *name, char *text, size_t cap)
 {
 	auto_fd dir = cgroup_kind_dir(g, g->version == 2 ? 0 : CGROUP_MEMORY, name);

@@ -63,6 +63,7 @@ struct cgroup_stats {
 	bool     swap_known;                          /* the kernel accounts swap */
 	uint64_t swap, swap_limit;                    /* on top of memory */
 	uint64_t failcnt, oom_kills;
+	bool     reached_limit;                       /* of memory. If not, a kill was for the machine's sake */
 	uint64_t pids, pids_limit;
 	uint64_t blk_read, blk_write, blk_read_ops, blk_write_ops;
 	struct cgroup_disk { unsigned major, minor; uint64_t read, write, read_ops, write_ops; } disks[CGROUP_DISKS];
@@ -93,10 +94,13 @@ bool cgroup_is_frozen(struct cgroups *g, const char *name); /* or on its way */
 int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e);
 /* Opens fewer files: cpus, cpu_total, the CPU quota, memory_max and pids_limit may stay 0. */
 int cgroup_read_usage(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e);
-int cgroup_read_totals(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e); /* at least oom_kills, memory_max, memory_limit, cpu_total */
+int cgroup_read_totals(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e); /* at least oom_kills, reached_limit, memory_max, memory_limit, cpu_total */
 cpu_set_t cgroup_cpus(const struct cgroups *g, const char *name); /* effective; ".": the parent's. Empty without a cpuset controller */
 int cgroup_set_cpus(const struct cgroups *g, const char *name, const cpu_set_t *cpus, struct err *e);
 uint64_t cgroup_cpu_ns(const struct cgroups *g, const char *name); /* cpu_total alone; 0: not known */
+/* ns on each CPU, with spaces between. False: version 2 does not count that. */
+bool cgroup_cpu_times(const struct cgroups *g, const char *name, char *text, size_t cap);
+int64_t cgroup_memory_held(const struct cgroup_stats *s); /* bytes that the kernel cannot drop as it does cached files */
 /* Every figure that the kernel has of its memory, as lines "NAME NUMBER" (memory.stat; the names differ by version). False: none. */
 bool cgroup_memory_lines(struct cgroups *g, const char *name, char *text, size_t cap);
 int cgroup_pids(struct arena *a, struct cgroups *g, const char *name, pid_t **pids, size_t *n, struct err *e); /* as seen by the caller */

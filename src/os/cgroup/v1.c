@@ -184,7 +184,7 @@ static int limit_cpu(struct cgroups *g, const char *name, const struct cgroup_li
 	bool other_period = l->cpu_period_us > 0 && cgroup_get_u64(dir, "cpu.cfs_period_us") != (uint64_t)l->cpu_period_us;
 
 	if ((other_period && put(g, CGROUP_CPU, name, "cpu.cfs_period_us", e, "%lld", (long long)l->cpu_period_us)) ||
-	    (l->cpu_quota_us > 0 && put(g, CGROUP_CPU, name, "cpu.cfs_quota_us", e, "%lld", (long long)l->cpu_quota_us)) ||
+	    (l->cpu_quota_us && put(g, CGROUP_CPU, name, "cpu.cfs_quota_us", e, "%lld", (long long)l->cpu_quota_us)) ||
 	    (l->cpu_shares > 0 && put(g, CGROUP_CPU, name, "cpu.shares", e, "%lld", (long long)l->cpu_shares)))
 		return -1;
 	return limit_realtime(g, name, l, e);
@@ -313,6 +313,12 @@ static const char *file_of(char path[PATH_MAX], const char *group, const char *f
 	return path;
 }
 
+/* Version 1 does not count kills by their cause. The charge that failed may have been of several pages. */
+static bool reached_limit(const struct cgroup_stats *s)
+{
+	return s->memory_max >= s->memory_limit - s->memory_limit / 64;
+}
+
 int cgroup_v1_read_totals(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e)
 {
 	auto_fd mem = cgroup_kind_dir(g, CGROUP_MEMORY, name);
@@ -324,6 +330,7 @@ int cgroup_v1_read_totals(struct cgroups *g, const char *name, struct cgroup_sta
 		s->oom_kills = cgroup_find_u64(text, "oom_kill");
 	s->memory_max = cgroup_get_u64(mem, "memory.max_usage_in_bytes");
 	s->memory_limit = cgroup_get_u64(mem, "memory.limit_in_bytes");
+	s->reached_limit = reached_limit(s);
 	s->cpu_total = cgroup_cpu_ns(g, name);
 	return 0;
 }
@@ -358,6 +365,7 @@ int cgroup_v1_read(struct cgroups *g, const char *name, bool all, struct cgroup_
 	if (!all)
 		return 0;
 	s->memory_max = cgroup_get_u64(mem, "memory.max_usage_in_bytes");
+	s->reached_limit = reached_limit(s);
 	s->cpu_total = cgroup_get_u64(acct, file_of(path, name, "cpuacct.usage"));
 	s->cpu_quota_us = cgroup_get_u64(cpu, file_of(path, name, "cpu.cfs_quota_us")); /* "-1" reads as 0 */
 	s->cpu_period_us = cgroup_get_u64(cpu, file_of(path, name, "cpu.cfs_period_us"));

@@ -103,6 +103,8 @@ static int limit_cpu(int dir, const struct cgroup_limits *l, struct err *e)
 	if (l->cpu_quota_us > 0 && put(dir, "cpu.max", e, "%lld %lld", (long long)l->cpu_quota_us,
 	    (long long)(l->cpu_period_us > 0 ? l->cpu_period_us : PERIOD_US)))
 		return -1;
+	if (l->cpu_quota_us < 0 && put(dir, "cpu.max", e, "max"))
+		return -1;
 	/* In proportion, 1024 shares being the usual weight of 100: packages differ by powers of two, and a mapping that uses the
 	 * whole range (as OCI runtimes had it) would make 1:2 of small ones 3:5. */
 	return l->cpu_shares > 0 ? put(dir, "cpu.weight", e, "%lld", (long long)between((l->cpu_shares * 100 + 512) / 1024, 1, 10000)) : 0;
@@ -192,6 +194,7 @@ static void read_memory(int dir, struct cgroup_stats *s)
 	}
 	if (cgroup_get(dir, "memory.events", text, sizeof text)) {
 		s->oom_kills = cgroup_find_u64(text, "oom_kill");
+		s->reached_limit = cgroup_find_u64(text, "oom") > 0;
 		s->failcnt = cgroup_find_u64(text, "max");
 	}
 }

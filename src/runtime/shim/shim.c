@@ -4,6 +4,7 @@
 #include "runtime/held.h"
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "model/oom.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -43,7 +44,7 @@ void source_close(struct shim *s, struct source *src)
 void shim_exit_event(struct shim *s, struct runtime_event *ev)
 {
 	*ev = (struct runtime_event){ .kind = EVENT_EXIT, .id = str_of(s->id), .gen = s->spec->gen, .pid = s->main.pid,
-		.exit_code = s->main.code, .oom_killed = s->oom, .time = { s->main.exit_ns }, .used = s->used };
+		.exit_code = s->main.code, .oom_killed = s->oom, .node_was_short = s->node_was_short, .time = { s->main.exit_ns }, .used = s->used };
 }
 
 /* The notice is from the start, and `docker update` may have changed the package since. */
@@ -53,7 +54,9 @@ static void tell_of_oom(struct shim *s, struct task *t, const struct cgroup_stat
 
 	if (!s->spec->oom_notice.n)
 		return;
-	if (st->memory_limit == (uint64_t)s->spec->memory)
+	if (!st->reached_limit)
+		buf_puts(&b, "triton: " OOM_NODE_WAS_SHORT);
+	else if (st->memory_limit == (uint64_t)s->spec->memory)
 		buf_printf(&b, "triton: %.*s", STR_ARG(s->spec->oom_notice));
 	else
 		buf_printf(&b, "triton: out of memory: the kernel killed a process of this container. It has %llu MiB; ask for more with docker update -m",
@@ -62,11 +65,26 @@ static void tell_of_oom(struct shim *s, struct task *t, const struct cgroup_stat
 	task_notice(s, t, buf_as_str(&b));
 }
 
+/* Returns whether the node has said why it killed the container. */
+static bool tell_of_eviction(struct shim *s, struct task *t)
+{
+	auto_fd fd = s->spec->oom_notice.n ? openat(s->dir, RUNTIME_KILL_NOTICE, O_RDONLY | O_CLOEXEC) : -1;
+	auto_buf b = BUF_INIT(4096);
+	char text[ERR_MSG_MAX];
+	ssize_t n = fd < 0 ? 0 : read(fd, text, sizeof text);
+
+	if (n <= 0)
+		return false;
+	buf_printf(&b, "triton: %.*s%s", (int)n, text, t->tty ? "\r\n" : "\n");
+	task_notice(s, t, buf_as_str(&b));
+	return true;
+}
+
 static void exec_killed(struct shim *s, struct task *t)
 {
 	struct cgroup_stats st;
 
-	if (cgroup_read(&s->rt->cgroups, s->id, &st, NULL) || st.oom_kills <= s->oom_kills_told)
+	if (tell_of_eviction(s, t) || cgroup_read(&s->rt->cgroups, s->id, &st, NULL) || st.oom_kills <= s->oom_kills_told)
 		return;
 	s->oom_kills_told = st.oom_kills;
 	tell_of_oom(s, t, &st);
@@ -84,11 +102,14 @@ static void main_ended(struct shim *s)
 	jsonlog_close(&s->log);
 	if (cgroup_read_totals(&s->rt->cgroups, s->id, &st, NULL) == 0) {
 		s->oom = st.oom_kills > 0;
+		s->node_was_short = s->oom && !st.reached_limit;
 		s->used.known = true;
 		s->used.cpu_ns = st.cpu_total;
 		s->used.memory = st.memory_max;
 	}
-	if (s->oom && s->main.code)
+	if (s->main.code && tell_of_eviction(s, &s->main))
+		unlinkat(s->dir, RUNTIME_KILL_NOTICE, 0);
+	else if (s->oom && s->main.code)
 		tell_of_oom(s, &s->main, &st);
 	list_each(p, tmp, &s->main.attaches)
 		attach_finish(s, list_entry(p, struct attach, link));

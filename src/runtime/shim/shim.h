@@ -87,7 +87,7 @@ struct shim {
 	struct source   responder;                    /* the socket to that thread; fd -1: not started */
 	struct jsonlog  log;
 	uint64_t        oom_kills_told;               /* to clients of execs */
-	bool            exit_sent, acked, dismissed, oom;
+	bool            exit_sent, acked, dismissed, oom, node_was_short;
 	int             null;                         /* as in shim_start */
 	int             lock, mounts;                 /* as in shim_start; -1: let go */
 	struct tmpfs_hold *tmpfs;

@@ -2,6 +2,8 @@
 
 #include "codec/rec.h"
 #include "model/binds.h"
+#include "model/sizing.h"
+#include "store/booking.h"
 
 /* A sync comes before any container, so the tree gets the node and disk of a default one. */
 COMMAND(cmd_bind_tree_ensure)
@@ -9,10 +11,11 @@ COMMAND(cmd_bind_tree_ensure)
 	struct container typical = { .account = c->account };
 	struct volume tree = { .account = c->account, .name = STR(BIND_TREE) };
 
-	if (container_resources(c, &typical, &typical.resources, e) || place_choose(c, &typical, e))
+	if (container_resources(c, &typical, &typical.resources, e) ||
+	    booking_place(c, &typical, e))
 		return -1;
 	tree.node = typical.node;
-	tree.disk = typical.resources.disk;
+	tree.disk = sizing_disk(&typical);
 	if (volume_ensure(c, &tree, e))
 		return -1;
 	*result = rec_encode_arena(c->a, volume_fields, &tree);

@@ -2,7 +2,8 @@
 #include "codec/rec.h"
 #include "model/package.h"
 #include "model/share.h"
-#include "model/vm.h"
+#include "model/sizing.h"
+#include "store/booking.h"
 #include "store/service/backend.h"
 #include "store/cmd.h"
 #include "store/failover.h"
@@ -13,9 +14,6 @@
 
 #include <errno.h>
 
-#define CPU_PERIOD_US   100000
-#define SHARES_USUAL    1024                          /* Docker's --cpu-shares when nobody says */
-#define NANO            1000000000ll
 #define SHOWN(s)        STR_ARG(str_head(s, 128))
 
 int container_load(struct command_env *c, struct str id, struct container *ct, struct err *e)
@@ -27,12 +25,12 @@ int container_load(struct command_env *c, struct str id, struct container *ct, s
 	return rc < 0 ? -1 : 0;
 }
 
-int container_save(struct command_env *c, const struct container *ct, struct err *e)
+int container_save(struct command_env *c, struct container *ct, struct err *e)
 {
 	struct str work = key_make(c->a, "w", ct->node, ct->id, STR_NONE), val = ct->account;
 	size_t written;
 
-	if (task_container_changed(c, ct, e))
+	if (booking_follow_stop(c, ct, e) || task_container_changed(c, ct, e))
 		return -1;
 	written = txn_set(c->t).n;
 	if (ledger_container_changed(c, ct, e) || door_backend_save(c, ct, e) ||
@@ -95,70 +93,22 @@ static int package_one(void *ctx, struct str key, struct str val)
 	return 0;
 }
 
-/* The label names one by name, id, or the first 8 digits of the id; then -m does not count. */
-static const struct package *package_labelled(struct arena *a, const struct packages *all, struct str want, struct err *e)
-{
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].name, want) || str_eq(all->v[i].id, want))
-			return &all->v[i];
-	for (size_t i = 0; i < all->n; i++)
-		if ((want.n == 8 || want.n == 36) && (str_starts(all->v[i].id, want) || str_starts(package_public_id(a, &all->v[i]), want)))
-			return &all->v[i];
-	return err_set_null(e, EINVAL, "no package supports the given constraints: package=%.*s", SHOWN(want));
-}
-
-static int64_t smaller(int64_t package, int64_t wish)
-{
-	return wish > 0 && (wish < package || package == 0) ? wish : package;
-}
-
-/* The package's CPUs are what a container gets on a full node: its weight. On an idle node it may take several times as
- * much: the quota. --cpus, or --cpu-quota and --cpu-period, lower the quota. */
-static void cpu_limits(const struct host_config *h, const struct package *p, struct resources *out)
-{
-	int64_t period = h->cpu_period > 0 ? h->cpu_period : CPU_PERIOD_US;
-	int64_t cap = (int64_t)((__int128)p->nano_cpus * PACKAGE_CPU_BURST * period / NANO);
-	int64_t wish = h->nano_cpus > 0 ? (int64_t)((__int128)h->nano_cpus * period / NANO) : h->cpu_quota;
-
-	out->cpu_period_us = period;
-	out->cpu_quota_us = smaller(cap, wish);
-	if (out->cpu_quota_us && out->cpu_quota_us < 1000)
-		out->cpu_quota_us = 1000;             /* the kernel's least */
-	out->cpu_shares = package_part(p->nano_cpus * SHARES_USUAL / NANO, h->cpu_shares, SHARES_USUAL, 2);
-}
-
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e)
 {
 	struct package_list l = { .c = c };
-	const struct host_config *h = &ct->host;
-	const struct str *label = pairs_get(&ct->config.labels, STR(PACKAGE_LABEL));
-	int64_t wished_disk = ct->resources.disk;     /* --storage-opt size=, as the API has read it */
-	const struct container before = *ct;          /* `out` may be a part of it */
-	const struct package *p;
 
 	if (txn_scan(c->t, STR("p/"), STR_NONE, package_one, &l, e) < 0)
 		return -1;
-	if (h->memory < 0)
-		return err_set(e, EINVAL, "invalid memory: %lld", (long long)h->memory);
-	p = label ? package_labelled(c->a, &l.all, *label, e) : package_for(&l.all, h->memory, STR(PACKAGE_DEFAULT), e);
-	if (!p)
-		return -1;
-	*out = (struct resources){ .package = p->name, .memory = p->memory, .swap = p->swap, .disk = p->disk,
-		.memory_reservation = h->memory_reservation, .cpuset_cpus = h->cpuset_cpus, .cpuset_mems = h->cpuset_mems };
-	if (h->memory_swap > 0 && h->memory > 0 && h->memory_swap >= h->memory)
-		out->swap = h->memory_swap - h->memory < p->swap ? h->memory_swap - h->memory : p->swap;
-	cpu_limits(h, p, out);
-	if (h->storage_opt.n)
-		out->disk = smaller(p->disk, wished_disk);
-	out->pids = smaller(p->pids, h->pids_limit);
-	out->io_weight = package_part(p->io_weight, h->blkio_weight, IO_WEIGHT_USUAL, 10);
-	return vm_size_check(&before, out, e);
+	return sizing_resources(c->a, &l.all, ct, out, e);
 }
 
-/* `docker ps` shows and filters by the package; a package by its label says the memory, too. */
+/* `docker ps` shows and filters by the package; a package by its label says the memory, too. So does one that a reservation has raised, since
+ * without the grant only a stated size is reserved in full. */
 void container_show_package(struct command_env *c, struct container *ct)
 {
-	if (pairs_get(&ct->config.labels, STR(PACKAGE_LABEL)))
+	bool raised = !ct->host.memory && !str_is(ct->resources.package, PACKAGE_DEFAULT);
+
+	if (pairs_get(&ct->config.labels, STR(PACKAGE_LABEL)) || (raised && !ct->booking.overcommits))
 		ct->host.memory = ct->resources.memory;
 	pairs_set(c->a, &ct->config.labels, STR(PACKAGE_LABEL), ct->resources.package);
 }
@@ -257,7 +207,7 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 	for (size_t i = 0; i < ct->mounts.n; i++) {
 		struct mount_point *m = &ct->mounts.v[i];
 		struct volume v = { .account = ct->account, .node = ct->node, .labels = m->labels, .options = m->options,
-			.size = m->tmpfs_size, .mode = m->tmpfs_mode, .disk = ct->resources.disk };
+			.size = m->tmpfs_size, .mode = m->tmpfs_mode, .disk = sizing_disk(ct) };
 
 		if (!str_is(m->type, "volume"))
 			continue;
@@ -304,6 +254,7 @@ static void reset_fields(struct command_env *c, struct container *ct)
 	ct->leaving.n = 0;
 	ct->net_error = STR_NONE;
 	ct->former = (struct resources){ 0 };
+	ct->booking = (struct booking){ 0 };
 	ct->disk_most = 0;
 	ct->initial = (struct initial_files){ 0 };
 }
@@ -319,7 +270,7 @@ COMMAND(cmd_container_create)
 	ct->id = alloc_id(c);
 	if (decide_name(c, q->name, ct, e) || check_image(c, ct, e) || container_resources(c, ct, &ct->resources, e) ||
 	    check_modes(c, ct, e) || decide_network(c, ct, e) || own_address_assign(c, ct, e) ||
-	    (container_show_package(c, ct), place_choose(c, ct, e)) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
+	    booking_place(c, ct, e) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
 		return -1;
 	if (firewall_from_label(c, ct, e))
 		return -1;

@@ -79,6 +79,13 @@ int nesting_withdraw(struct command_env *c, struct str account, struct strs *nam
 	return 0;
 }
 
+static bool relies_on(const struct container *ct, struct str grant)
+{
+	if (str_is(grant, GRANT_OVERCOMMIT))
+		return ct->booking.overcommits;
+	return grant_of(ct) && str_is(grant, grant_of(ct));
+}
+
 static int list_holders(struct command_env *c, struct grant_change *q, struct err *e)
 {
 	auto_scan s =
@@ -86,7 +93,7 @@ static int list_holders(struct command_env *c, struct grant_change *q, struct er
 	struct container ct;
 
 	while (q->running.n != NAMED_MAX && SCAN_NEXT(&s, &ct))
-		if (grant_of(&ct) && str_is(q->grant, grant_of(&ct)) && container_is_running(&ct))
+		if (relies_on(&ct, q->grant) && container_is_running(&ct))
 			strs_add(c->a, &q->running, arena_str(c->a, ct.name));
 	return s.rc;
 }
@@ -97,18 +104,31 @@ COMMAND(cmd_account_grant)
 	struct str key = key_make(c->a, KEY_ACCOUNT, q->login);
 	bool nesting = str_is(q->grant, GRANT_NESTING);
 	struct account a = { 0 };
+	const struct {
+		const char *name;
+		int64_t records;
+		bool *held;
+	} grants[] = {
+		{ GRANT_NET_ADMIN, RECORDS_NET_ADMIN, &a.net_admin },
+		{ GRANT_NESTING, RECORDS_NESTING, &a.nesting },
+		{ GRANT_OVERCOMMIT, RECORDS_OVERCOMMIT, &a.overcommit },
+		{ 0 },
+	}, *grant = grants;
 
 	if (operators_only(c, e))
 		return -1;
-	if (!nesting && !str_is(q->grant, GRANT_NET_ADMIN))
-		return err_set(e, EINVAL, "there is no grant \"%.*s\"; use net-admin or nesting",
+	while (grant->name && !str_is(q->grant, grant->name))
+		grant++;
+	if (!grant->name)
+		return err_set(e, EINVAL,
+		               "there is no grant \"%.*s\"; use net-admin, nesting or overcommit",
 		               STR_ARG(str_head(q->grant, 40)));
-	if (records_require(c, nesting ? RECORDS_NESTING : RECORDS_NET_ADMIN, "this grant", e))
+	if (records_require(c, grant->records, "this grant", e))
 		return -1;
 	if (record_load(c, key, account_fields, &a, e, "No such account: %.*s",
 	                STR_ARG(str_head(q->login, 64))))
 		return -1;
-	*(nesting ? &a.nesting : &a.net_admin) = q->allow;
+	*grant->held = q->allow;
 	if (txn_put(c->t, key, account_fields, &a, e))
 		return -1;
 	if (!q->allow &&

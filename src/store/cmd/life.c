@@ -2,6 +2,7 @@
  * them so and reports (cmd/node.c). */
 #include "codec/rec.h"
 #include "model/package.h"
+#include "store/booking.h"
 #include "store/cmd.h"
 #include "store/failover.h"
 #include "store/pool.h"
@@ -49,6 +50,8 @@ static int begin_start(struct command_env *c, struct container *ct, struct err *
 		return -1;
 	if (reach.home_is_down)
 		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
+	if (booking_start(c, ct, e))
+		return -1;
 	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;
 	ct->want = WANT_RUNNING;
@@ -334,13 +337,15 @@ static bool has_sizes(const struct host_config *h)
 }
 
 /* The kernel takes no limit below what is used, and the node may never hear of it. Until it has said so, what may be running has what it had. */
-static int resize(struct command_env *c, const struct container *before, struct container *ct, struct err *e)
+static int resize(struct command_env *c, const struct container *before, struct container *ct, bool new_package, struct err *e)
 {
 	const struct resources *had = container_holds(before);
 	bool may_run = container_is_running(ct) || !container_settled(ct);
 
 	if (container_resources(c, ct, &ct->resources, e))
 		return -1;
+	if (new_package)
+		container_show_package(c, ct);
 	ct->former = may_run && had->memory > ct->resources.memory && records_known(c, RECORDS_LIMITS) ? *had : (struct resources){ 0 };
 	if (ct->disk_most < before->resources.disk)
 		ct->disk_most = before->resources.disk;
@@ -357,6 +362,7 @@ COMMAND(cmd_container_update)
 	struct host_config *w = &q->host, *h;
 	struct container ct = { 0 }, before;
 	struct cluster dc = { 0 };
+	bool chooses;
 
 	if (container_load(c, q->id, &ct, e) || not_removed(&ct, e) || task_refuse(&ct, "updated", e))
 		return -1;
@@ -390,17 +396,16 @@ COMMAND(cmd_container_update)
 		h->restart_policy = w->restart_policy;
 	if (!container_moves(&before) && (cluster_load(c, &dc, e) || (container_is_fenced(&ct, &dc) && place_reachable(c, &ct, e))))
 		return -1;                            /* a lost node would not know that it has to stop it */
-	if (w->memory)                                /* replaces the package, however that was chosen */
+	chooses = w->memory || (!h->memory && w->memory_reservation > ct.resources.memory);
+	if (chooses)                                  /* replaces the package, however that was chosen */
 		ct.config.labels = labels_without_package(c->a, &ct.config.labels);
 	if (q->package.n) {
 		pairs_set(c->a, &ct.config.labels, STR(PACKAGE_LABEL), q->package);
 		h->memory_swap = 0;                   /* it included the old memory */
 	}
 	/* Its package may be gone, or another of that name: what is not asked for stays. */
-	if ((has_sizes(w) || q->package.n) && resize(c, &before, &ct, e))
+	if ((has_sizes(w) || q->package.n) && resize(c, &before, &ct, chooses || q->package.n, e))
 		return -1;
-	if (w->memory || q->package.n)
-		container_show_package(c, &ct);
 	ct.updated = c->revision;
 	*result = rec_encode_arena(c->a, container_updated_fields, &(struct container_updated){ ct.id, ct.updated, ct.former.memory > 0 });
 	return save_event(c, &ct, "update", e);

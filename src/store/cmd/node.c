@@ -5,6 +5,7 @@
 #include "model/encryption.h"
 #include "model/listeners.h"
 #include "store/service/backend.h"
+#include "store/booking.h"
 #include "store/cmd.h"
 #include "store/failover.h"
 #include "store/ledger.h"
@@ -273,7 +274,7 @@ int container_forget(struct command_env *c, struct container *ct, struct err *e)
 		if (die_event(c, ct, e))
 			return -1;
 	}
-	if (execs_drop(c, ct, e) || drop_volumes(c, ct, e) || free_all(c, ct, e) || place_book(c, ct, -1, e))
+	if (execs_drop(c, ct, e) || drop_volumes(c, ct, e) || free_all(c, ct, e) || place_book(c, ct, -1, e) || booking_hand_over(c, ct, e))
 		return -1;
 	if (ledger_container_removed(c, ct, e) || door_backend_forget(c, ct, e) || instance_forget(c, ct, e) || task_container_removed(c, ct, e))
 		return -1;

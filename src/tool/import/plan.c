@@ -329,7 +329,8 @@ static void check_container(struct import *im, struct item *it, const char *here
 		}
 	}
 	if (!doc_number(it->request, "HostConfig/Memory"))
-		NOTE(it, "it has no memory limit, so it gets 1 GiB");
+		NOTE(it,
+		     "it has no memory limit, so it gets 1 GiB, unless the account may overcommit");
 	if (layer_changes(im, it, &changed, &deleted, &e))
 		PROBLEM(it, "%s", e.msg);
 	else if (changed.n > LAYER_PATHS_MAX)
@@ -400,7 +401,8 @@ static void check_service(struct import *im, struct item *it, const char *here)
 	EACH_IN (rule, doc_items(spec, CONSTRAINTS))
 		check_constraint(im, it, constraint_parse(rule));
 	if (!doc_number(spec, "TaskTemplate/Resources/Limits/MemoryBytes"))
-		NOTE(it, "it has no memory limit, so each task gets 1 GiB");
+		NOTE(it, "it has no memory limit, so each task gets 1 GiB, unless the account may "
+		         "overcommit");
 	EACH_IN (need, it->needs) {
 		EACH_IN (v, doc_members(need->doc, "Config/Volumes"))
 			if (!strstr(doc_get(spec, CONTAINER_SPEC "Mounts"), JSON("'%s'", v.name)))

@@ -100,6 +100,11 @@ static int account_add(struct install *i, const struct step *step, struct err *e
 	                 NULL, e);
 }
 
+static int overcommit_allow(struct install *i, const struct step *step, struct err *e)
+{
+	return manager_call(i, NULL, e, "account", "allow", step->login->name, "overcommit");
+}
+
 static int plan_account(struct install *i, struct login *l, struct err *e)
 {
 	const struct account *there = FIND_BY(&i->dc.accounts, login, str_of(l->name));
@@ -122,6 +127,9 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 		         there ? "give the %s account %s the key %s"
 		               : "add the %s account %s, with the key %s",
 		         kind, l->name, lacks_key ? ordinary_key_path(i) : l->setup.key.shown.p);
+	if (!there && !l->is_operator)
+		plan_add(i, (struct step){ .run = overcommit_allow, .login = l },
+		         "allow %s to overcommit memory, as Docker does", l->name);
 	return 0;
 }
 

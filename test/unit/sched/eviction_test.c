@@ -56,3 +56,21 @@ TEST(nobody_is_killed_for_what_running_containers_pay)
 		CHECK(eviction_choose(all, 6) == NULL);
 	}
 }
+
+TEST(the_one_furthest_above_its_reservation_goes)
+{
+	const int64_t mib = 1 << 20;
+	struct memory_user all[] = {
+		{ CLAIM_STATED, 0, 900 * mib },     { CLAIM_OVERCOMMIT, 700 * mib, 800 * mib },
+		{ CLAIM_OVERCOMMIT, 0, 200 * mib }, { CLAIM_DEFAULT, 1024 * mib, 600 * mib },
+		{ CLAIM_BUILD_STEP, 0, 50 * mib },
+	};
+
+	CHECK(eviction_choose_overcommitted(all, 1, 2000 * mib) == NULL);
+	CHECK(eviction_choose_overcommitted(all, 4, 2000 * mib) == &all[2]);
+	CHECK(eviction_choose_overcommitted(all, 5, 2000 * mib) == &all[4]);
+	CHECK(eviction_choose_overcommitted(all, 4, 1000 * mib) == &all[3]);
+	CHECK_INT(all[3].reserved, 300 * mib);
+	all[1].used = 710 * mib;
+	CHECK(eviction_choose_overcommitted(all, 2, 1000 * mib) == NULL);
+}

@@ -587,7 +587,7 @@ TEST(a_node_without_room_for_the_image_is_chosen_only_if_no_other_can_be)
 {
 	open_datacenter(2);
 	f.node = STR("node1");
-	REQUIRE_OK(RUN(&f, CMD_NODE_DISK, disk_report, { 1 << 20 }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_DISK, disk_report, { .free = 1 << 20 }), f.e);
 	CHECK_STR(container_run("one", (struct container){ 0 }).node, "node2");
 	CHECK_STR(container_run("two", (struct container){ 0 }).node, "node2");
 	availability_set(STR("node2"), "drain");
