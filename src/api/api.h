@@ -61,6 +61,7 @@ struct volumes { struct volume *v; size_t n; };
 struct image_view {                                   /* an image with its references */
 	const struct image *image;
 	struct strs tags, digests;                    /* "busybox:latest", "busybox@sha256:..." */
+	const struct image_view *parent;              /* only for its history; NULL: none, or it is gone */
 	int64_t     containers, shared_size;          /* shared_size: bytes of its layers that other images have too; -1: not counted */
 };
 

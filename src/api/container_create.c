@@ -84,8 +84,10 @@ static int mode_resolve(struct req *r, struct view_txn *t, const struct containe
 
 	if (!str_starts(*mode, STR("container:")))
 		return 0;
-	if (container_find(r, t, str_drop(*mode, 10), &other, e) || vm_refuse(&other, "another container", e) ||
-	    nesting_refuse(c, &other, e))
+	if (container_find(r, t, str_drop(*mode, 10), &other, e))
+		return e->code != ENOENT ? -1 : err_set(e, ENOENT, "No such container: %.*s; create that one first, since this one goes to its node",
+							STR_ARG(str_head(str_drop(*mode, 10), 128)));
+	if (vm_refuse(&other, "another container", e) || nesting_refuse(c, &other, e))
 		return -1;
 	*mode = arena_printf(&r->arena, "container:%.*s", STR_ARG(other.id));
 	return 0;

@@ -140,18 +140,31 @@ static int add_guarded(struct req *r, struct view_txn *t, struct str id, const s
 	return 0;
 }
 
-int api_guarded(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
-                struct err *e)
+/* The keys of `kind` name containers. */
+static int list_named(struct req *r, const char *kind, const struct fwrule *rule,
+                      struct guarded_containers *out, struct err *e)
 {
 	auto_view t = { 0 };
 
 	*out = (struct guarded_containers){ 0 };
 	if (api_view(r, &t, e))
 		return -1;
-	auto_records all = view_keys(&t, key_prefix(&r->arena, KEY_GUARDED, who(r)->login), e);
+	auto_records all = view_keys(&t, key_prefix(&r->arena, kind, who(r)->login), e);
 
 	while (view_keys_next(&all))
 		if (add_guarded(r, &t, all.name, rule, out, e))
 			return -1;
 	return all.failed ? -1 : 0;
+}
+
+int api_guarded(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
+                struct err *e)
+{
+	return list_named(r, KEY_GUARDED, rule, out, e);
+}
+
+int api_fwrule_containers(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
+                          struct err *e)
+{
+	return list_named(r, KEY_CONTAINER, rule, out, e);
 }

@@ -22,4 +22,8 @@ int api_firewall_set(struct req *r, const struct container *c, bool enabled, str
 int api_guarded(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
                 struct err *e);
 
+/* All that the rule names, whether their firewall is on or not. */
+int api_fwrule_containers(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
+                          struct err *e);
+
 #endif

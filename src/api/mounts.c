@@ -39,8 +39,23 @@ static struct mount_point *mount_at(const struct mount_points *out, struct str d
 	return NULL;
 }
 
+/* As runc, this lets binds replace all of it, or the files that lxcfs provides. */
+static bool hides_proc(const struct mount_point *m)
+{
+	static const char *const replaceable[] = { "/proc", "/proc/cpuinfo", "/proc/diskstats", "/proc/loadavg", "/proc/meminfo", "/proc/net/dev",
+		"/proc/slabinfo", "/proc/stat", "/proc/swaps", "/proc/uptime", "/proc/sys/kernel/ns_last_pid", "/proc/sys/crypto/fips_enabled" };
+
+	for (size_t i = 0; i < sizeof replaceable / sizeof *replaceable; i++)
+		if (str_is(m->destination, replaceable[i]))
+			return !str_starts(m->source, STR("/"));
+	return str_starts(m->destination, STR("/proc/"));
+}
+
 static int mount_add(struct mount_points *out, struct mount_point m, struct err *e)
 {
+	if (hides_proc(&m))
+		return err_set(e, EINVAL, "%.*s cannot be mounted because it is inside /proc; choose another destination, or use --sysctl",
+			       STR_ARG(str_head(m.destination, 128)));
 	if (mount_at(out, m.destination))
 		return err_set(e, EINVAL, "Duplicate mount point: %.*s", STR_ARG(m.destination));
 	if (out->n == MOUNTS_MAX)
@@ -393,6 +408,7 @@ int mounts_from(const struct container *from, bool read_only, struct mount_point
 		if (str_is(m.type, "tmpfs") || (there && !there->anonymous))
 			continue;
 		m.rw = m.rw && !read_only;
+		m.inherited |= m.anonymous;
 		m.anonymous = false;                  /* the volume belongs to the other one */
 		m.no_copy = true;                     /* and takes files only from that one's image */
 		if (there)

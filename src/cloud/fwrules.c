@@ -85,8 +85,8 @@ int cloud_fwrule_machines(struct req *r, struct err *e)
 	struct guarded_containers all;
 	struct fwrule rule;
 
-	if (api_fwrule_find(r, req_var(r, "rule"), &rule, e) || api_guarded(r, &rule, &all, e) ||
-	    api_view(r, &t, e))
+	if (api_fwrule_find(r, req_var(r, "rule"), &rule, e) ||
+	    api_fwrule_containers(r, &rule, &all, e) || api_view(r, &t, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		auto_arena a = ARENA_INIT;

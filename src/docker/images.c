@@ -62,6 +62,27 @@ static int platforms_check(struct req *r, const char *name, struct str ref, cons
 
 typedef void render_fn(struct render_env *env, struct buf *b, const struct image_view *v);
 
+/* Of each ancestor only its id, its references and the length of its history are kept. */
+static int ancestors_read(struct req *r, struct view_txn *t, struct image_view *v, struct err *e)
+{
+	while (v->image->parent.n) {
+		auto_arena a = ARENA_INIT;
+		struct image whole = { 0 }, *brief = arena_new(&r->arena, struct image);
+		struct image_view *parent = arena_new(&r->arena, struct image_view);
+		int found = view_get(t, &a, key_make(&a, KEY_IMAGE, who(r)->login, v->image->parent), image_fields, &whole, e);
+
+		if (found <= 0 || whole.history.n >= v->image->history.n)
+			return found < 0 ? -1 : 0;
+		*brief = (struct image){ .id = v->image->parent, .parent = arena_str(&r->arena, whole.parent), .history.n = whole.history.n };
+		parent->image = brief;
+		if (image_refs(r, t, brief->id, parent, e))
+			return -1;
+		v->parent = parent;
+		v = parent;
+	}
+	return 0;
+}
+
 static int image_show(struct req *r, render_fn *render, struct err *e)
 {
 	auto_view t = { 0 };
@@ -73,7 +94,7 @@ static int image_show(struct req *r, render_fn *render, struct err *e)
 
 	if (api_view(r, &t, e) || image_find(r, &t, req_var(r, "name"), &i, e) || image_refs(r, &t, i.id, &v, e) ||
 	    (platform.n && (platform_decode(r, platform, &platform, e) || image_take_alternate(r, &t, platform, &i, e))) ||
-	    platforms_check(r, "platform", req_var(r, "name"), &i, e))
+	    platforms_check(r, "platform", req_var(r, "name"), &i, e) || (render == render_history && ancestors_read(r, &t, &v, e)))
 		return -1;
 	view_end(&t);
 	render(&env, &b, &v);

@@ -87,7 +87,7 @@ static bool volume_matches(const struct filters *f, const struct container *c)
 
 	for (size_t i = 0; want && i < c->mounts.n; i++)
 		if (strs_has(want, c->mounts.v[i].name) || strs_has(want, mount_volume_name(&c->mounts.v[i])) ||
-		    strs_has(want, c->mounts.v[i].destination))
+		    strs_has(want, c->mounts.v[i].destination) || (c->mounts.v[i].source.n && strs_has(want, c->mounts.v[i].source)))
 			return true;
 	return !want;
 }

@@ -124,10 +124,13 @@ void render_history(struct render_env *env, struct buf *b, const struct image_vi
 	for (size_t i = 0; i < h->n; i++) {           /* newest first */
 		const struct image_history *from = &h->v[h->n - 1 - i];
 
-		out.v[i] = (struct history_json){ .id = i ? STR("<missing>") : v->image->id, .created_by = from->created_by,
+		out.v[i] = (struct history_json){ .id = STR("<missing>"), .created_by = from->created_by,
 			.comment = from->comment, .created = from->created.ns / SECOND, .size = from->size };
-		if (i == 0)
+		if (v && v->image->history.n == h->n - i) {
+			out.v[i].id = v->image->id;
 			out.v[i].tags = v->tags;
+			v = v->parent;
+		}
 	}
 	json_encode_list(b, history_json_fields, sizeof(*out.v), &out);
 }

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/map.h"
-#include "codec/letter_case.h"
+#include "docker/log_search.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -24,6 +24,7 @@
 struct feed {
 	struct buf unread;
 	char details[DETAILS_MAX];
+	struct log_search searches[2]; /* of stdout and stderr */
 };
 
 struct merge {
@@ -36,6 +37,8 @@ struct merge {
 	struct pollfd fds[FOLLOWED_MAX];
 	struct feed feeds[FOLLOWED_MAX];
 	size_t count;
+	struct feed
+		kept; /* of the task whose kept lines are read; its node may go on within a line */
 	struct buf out;
 };
 
@@ -75,17 +78,36 @@ static int flush(struct merge *m, struct err *e)
 	return 0;
 }
 
+static void feed_release(struct feed *f)
+{
+	buf_release(&f->unread);
+	log_search_reset(&f->searches[0]);
+	log_search_reset(&f->searches[1]);
+}
+
+static void kept_turn_to(struct merge *m, const struct task *t)
+{
+	char details[DETAILS_MAX];
+
+	if (strcmp(details_of(m, t, details), m->kept.details) == 0)
+		return;
+	feed_release(&m->kept);
+	details_of(m, t, m->kept.details);
+}
+
 static int kept_line_add(struct log_reader *self, const struct task *t, struct logs_line l,
                          struct err *e)
 {
 	struct merge *m = self->to;
-	char time[48], details[DETAILS_MAX];
-	size_t n;
+	char time[48];
+	size_t n, before = m->out.n;
 
-	if (l.time_ns && !text_contains_nocase(l.text, m->match))
-		return 0;
+	kept_turn_to(m, t);
 	n = self->call.timestamps ? logs_stamp(l.time_ns ?: clock_wall_ns(), time) : 0;
-	line_add(m, l.is_stderr ? 2 : 1, str_make(time, n), details_of(m, t, details), l.text);
+	line_add(m, l.is_stderr ? 2 : 1, str_make(time, n), m->kept.details, l.text);
+	if (l.time_ns)
+		log_search_filter(&m->kept.searches[l.is_stderr], m->match, l.text, &m->out,
+		                  before);
 	return m->out.n < READ_BYTES ? 0 : flush(m, e);
 }
 
@@ -97,6 +119,7 @@ static void frames_take(struct merge *m, struct feed *from)
 		const unsigned char *head = (const unsigned char *)rest.p;
 		size_t size = (size_t)head[4] << 24 | (size_t)head[5] << 16 | (size_t)head[6] << 8 |
 		              head[7];
+		size_t before = m->out.n;
 
 		if (rest.n - 8 < size)
 			break;
@@ -104,8 +127,8 @@ static void frames_take(struct merge *m, struct feed *from)
 		if (m->reader.call.timestamps)
 			time = str_head(line, (size_t)(str_find(line, ' ') + 1));
 		line = str_drop(line, time.n);
-		if (text_contains_nocase(line, m->match))
-			line_add(m, rest.p[0], time, from->details, line);
+		line_add(m, rest.p[0], time, from->details, line);
+		log_search_filter(&from->searches[rest.p[0] == 2], m->match, line, &m->out, before);
 		rest = str_drop(rest, 8 + size);
 	}
 	buf_consume(&from->unread, from->unread.n - rest.n);
@@ -114,7 +137,7 @@ static void frames_take(struct merge *m, struct feed *from)
 static void feed_close(struct merge *m, size_t i)
 {
 	close(m->fds[i].fd);
-	buf_release(&m->feeds[i].unread);
+	feed_release(&m->feeds[i]);
 	m->count--;
 	m->fds[i] = m->fds[m->count];
 	m->feeds[i] = m->feeds[m->count];
@@ -154,8 +177,10 @@ static int feed_open(struct merge *m, const struct task *t, struct err *e)
 		return -1;
 	if (fd < 0)
 		return 0;
+	kept_turn_to(m, t);
+	m->feeds[m->count] = m->kept;
+	m->kept = (struct feed){ 0 };
 	m->feeds[m->count].unread = BUF_INIT(UNREAD_MAX);
-	details_of(m, t, m->feeds[m->count].details);
 	m->fds[m->count++] = (struct pollfd){ .fd = fd_take(&fd), .events = POLLIN };
 	while (!follow && m->count > before) /* one after the other */
 		if (pass(m, e))
@@ -248,7 +273,7 @@ static int options_read(struct merge *m, struct view_txn *t, struct err *e)
 	if (since.n && !str_is(since, "0") && !clock_parse(since, &m->reader.call.since_ns))
 		return err_set(e, EINVAL, "invalid value for \"since\": %.*s",
 		               STR_ARG(str_head(since, 40)));
-	if ((m->match = req_query(r, "match")).n > 256)
+	if ((m->match = req_query(r, "match")).n > LOG_SEARCH_TEXT_MAX)
 		return err_set(e, EINVAL, "the text to search for has more than 256 bytes");
 	if (!m->reader.call.stdout_ && !m->reader.call.stderr_)
 		return err_set(e, EINVAL, "Bad parameters: you must choose at least one stream");
@@ -285,6 +310,7 @@ static int logs(struct req *r, bool of_task, struct err *e)
 	             ?: merge_run(m, e);
 	while (m->count)
 		feed_close(m, 0);
+	feed_release(&m->kept);
 	map_release(&m->opened);
 	buf_release(&m->out);
 	return rc;

@@ -225,7 +225,11 @@ int container_export(struct req *r, struct err *e)
 
 static void cpu_json(struct buf *b, const struct stats_reply *s)
 {
-	buf_printf(b, "{\"cpu_usage\":{\"total_usage\":%llu,\"usage_in_kernelmode\":%llu,\"usage_in_usermode\":%llu},\"system_cpu_usage\":%llu,"
+	buf_puts(b, "{\"cpu_usage\":{");
+	for (size_t i = 0; i < s->per_cpu.n; i++)
+		buf_printf(b, "%s%llu", i ? "," : "\"percpu_usage\":[", (unsigned long long)s->per_cpu.v[i].value);
+	buf_puts(b, s->per_cpu.n ? "]," : "");
+	buf_printf(b, "\"total_usage\":%llu,\"usage_in_kernelmode\":%llu,\"usage_in_usermode\":%llu},\"system_cpu_usage\":%llu,"
 		   "\"online_cpus\":%llu,\"throttling_data\":{\"periods\":%llu,\"throttled_periods\":%llu,\"throttled_time\":%llu}}",
 		   (unsigned long long)s->cpu_total, (unsigned long long)s->cpu_kernel, (unsigned long long)s->cpu_user,
 		   (unsigned long long)s->system_cpu, (unsigned long long)s->online_cpus, (unsigned long long)s->periods,

@@ -267,6 +267,7 @@ const struct field mount_point_fields[] = {
 	FIELD(19, mount_point, image_id,    "image_id",    FIELD_NO_JSON),
 	FIELD(20, mount_point, layers,      "layers",      FIELD_NO_JSON),
 	FIELD(21, mount_point, created_ns,  "created_ns",  FIELD_NO_JSON),
+	FIELD(75, mount_point, inherited,   "inherited",   FIELD_NO_JSON),
 	FIELD_END
 };
 

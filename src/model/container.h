@@ -187,6 +187,7 @@ struct mount_point {
 	bool       rw;
 	struct str propagation;
 	bool       anonymous;                         /* made for this container; removed with `rm -v` and --rm */
+	bool       inherited;                         /* an anonymous one of --volumes-from; removed likewise, by its last user */
 	bool       no_copy;                           /* no copy-up of the image's content */
 	int64_t    tmpfs_size, tmpfs_mode;            /* bytes (0: half of memory), mode bits (0: 1777); of a volume: what its options say */
 	struct str subpath;                           /* of the volume or image */

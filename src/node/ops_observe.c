@@ -229,6 +229,18 @@ static void memory_parts(struct arena *a, struct cgroups *g, const char *name, s
 	}
 }
 
+static void cpu_times(struct arena *a, const struct cgroups *g, const char *name, struct stat_parts *out)
+{
+	struct str word;
+	char text[8192];
+	int64_t ns;
+
+	if (!cgroup_cpu_times(g, name, text, sizeof text))
+		return;
+	for (struct str rest = str_of(text); str_next(&rest, ' ', &word) && str_to_i64(word, &ns);)
+		ARENA_APPEND(a, out, (struct stat_part){ .value = (uint64_t)ns });
+}
+
 static void disk_stats(struct arena *a, const struct cgroup_stats *s, struct disk_stats_list *out)
 {
 	*out = (struct disk_stats_list){ arena_new_n(a, struct disk_stats, s->ndisks), s->ndisks };
@@ -259,6 +271,7 @@ int op_stats(struct ipc_req *r, void *in, struct err *e)
 		.memory_limit = machine_limit(s.memory_limit), .inactive_file = s.inactive_file, .pids = s.pids, .pids_limit = s.pids_limit,
 		.failcnt = s.failcnt };
 	memory_parts(r->arena, &n->rt.cgroups, arena_cstr(r->arena, id), &out.memory_parts);
+	cpu_times(r->arena, &n->rt.cgroups, arena_cstr(r->arena, id), &out.per_cpu);
 	disk_stats(r->arena, &s, &out.disks);
 	runtime_net_stats(r->arena, life_init(l), &out.nets);
 	return ipc_reply(r, stats_reply_fields, &out, NULL, 0);

@@ -350,6 +350,8 @@ static int wrong_type(const struct runtime_mount *m, struct err *e)
 
 	if (m->kind == MOUNT_VOLUME && str_ends(m->source, STR("/" BIND_TREE)))
 		return err_set(e, ENOTDIR, "%s Check %.*s; " BIND_REMEDY, what, STR_ARG(str_head(m->subpath, 200)));
+	if (m->kind == MOUNT_VOLUME && !m->subpath.n)
+		return err_set(e, ENOTDIR, "%s A volume is a directory, and the image has a file there: name the file's directory in VOLUME or -v", what);
 	return err_set(e, ENOTDIR, "%s Check if the specified host path exists and is the expected type", what);
 }
 

@@ -15,12 +15,15 @@
 static const struct range {
 	const char *what, *names; /* three letters for each value */
 	int64_t least, most;
+	const char *hint;
 } ranges[CRON_FIELDS] = {
-	{ "minute", "", 0, 59 },
-	{ "hour", "", 0, 23 },
-	{ "day of the month", "", 1, 31 },
-	{ "month", "janfebmaraprmayjunjulaugsepoctnovdec", 1, 12 },
-	{ "day of the week", "sunmontuewedthufrisat", 0, 7 },
+	{ "minute", "", 0, 59, "" },
+	{ "hour", "", 0, 23, "" },
+	{ "day of the month", "", 1, 31, "" },
+	{ "month", "janfebmaraprmayjunjulaugsepoctnovdec", 1, 12,
+	  "; the names are jan, feb, mar, apr, may, jun, jul, aug, sep, oct, nov and dec" },
+	{ "day of the week", "sunmontuewedthufrisat", 0, 7,
+	  "; the names are sun, mon, tue, wed, thu, fri and sat" },
 };
 
 static const char *const nicknames[][2] = {
@@ -77,9 +80,9 @@ static int field_parse(const struct range *r, struct str text, uint64_t *bits, b
 			return err_set(
 				e, EINVAL,
 				"invalid %s \"%.*s\": use *, a value from %d to %d, or a rising "
-				"range, with a step of at most /%d",
-				r->what, SHOWN(item), (int)r->least, (int)r->most,
-				(int)step_max(r));
+				"range, with a step of at most /%d%s",
+				r->what, SHOWN(item), (int)r->least, (int)r->most, (int)step_max(r),
+				r->hint);
 	}
 	return 0;
 }

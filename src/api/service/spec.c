@@ -293,6 +293,7 @@ int service_decode(struct arena *a, struct str body, struct service_request *q, 
 		.update = j.update,
 		.rollback = j.rollback,
 		.endpoint = j.endpoint,
+		.has_outer_networks = raw_given(j.networks),
 	};
 	if (name_check(j.name, e) || mode_decode(a, j.mode, &q->spec, e) ||
 	    endpoint_decode(a, q, e) || task_spec_decode(a, q, &parts, e) ||
@@ -351,6 +352,11 @@ struct raw service_encode(struct arena *a, struct service_request *q)
 		.endpoint = q->endpoint,
 	};
 
+	if (q->has_outer_networks && q->networks.n) {
+		struct pairs task = members_of(a, j.task.json);
+
+		j.networks.json = pairs_value(&task, "Networks");
+	}
 	q->spec.json = encoded(a, spec_json_fields, &j);
 	return j.task;
 }

@@ -26,8 +26,9 @@ struct service_request {
 	struct service_spec spec;     /* but for json, template and networks */
 	struct create_request create; /* but for its networks; with placeholders */
 	struct network_attachments networks;
-	int64_t force;                               /* ForceUpdate */
-	struct raw secrets, configs;                 /* of the ContainerSpec */
+	bool has_outer_networks;     /* in Spec.Networks, where they are expected back too */
+	int64_t force;               /* ForceUpdate */
+	struct raw secrets, configs; /* of the ContainerSpec */
 	struct raw task, update, rollback, endpoint; /* as sent */
 	struct str hostname;                         /* as some task could have it */
 	const char *novelty;                         /* a part that needs RECORDS_STACKS, or NULL */

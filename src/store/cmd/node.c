@@ -251,7 +251,7 @@ static int drop_volumes(struct command_env *c, const struct container *ct, struc
 	if (!ct->remove_volumes && !ct->host.auto_remove)
 		return 0;
 	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (ct->mounts.v[i].anonymous)
+		if (ct->mounts.v[i].anonymous || ct->mounts.v[i].inherited)
 			map_put(&own.names, ct->mounts.v[i].name, &own);
 	rc = own.names.n ? containers_each(c, ct->account, spare_shared, &own, e) : 0;
 	for (size_t i = 0; rc == 0 && i < ct->mounts.n; i++)

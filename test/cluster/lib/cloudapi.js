@@ -161,6 +161,7 @@ async function firewall() {
   assert(enabled);
   is((await one('instance fwrules web')).id, id);
   is(await rows('instance fwrules store'), []);
+  is(await names(`fwrule instances ${id}`), ['web']);
   docker('start web');
   await triton('instance enable-firewall -w web');
   is(await names(`fwrule instances ${id}`), ['web']);

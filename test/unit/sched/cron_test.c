@@ -160,3 +160,12 @@ TEST(random_schedules_around_a_change_agree_with_a_cron_on_the_zone_files)
 		compare_with_cron(&c, from, hourly, seed);
 	}
 }
+
+TEST(the_refusal_of_a_long_name_gives_the_short_ones)
+{
+	struct cron cron;
+	struct err why;
+
+	CHECK_ERR(cron_parse(STR("0 3 * * Friday"), STR_NONE, &cron, &why), why, "thu, fri and");
+	CHECK_ERR(cron_parse(STR("0 3 1 March *"), STR_NONE, &cron, &why), why, "feb, mar, apr");
+}
