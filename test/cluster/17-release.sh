@@ -136,13 +136,42 @@ test_a_prune_spares_the_idle_services_of_dc2e7c4() {
 	worker_and_stack_return
 }
 
-# Logs are kept for a week, so the node lives on the day after they were written.
-test_the_kept_logs_of_dc2e7c4_are_read() {
-	unpack dc2e7c4
+# Kept logs and removed volumes expire, so the node lives on the day after they were written.
+serve_on_the_next_day() {
 	cp build/triton-clock "$(clock_of 1)"
 	clock_set 1 $(($(cat "$FIXTURES/written") + 86400 - EPOCHSECONDS)) 1000
 	TRITON=$(clock_of 1) fixture_serve
+}
+
+test_the_kept_logs_of_dc2e7c4_are_read() {
+	unpack dc2e7c4 && serve_on_the_next_day
 	until_is 20 "in the kept log" docker_at 1 service logs --raw greeter
 }
 
 test_the_backup_with_data_of_dc2e7c4_opens_whole() { backup_with_data_opens dc2e7c4; }
+
+test_the_data_and_interface_of_44c8dfe_are_whole() {
+	data_directory_opens 44c8dfe
+	diff "$FIXTURES/objects" <(object_contents)
+	standby_is_current
+}
+
+test_the_authors_of_44c8dfe_keep_their_rights_and_get_no_more() {
+	unpack 44c8dfe && fixture_serve
+	client ann docker start agent
+	socket_is_sams agent
+	client ann docker service scale -d shop_agent=1
+	until_ok 20 task_of agent
+	socket_is_sams "$(task_of agent)"
+}
+
+test_the_removed_volumes_and_kept_logs_of_44c8dfe_come_back() {
+	unpack 44c8dfe && serve_on_the_next_day
+	until_is 20 "in the kept log" docker_at 1 service logs --raw greeter
+	as_ann volume undelete drafts
+	is "$(client ann docker volume inspect -f '{{.Labels.kept}}' drafts)" too
+	client ann docker create --pull never --name reader -v drafts:/v base /app
+	is "$(client ann docker cp reader:/v/draft - | tar -xO)" "in the removed volume"
+}
+
+test_the_backup_with_data_of_44c8dfe_opens_whole() { backup_with_data_opens 44c8dfe; }

@@ -3,12 +3,14 @@
 . "$ROOT/test/compat/since-cdd0c31.sh"
 . "$ROOT/test/compat/since-bca0cb5.sh"
 . "$ROOT/test/compat/since-dc2e7c4.sh"
+. "$ROOT/test/compat/since-44c8dfe.sh"
 
 use_release() { RELEASE=$1 FIXTURES=$ROOT/test/compat/$1; } # COMMIT
 since_cdd0c31() { [ "$RELEASE" = fa1a50a ] || "$@"; }       # COMMAND...
 has_services() { [[ $RELEASE != fa1a50a && $RELEASE != cdd0c31 ]]; }
 since_bca0cb5() { ! has_services || "$@"; }
 since_dc2e7c4() { ! has_services || [ "$RELEASE" = bca0cb5 ] || "$@"; }
+since_44c8dfe() { [ "$RELEASE" = dc2e7c4 ] || since_dc2e7c4 "$@"; }
 
 places_create() { link_start 1 && place_create 1 && place_create 2 && place_create 9; }
 
@@ -45,6 +47,7 @@ records() {
 	since_cdd0c31 records_more
 	since_bca0cb5 records_services
 	since_dc2e7c4 records_unattended
+	since_44c8dfe records_kept
 }
 
 # What only a data directory keeps.
@@ -63,6 +66,11 @@ json_keys() {
 	jq -r '. as $name | input | paths as $path | (getpath($path) | type) as $type |
 		($path | map(if type == "number" then "[]" else sub("^[0-9a-f]{64}$"; "ID") end) | join(".")) |
 		"json \($name) \(.)" + if $type == "null" then "" else " \($type)" end' | grep -v '\[\] [a-z]*$'
+}
+
+# These depend on the kernel, or on the age of the fixtures.
+without_unsteady_keys() {
+	grep -vE '[.](drbd|wireguard|io_controller|io_problem) string$|[.]nests boolean$|^json usage totals[.]'
 }
 
 # One line for each command, flag, route, parameter, body member and JSON key.
@@ -90,6 +98,7 @@ interface() { # APITABLE SOURCE-TREE
 			since_cdd0c31 documents_more
 			since_bca0cb5 documents_services
 			since_dc2e7c4 documents_unattended
-		} | json_keys | grep -vE '[.](drbd|wireguard|io_controller|io_problem) string$' # these depend on the kernel
+			since_44c8dfe documents_kept
+		} | json_keys | without_unsteady_keys
 	} | LC_ALL=C sort -u
 }

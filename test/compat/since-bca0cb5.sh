@@ -113,6 +113,7 @@ populate_services() {
 	worker_serve --join 10.77.0.1:2377 --token "$(token 1 --worker)"
 	populate_stack
 	since_dc2e7c4 populate_unattended
+	since_44c8dfe populate_kept
 	populate_door
 	rotate_ca
 	openssl rand -hex 32 >"$BACKUP_KEY"
