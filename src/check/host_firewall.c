@@ -3,6 +3,7 @@
 #include "os/fd.h"
 #include "os/net/netns.h"
 #include "os/net/nft.h"
+#include "overlay/docker_engine.h"
 #include "overlay/plan.h"
 
 #include <errno.h>
@@ -36,6 +37,7 @@ struct rig {
 	struct nft nft;
 	struct end container, world;
 	int lock;
+	bool beside_docker;
 };
 
 static struct sockaddr_in socket_address(struct ip ip, uint16_t port)
@@ -85,7 +87,7 @@ static int end_add(struct netlink *nl, struct end *end, struct err *e)
 }
 
 /* The container's end has the last addresses of the uplinks' pool, and one published port. */
-static int rig_open(struct rig *r, struct err *e)
+static int rig_open(struct rig *r, const struct host_filters *f, struct err *e)
 {
 	*r = (struct rig){ .container.netns = -1,
 		           .world = { .link = HOST_FIREWALL_LINK, .netns = -1 },
@@ -95,6 +97,9 @@ static int rig_open(struct rig *r, struct err *e)
 	ip_parse(STR("198.18.255.254"), &r->world.host);
 	if (r->lock < 0 || flock(r->lock, LOCK_EX))
 		return err_sys(e, "lock the network namespace");
+	r->beside_docker = docker_engine_may_filter(f);
+	if (r->beside_docker)
+		docker_engine_admit(INSTANCE); /* as a node does for its own uplinks */
 	if (netlink_open(&r->nl, -1, e) || end_add(&r->nl, &r->container, e) ||
 	    end_add(&r->nl, &r->world, e) || nft_open(&r->nft, -1, e))
 		return -1;
@@ -109,6 +114,8 @@ static int rig_open(struct rig *r, struct err *e)
 
 static void rig_close(struct rig *r)
 {
+	if (r->beside_docker)
+		docker_engine_withdraw(INSTANCE);
 	if (r->nft.nl.sock) {
 		nft_table_delete(&r->nft, NFT_IPV4, TABLE);
 		nft_commit(&r->nft, &(struct err){ 0 });
@@ -319,7 +326,7 @@ void check_host_firewall(struct checker *c, const struct pairs *listeners)
 	                         (listeners->n && suspects(c->a, &f, HOST_INPUT).n));
 
 	if (tried) {
-		rc = rig_open(&r, &e) || check_forward(c, &r, &f, &e);
+		rc = rig_open(&r, &f, &e) || check_forward(c, &r, &f, &e);
 		if (rc == 0)
 			check_input(c, &r, &f, listeners);
 		rig_close(&r);

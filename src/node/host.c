@@ -10,11 +10,14 @@
 #include "node/net/sync.h"
 #include "os/fd.h"
 #include "os/net/events.h"
+#include "os/net/netns.h"
 #include "os/path.h"
+#include "overlay/docker_engine.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/xattr.h>
 
 #define SETTLE_MS   500  /* a firewall loads its rules in several steps */
@@ -26,7 +29,8 @@ static struct {
 	struct node_role *n;
 	struct loop_watch events, verdict;
 	struct loop_timer timer;
-	uint64_t tested; /* the digest of the host's filters, plus 1 with a door */
+	uint64_t tested;   /* the digest of the host's filters, plus 1 with a door */
+	uint64_t admitted; /* their digest when Docker Engine was last looked for */
 	int64_t tested_ms, rest_ms;
 	char warning[1024];
 } self;
@@ -98,6 +102,28 @@ static int start_test(struct err *e)
 	return 0;
 }
 
+static const char *overlay_instance(void)
+{
+	const char *instance = self.n->rt.cgroups.instance;
+
+	return strcmp(instance, "main") == 0 ? "" : instance;
+}
+
+static void pass_docker_engine(const struct host_filters *f)
+{
+	struct node_child child = { .dies_with_node = true };
+	struct err e;
+
+	if (f->digest == self.admitted || !docker_engine_may_filter(f))
+		return;
+	self.admitted = f->digest;
+	if (node_fork(child, NULL, &e) != 0)
+		return;
+	if (flock(netns_self(&e), LOCK_EX) == 0) /* two at once would add the chain twice */
+		docker_engine_admit(overlay_instance());
+	_exit(0);
+}
+
 /* Each test makes two links. fail2ban may change the rules all day, so tests back off. */
 static void look(struct loop_timer *t)
 {
@@ -108,8 +134,10 @@ static void look(struct loop_timer *t)
 	struct err e;
 
 	(void)t;
-	if (self.n->stopping || host_filters_read(&a, HOST_FIREWALL_OWN, &f, &e) ||
-	    f.digest + door == self.tested)
+	if (self.n->stopping || host_filters_read(&a, HOST_FIREWALL_OWN, &f, &e))
+		return;
+	pass_docker_engine(&f);
+	if (f.digest + door == self.tested)
 		return;
 	if (self.verdict.added || since < self.rest_ms) {
 		look_within(REST_MS);
@@ -153,7 +181,19 @@ int host_open(struct node_role *n, struct err *e)
 
 void host_sweep(void)
 {
+	self.admitted = 0; /* an attempt may have failed */
 	look_within(0);
+}
+
+void host_close(void)
+{
+	auto_arena a = ARENA_INIT;
+	struct host_filters f;
+	struct err e;
+
+	if (self.n && host_filters_read(&a, HOST_FIREWALL_OWN, &f, &e) == 0 &&
+	    docker_engine_may_filter(&f))
+		docker_engine_withdraw(overlay_instance());
 }
 
 /* XFS, and ext4 on newer kernels, give up after an error without setting ST_RDONLY. Opening a file

@@ -9,6 +9,7 @@
 #include "model/door.h"
 #include "model/node_kind.h"
 #include "model/shutdown.h"
+#include "node/host.h"
 #include "node/interrupted.h"
 #include "node/life.h"
 #include "node/net/sync.h"
@@ -234,6 +235,7 @@ static void finish(struct node_role *n)
 	if (n->overlay && overlay_remove_all(n->overlay, &e))
 		log_failed("networks could not be removed", &e);
 	encryption_close(n);
+	host_close();
 	ipc_chan_event(n->serve, OP_READY, NULL, NULL, NULL, 0);
 }
 

@@ -19,6 +19,12 @@ servers_want_more() {
 	SERVER_TREE+=-more
 }
 
+# Before world_create: the servers run Docker Engine, and nginx at port 80.
+servers_want_docker() {
+	SERVER_PACKAGES+=,docker.io,nginx-light
+	SERVER_TREE+=-docker
+}
+
 server_tree() {
 	local mirror
 	[ ! -d "$SERVER_TREE" ] || return 0
@@ -121,6 +127,7 @@ servers_create() { # I...
 	local i
 	for i; do server_prepare "$i" && server_boot "$i"; done
 	for i; do server_await "$i" || fail "$(tail "$C/server$i/console")"; done
+	[ ! -e "$SERVER_TREE/etc/docker" ] || for i; do server "$i" systemctl start docker nginx; done
 }
 
 # The servers lose their private network, and get PREFIX.I on wg0 instead. If the kernel has no
