@@ -6,6 +6,10 @@
  */
 #define TRUST_STORE_OF_NODE "/etc/ssl/certs/node.crt"
 
-int trust_store_open(void); /* the PEM file, wherever the distribution has it; or -1 */
+/* Where distributions have the PEM file. The list ends with NULL. */
+extern const char *const trust_store_paths[];
+
+const char *trust_store_path(void); /* the first that this machine has, or NULL */
+int trust_store_open(void);         /* that file, or -1 */
 
 #endif

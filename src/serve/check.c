@@ -4,6 +4,7 @@
 #include "image/address.h"
 #include "ipc/rundir.h"
 #include "node/start_steps.h"
+#include "os/trust_store.h"
 #include "serve/parts.h"
 #include "tool/request.h"
 
@@ -74,6 +75,17 @@ static void check_kvm(struct checker *c)
 	else
 		check_add(c, "kvm", CHECK_WARNING, NULL,
 		          "no virtual machines on this architecture");
+}
+
+static void check_ca_bundle(struct checker *c)
+{
+	const char *path = trust_store_path();
+
+	if (path)
+		check_add(c, "ca-bundle", CHECK_PASSED, NULL, "%s", path);
+	else
+		check_add(c, "ca-bundle", CHECK_WARNING, "install the package ca-certificates",
+		          "this machine trusts no public CA, so pulls from registries will fail");
 }
 
 /* --- in serve --- */
@@ -174,6 +186,7 @@ static void check_all(struct checker *c, struct serve *s)
 	check_host_firewall(c, &listeners);
 	check_clock(c);
 	check_kvm(c);
+	check_ca_bundle(c);
 	if (s->o.join && !listens)
 		check_add(c, "join", CHECK_WARNING, NULL, "not tried without the ports");
 	else if (s->o.join && check_join(c, &s->o, s->heartbeats, true, &e))

@@ -3,22 +3,16 @@
 
 #include "model/bucket.h"
 #include "object/s3_url.h"
+#include "os/trust_store.h"
 #include "tool/request.h"
 
 #include <errno.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 static int ca_read(struct admin *c, struct str *out, struct err *e)
 {
-	static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt",
-		                             "/etc/pki/tls/certs/ca-bundle.crt",
-		                             "/etc/ssl/cert.pem" };
-	const char *path = getenv("AWS_CA_BUNDLE");
+	const char *path = getenv("AWS_CA_BUNDLE") ?: trust_store_path();
 
-	for (size_t i = 0; !path && i < sizeof(usual) / sizeof(usual[0]); i++)
-		if (access(usual[i], R_OK) == 0)
-			path = usual[i];
 	if (!path)
 		return err_set(e, ENOENT, "this machine has no CA bundle; set AWS_CA_BUNDLE");
 	return admin_file(c, path, BUCKET_CA_MAX, out, e);

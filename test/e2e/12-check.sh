@@ -13,7 +13,7 @@ test_this_machine_passes_and_stays_as_it_was() {
 	before=$(ip -o link | cut -d: -f2; nft list tables)
 	exits 0 check --json
 	is "$(jq -r '.ok, .checks[].name' <<<"$out" | xargs)" \
-		"true kernel cgroups network file-system quotas clones io-controller fuse ports address host-firewall clock kvm"
+		"true kernel cgroups network file-system quotas clones io-controller fuse ports address host-firewall clock kvm ca-bundle"
 	is "$(finding address .detail <<<"$out")" "other nodes will use 192.0.2.1:23772"
 	is "$(ls -A "$TMP")" ""
 	is "$(ip -o link | cut -d: -f2; nft list tables)" "$before"
@@ -91,7 +91,7 @@ test_each_firewall_gets_its_own_commands() {
 		"nft insert rule inet f in tcp dport 443 accept"
 	has "$(finding host-firewall .detail <"$TMP/before")" "closes TCP 443 (door-https) to"
 	command -v iptables-legacy >/dev/null || return 0
-	cured_by "iptables-nft -N DOCKER-USER; iptables-nft -A FORWARD -j DOCKER-USER; iptables-nft -P FORWARD DROP" \
+	cured_by "iptables-nft -N DOCKER-USER; iptables-nft -A FORWARD -j DOCKER-USER; iptables-nft -A FORWARD -j DROP" \
 		"iptables -I DOCKER-USER -i tr+"
 	[ -e /proc/net/ip_tables_names ] || return 0
 	cured_by "iptables-legacy -P FORWARD DROP" "iptables-legacy -I FORWARD -i tr+"

@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "image/change.h"
 #include "os/proc.h"
+#include "os/trust_store.h"
 #include "runtime/build.h"
 
 #include <errno.h>
@@ -14,15 +15,9 @@
 
 /* What git, ssh and a shell need. /usr/local and the rest of /etc may hold the operator's own. */
 static const char *const git_paths[] = {
-	"/bin",
-	"/lib",
-	"/lib64",
-	"/usr/bin",
-	"/usr/lib",
-	"/usr/lib64",
-	"/usr/libexec",
-	"/usr/share/git-core",
-	"/etc/ssl/certs/ca-certificates.crt",
+	"/bin",     "/lib",       "/lib64",       "/usr/bin",
+	"/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share/git-core",
+	NULL,
 };
 
 struct step {
@@ -129,17 +124,22 @@ static struct runtime_mount *one_more(struct arena *a, struct runtime_mounts *mo
 	return &mounts->v[mounts->n++];
 }
 
+static void add_node_paths(struct arena *a, struct runtime_mounts *mounts, const char *const *paths)
+{
+	for (; *paths; paths++)
+		if (access(*paths, F_OK) == 0)
+			*one_more(a, mounts) = (struct runtime_mount){ .kind = MOUNT_BUILD_PROGRAMS,
+				                                       .source = str_of(*paths),
+				                                       .target = str_of(*paths),
+				                                       .read_only = true };
+}
+
 static int add_node_git(struct arena *a, struct runtime_mounts *mounts, struct err *e)
 {
 	if (access(NODE_GIT, X_OK))
 		return err_set(e, ENOPKG, "this node has no " NODE_GIT);
-	for (size_t i = 0; i < sizeof git_paths / sizeof *git_paths; i++)
-		if (access(git_paths[i], F_OK) == 0)
-			*one_more(a, mounts) =
-				(struct runtime_mount){ .kind = MOUNT_BUILD_PROGRAMS,
-				                        .source = str_of(git_paths[i]),
-				                        .target = str_of(git_paths[i]),
-				                        .read_only = true };
+	add_node_paths(a, mounts, git_paths);
+	add_node_paths(a, mounts, trust_store_paths);
 	return 0;
 }
 
