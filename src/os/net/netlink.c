@@ -337,6 +337,7 @@ void route_rule_add_ports(struct netlink *nl, uint32_t priority, const struct po
 	struct fib_rule_hdr h = { .family = AF_INET, .action = FR_ACT_TO_TBL };
 	struct nl_msg *m = netlink_request(nl, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, &h, sizeof h, "add a routing rule");
 
+	nla_put_u8(m, FRA_PROTOCOL, RTPROT_KERNEL);       /* systemd-networkd deletes all other rules when it starts */
 	nla_put_string(m, FRA_IIFNAME, "lo");
 	nla_put_u8(m, FRA_IP_PROTO, (uint8_t)match->proto);
 	if (match->from.first)

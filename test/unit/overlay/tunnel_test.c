@@ -5,6 +5,7 @@
 
 #include "base/fd.h"
 #include "os/net/netns.h"
+#include "os/subprocess.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -157,6 +158,30 @@ TEST(without_a_link_nothing_passes_in_clear_text)
 	REQUIRE_OK(tunnel_remove(o, &e), e);
 	CHECK(!tunnel_exists(o));
 	check_clear_text(true);
+}
+
+static struct str routing_rules(struct arena *a)
+{
+	struct subprocess ip = { .argv = ARGV("ip", "-details", "rule", "show", "priority", "74") };
+	struct str text;
+
+	REQUIRE_OK(subprocess_capture(a, ip, "", &text, &e), e);
+	return text;
+}
+
+TEST(routing_rules_have_the_protocol_that_networkd_spares)
+{
+	struct port_match vxlan = { .proto = IPPROTO_UDP, .to = { 4789, 4789 } };
+	auto_netlink nl = NETLINK_INIT;
+	auto_arena a = ARENA_INIT;
+
+	setup();
+	REQUIRE_OK(netlink_open(&nl, -1, &e), e);
+	route_rule_add_ports(&nl, 74, &vxlan, 7000);
+	REQUIRE_OK(netlink_commit(&nl, &e), e);
+	CHECK(str_contains(routing_rules(&a), "lookup 7000 proto kernel"));
+	route_rules_flush_table(&nl, 7000);
+	CHECK_STR(routing_rules(&a), "");
 }
 
 static int mtu_in(int netns)
