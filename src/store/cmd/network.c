@@ -166,14 +166,49 @@ static bool subnet_free(const struct network *v, size_t n, struct str subnet)
 	return true;
 }
 
-/* 172.18.0.0/16 to 172.31.0.0/16, then 192.168.0.0/20 and on, as dockerd does. */
+static bool subnet_has(struct str subnet, struct str address)
+{
+	struct cidr range;
+	struct ip ip;
+
+	return cidr_parse(subnet, &range) && ip_parse(address, &ip) && cidr_has(range, ip);
+}
+
+static bool hides_a_node(const struct nodes *nodes, struct str subnet)
+{
+	struct str host, port;
+
+	for (const struct node *n = nodes->v; n < nodes->v + nodes->n; n++) {
+		if (host_port_cut(n->address, &host, &port) && subnet_has(subnet, host))
+			return true;
+		for (size_t i = 0; i < n->other_ips.n; i++)
+			if (subnet_has(subnet, n->other_ips.v[i]))
+				return true;
+	}
+	return false;
+}
+
+/* 172.18.0.0/16 to 172.31.0.0/16, then 192.168.0.0/20 and on, as dockerd does. One with an address of a node would hide that
+ * node's LAN. It is still the last resort, since the bridges of a Docker Engine on a node may be in all of them. */
 static int choose_subnet(struct command_env *c, struct network *net, const struct network *v, size_t n, struct err *e)
 {
+	struct str last_resort = STR_NONE;
+	struct nodes nodes = { 0 };
+
+	if (nodes_list(c, &nodes, e))
+		return -1;
 	for (int i = 18; i < 48; i++) {
 		net->subnet = i < 32 ? arena_printf(c->a, "172.%d.0.0/16", i) : arena_printf(c->a, "192.168.%d.0/20", (i - 32) * 16);
-		if (subnet_free(v, n, net->subnet))
+		if (!subnet_free(v, n, net->subnet))
+			continue;
+		if (!hides_a_node(&nodes, net->subnet))
 			return 0;
+		if (!last_resort.n)
+			last_resort = net->subnet;
 	}
+	net->subnet = last_resort;
+	if (last_resort.n)
+		return 0;
 	return err_set(e, EINVAL, "could not find an available, non-overlapping IPv4 address pool among the defaults to assign "
 	               "to the network");
 }
