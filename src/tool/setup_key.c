@@ -57,7 +57,7 @@ static int from_file(struct arena *a, const char *path, struct str file, struct 
 {
 	int rc = privkey_parse(a, file, STR_NONE, &k->priv, e);
 
-	if (rc && e->code == ENOKEY)
+	if (rc && e->code == ENOKEY && !k->silent)
 		rc = ask_and_parse(a, path, file, &k->priv, e);
 	else if (rc)
 		err_wrap(e, "%s", path);
@@ -130,7 +130,7 @@ static int from_public(struct arena *a, const char *path, struct str line, struc
 
 /* --- choosing ----------------------------------------------------------------------------------------- */
 
-static const char *usual_file(struct arena *a)
+const char *setup_key_usual_file(struct arena *a)
 {
 	static const char *const names[] = { "id_ed25519", "id_ecdsa", "id_rsa" };
 	const char *home = getenv("HOME");
@@ -150,20 +150,86 @@ static bool is_public(struct str file)
 	       (str_find_str(file, STR("ssh-")) >= 0 || str_find_str(file, STR("ecdsa-")) >= 0 || str_find_str(file, STR("PUBLIC KEY")) >= 0);
 }
 
-int setup_key_open(struct arena *a, const char *text, struct setup_key *k, struct err *e)
+struct agent_keys setup_key_agent_keys(struct arena *a)
+{
+	struct agent agent = { .fd = -1 };
+	struct agent_keys all = { 0 };
+	struct err e;
+
+	if (agent_open(&agent, &e) || agent_list(a, &agent, &all, &e))
+		all.n = 0;
+	agent_close(&agent);
+	return all;
+}
+
+static const char *only_agent_key(struct arena *a)
+{
+	struct agent_keys all = setup_key_agent_keys(a);
+
+	return all.n == 1 ? pubkey_sha256(a, &all.v[0].key).p : NULL;
+}
+
+/* The contents of the key's .pub file; empty if it has none. */
+static struct str public_half(struct arena *a, const char *path)
+{
+	const char *suffix = str_ends(str_of(path), STR(".pub")) ? "" : ".pub";
+	struct str file;
+	struct err e;
+
+	return read_file(a, arena_printf(a, "%s%s", path, suffix).p, &file, &e) ? STR("") : file;
+}
+
+/* As ssh does, spare the user a passphrase that the agent has been given. */
+static bool agent_has_unlocked(struct arena *a, const char *path, struct str file, struct setup_key *k)
+{
+	struct keyfile keys;
+	struct err e;
+	bool locked = privkey_parse(a, file, STR_NONE, &k->priv, &e) && e.code == ENOKEY;
+
+	privkey_wipe(&k->priv);
+	if (locked && keyfile_parse(a, public_half(a, path), &keys, &e) == 0 && keys.n && from_agent(a, &keys.v[0].key, path, k, &e) == 0)
+		return true;
+	agent_close(&k->agent);
+	return false;
+}
+
+static int key_open(struct arena *a, const char *text, struct setup_key *k, struct err *e)
 {
 	struct str file;
 
-	*k = (struct setup_key){ .agent.fd = -1 };
 	if (!text)
-		text = usual_file(a);
+		text = setup_key_usual_file(a) ?: only_agent_key(a);
 	if (!text)
 		return err_set(e, ENOENT, "which SSH key is yours? Give a private key file, a .pub file or a fingerprint with -k");
 	if (looks_like_fingerprint(str_of(text)) && access(text, F_OK))
 		return from_agent(a, NULL, text, k, e);
 	if (read_file(a, text, &file, e))
 		return -1;
-	return is_public(file) ? from_public(a, text, file, k, e) : from_file(a, text, file, k, e);
+	if (is_public(file))
+		return from_public(a, text, file, k, e);
+	return agent_has_unlocked(a, text, file, k) ? 0 : from_file(a, text, file, k, e);
+}
+
+int setup_key_open(struct arena *a, const char *text, struct setup_key *k, struct err *e)
+{
+	*k = (struct setup_key){ .agent.fd = -1 };
+	return key_open(a, text, k, e);
+}
+
+enum setup_key_state setup_key_examine(const char *text)
+{
+	struct setup_key k = { .agent.fd = -1, .silent = true };
+	auto_arena a = ARENA_INIT;
+	struct err e;
+	int rc;
+
+	if (str_starts(public_half(&a, text), STR("sk-")))
+		return SETUP_KEY_HARDWARE;
+	rc = key_open(&a, text, &k, &e);
+	setup_key_close(&k);
+	if (rc == 0)
+		return SETUP_KEY_READY;
+	return e.code == ENOKEY ? SETUP_KEY_LOCKED : SETUP_KEY_UNUSABLE;
 }
 
 void setup_key_close(struct setup_key *k)

@@ -46,6 +46,9 @@ test_an_agent_signs_for_a_public_key_file_and_for_a_fingerprint() {
 	print=$(ssh-keygen -l -E md5 -f "$TMP/k.pub" | sed 's/.*MD5:\([^ ]*\).*/\1/')
 	has "$(setup two -k "$print" --account kim "$(cloud_url)")" Success
 	exits 0 env DOCKER_CERT_PATH="$TMP/two/.triton/docker/kim" docker ps
+	has "$(setup three --account kim "$(cloud_url)")" "(ssh-agent)*Success"
+	mv "$TMP/gone" "$TMP/k" && ssh-keygen -q -p -N passphrase -f "$TMP/k"
+	has "$(setup four -k "$TMP/k" --account kim "$(cloud_url)")" "(ssh-agent)*Success"
 }
 
 # A terminal for the passphrase: python's pty.
