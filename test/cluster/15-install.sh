@@ -84,6 +84,7 @@ test_firewalld_is_opened_and_stays_so_after_a_reload() {
 	servers_want_more
 	world_create 1 2
 	for i in 1 2; do server $i sh -c 'systemctl unmask firewalld && systemctl enable --now firewalld'; done
+	server 2 sh -c 'firewall-cmd --permanent --zone=internal --add-interface=e0 && firewall-cmd --reload'
 	has "$(triton_install --domain example.test --yes $N1 $N2)" "$N2: open firewalld"
 	site_deploy
 	for i in 1 2; do server $i firewall-cmd --reload; done

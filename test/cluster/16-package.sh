@@ -21,6 +21,7 @@ test_manual_pages_and_notices() {
 	page=$(zcat "$SYSTEM/usr/share/man/man1/triton-setup.1.gz" | groff -man -Tascii -P-cbou)
 	has "$page" "triton setup -k KEY"
 	has "${page#*OPTIONS}" "-a, --account LOGIN"
+	cmp packaging/needrestart.conf "$SYSTEM/etc/needrestart/conf.d/triton.conf"
 	grep -q BearSSL "$SYSTEM/usr/share/doc/triton/copyright"
 	grep -q '^ExecStart=/usr/bin/triton serve' "$SYSTEM/usr/lib/systemd/system/triton.service"
 }

@@ -13,9 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define OPERATOR_LOGIN "admin"
-#define ORDINARY_LOGIN "deploy"
-
 #define PROFILE_CONNECT_MS 3000
 
 static bool runs_quietly(const char *const *argv)
@@ -27,26 +24,9 @@ static bool runs_quietly(const char *const *argv)
 
 /* --- keys --- */
 
-/* A key can be on one account only. So the ordinary account gets a new one, which is worth less
- * than the operator's if it is copied to a build server. */
-static const char *ordinary_key_path(struct install *i)
-{
-	return arena_printf(i->a, "%s/.ssh/triton-%s", getenv("HOME") ?: "", i->ordinary.name).p;
-}
-
-static int key_open(struct install *i, struct login *l, struct err *e)
-{
-	struct setup *s = &l->setup;
-
-	if (s->key.by.pub)
-		return 0;
-	return setup_key_open(&s->arena, l->is_operator ? i->flags.key : ordinary_key_path(i),
-	                      &s->key, e);
-}
-
 static int key_make(struct install *i, const struct step *step, struct err *e)
 {
-	const char *path = ordinary_key_path(i);
+	const char *path = step->login->key;
 
 	mkdir(arena_printf(i->a, "%s/.ssh", getenv("HOME") ?: "").p, 0700);
 	if (!runs_quietly(ARGV("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C",
@@ -55,14 +35,13 @@ static int key_make(struct install *i, const struct step *step, struct err *e)
 	return 0;
 }
 
-/* 1 if the account has the key of `l`, 0 if not, or -1. */
+/* 1 if the account has the open key of `l`, 0 if not, or -1. */
 static int key_is_on(struct install *i, struct str account, struct login *l, struct err *e)
 {
 	struct account_keys keys = { 0 };
 	struct str text;
 
-	if (key_open(i, l, e) ||
-	    manager_call(i, &text, e, "key", "list", arena_cstr(i->a, account), "--json") ||
+	if (manager_call(i, &text, e, "key", "list", arena_cstr(i->a, account), "--json") ||
 	    json_decode_list(i->a, text, account_key_fields, sizeof *keys.v, &keys, e))
 		return -1;
 	return FIND_BY(&keys, sha256, pubkey_sha256(i->a, l->setup.key.by.pub)) != NULL;
@@ -88,7 +67,7 @@ static int account_add(struct install *i, const struct step *step, struct err *e
 	bool exists = FIND_BY(&i->dc.accounts, login, str_of(l->name));
 	const char *key;
 
-	if (key_open(i, l, e))
+	if (login_key_open(l, e))
 		return -1;
 	key = key_line(i, l);
 	if (exists)
@@ -109,24 +88,25 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 {
 	const struct account *there = FIND_BY(&i->dc.accounts, login, str_of(l->name));
 	const char *kind = l->is_operator ? "operator" : "ordinary";
-	bool lacks_key = !l->is_operator && access(ordinary_key_path(i), F_OK);
-	int has = 0;
+	int has = 0, key_exists;
 
 	if (there && there->operator_ != l->is_operator) {
 		install_fail(i, NULL, "account %s is no %s account; choose another with --%s",
 		             l->name, kind, l->is_operator ? "operator" : "account");
 		return 0;
 	}
-	if (lacks_key)
+	if ((key_exists = login_key_choose(i, l, e)) < 0)
+		return -1;
+	if (!key_exists)
 		plan_add(i, (struct step){ .run = key_make, .login = l }, "make the SSH key %s",
-		         ordinary_key_path(i));
-	else if (key_open(i, l, e) || (there && (has = key_is_on(i, there->login, l, e)) < 0))
+		         l->key);
+	else if (there && (has = key_is_on(i, there->login, l, e)) < 0)
 		return -1;
 	if (!has)
 		plan_add(i, (struct step){ .run = account_add, .login = l },
 		         there ? "give the %s account %s the key %s"
 		               : "add the %s account %s, with the key %s",
-		         kind, l->name, lacks_key ? ordinary_key_path(i) : l->setup.key.shown.p);
+		         kind, l->name, key_exists ? l->setup.key.shown.p : l->key);
 	if (!there && !l->is_operator)
 		plan_add(i, (struct step){ .run = overcommit_allow, .login = l },
 		         "allow %s to overcommit memory, as Docker does", l->name);
@@ -163,7 +143,7 @@ static int profile_make(struct install *i, const struct step *step, struct err *
 {
 	const struct host *m;
 
-	if ((!i->manager->ca.n && survey_all(i, e)) || key_open(i, step->login, e))
+	if ((!i->manager->ca.n && survey_all(i, e)) || login_key_open(step->login, e))
 		return -1;
 	m = i->manager;
 	if (profile_at(i, step->login, m->remote.host, e) == 0 ||
@@ -269,8 +249,10 @@ static int operator_by_key(struct install *i, struct err *e)
 {
 	for (size_t k = 0; !i->operator_.name && k < i->dc.accounts.n; k++) {
 		const struct account *a = &i->dc.accounts.v[k];
-		int has = a->operator_ ? key_is_on(i, a->login, &i->operator_, e) : 0;
+		int has = a->operator_ ? login_key_choose(i, &i->operator_, e) : 0;
 
+		if (has > 0)
+			has = key_is_on(i, a->login, &i->operator_, e);
 		if (has < 0)
 			return -1;
 		if (has)
@@ -303,7 +285,7 @@ static int logins_choose(struct install *i, struct err *e)
 
 static bool door_image_is_at_hand(struct install *i, const struct host *h)
 {
-	bool changes = !str_eq(host_fact(h, "installed"), i->release);
+	bool changes = !h->has_this;
 
 	if (host_has_package(h))
 		return changes || host_fact(h, "door").n;
@@ -329,7 +311,7 @@ static int images_update(struct install *i, const struct step *step, struct err 
 static int plan_images(struct install *i, struct err *e)
 {
 	struct host *first = i->manager ?: i->hosts.v;
-	bool sent = !str_eq(host_fact(first, "running"), i->release);
+	bool sent = !first->runs_this;
 	struct str due = STR("");
 
 	if (!door_image_is_at_hand(i, first)) {
@@ -341,8 +323,8 @@ static int plan_images(struct install *i, struct err *e)
 		return 0;
 	}
 	EACH_HOST (h, i)
-		if (str_eq(host_fact(h, "running"), i->release) && !host_has_package(h) &&
-		    !host_fact(h, "door").n && door_image_is_at_hand(i, h)) {
+		if (h->runs_this && !host_has_package(h) && !host_fact(h, "door").n &&
+		    door_image_is_at_hand(i, h)) {
 			plan_add(i, (struct step){ .run = images_send, .host = h },
 			         "add the images");
 			sent = true;

@@ -5,6 +5,8 @@
 #include "tool/install/release.h"
 #include "tool/table.h"
 
+#include <errno.h>
+
 static void note(struct install *i, struct strs *list, const struct host *h, const char *format,
                  va_list ap)
 {
@@ -32,6 +34,13 @@ void install_warn(struct install *i, const struct host *h, const char *format, .
 	va_start(ap, format);
 	note(i, &i->warnings, h, format, ap);
 	va_end(ap);
+}
+
+int failures_print(struct install *i, struct err *e)
+{
+	for (size_t k = 0; k < i->failures.n; k++)
+		fprintf(stderr, "failure: %.*s\n", STR_ARG(i->failures.v[k]));
+	return i->failures.n ? err_set(e, EINVAL, "the checks have failed") : 0;
 }
 
 /* --- do the hosts belong together? --- */
@@ -122,6 +131,39 @@ void checks_run(struct install *i, struct host *h, const char *join)
 	}
 }
 
+static void check_door_ports(struct install *i, struct host *h)
+{
+	struct pairs holders;
+	struct str text;
+	struct err e;
+
+	if (host_call(i, h, ARGV("port_holders", "80", "443"), &text, &e)) {
+		install_fail(i, NULL, "%s", e.msg);
+		return;
+	}
+	holders = facts_parse(i->a, text);
+	for (size_t k = 0; k < holders.n; k++)
+		(i->flags.domain ? install_fail : install_warn)(
+			i, h,
+			"the door needs port %.*s, but %.*s has it; remedy: stop that for good or "
+			"give it another port%s",
+			STR_ARG(holders.v[k].key), STR_ARG(holders.v[k].val),
+			i->flags.domain ? ", or leave out --domain for now" : "");
+}
+
+/* A door with a floating address needs no port of a node. */
+void checks_door_ports(struct install *i)
+{
+	const struct door_status *door = &i->dc.door;
+
+	EACH_HOST (h, i) {
+		bool gets_door = door->enabled ? h->state == HOST_FRESH : i->flags.domain != NULL;
+
+		if (gets_door && !h->worker && !door->address.n)
+			check_door_ports(i, h);
+	}
+}
+
 static void check_clock(struct install *i, const struct host *h)
 {
 	const struct host *first = i->manager ?: i->hosts.v;
@@ -148,8 +190,7 @@ static void check_managers_are_up(struct install *i)
 void checks_machines(struct install *i)
 {
 	EACH_HOST (h, i) {
-		bool upgrades =
-			h->state == HOST_RUNNING && !str_eq(host_fact(h, "running"), i->release);
+		bool upgrades = h->state == HOST_RUNNING && !h->runs_this;
 		bool lacks_program = h->state == HOST_STOPPED && !host_fact(h, "enabled").n;
 		struct err e;
 

@@ -25,7 +25,7 @@ const char install_usage[] =
 
 const struct option install_options[] = {
 	OPTION_VALUE(install_flags, key, "key", 'k', "KEY",
-	             "your SSH key, for the login and the operator (default: ~/.ssh/id_*)"),
+	             "your SSH key, for the login and the operator (default: ssh's)"),
 	OPTION_VALUE(install_flags, domain, "domain", 0, "NAME",
 	             "serve HTTPS for this name and those below it, with Let's Encrypt"),
 	OPTION_VALUE(install_flags, account, "account", 'a', "LOGIN",
@@ -131,9 +131,7 @@ static int plan_make(struct install *i, struct err *e)
 		network_choose(i);
 	if (!i->failures.n && (plan_nodes(i, e) || plan_access(i, e)))
 		return -1;
-	for (size_t k = 0; k < i->failures.n; k++)
-		fprintf(stderr, "failure: %.*s\n", STR_ARG(i->failures.v[k]));
-	return i->failures.n ? err_set(e, EINVAL, "the checks have failed") : 0;
+	return failures_print(i, e);
 }
 
 static int plan_confirm(struct install *i, struct err *e)

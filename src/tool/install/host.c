@@ -15,6 +15,7 @@
 
 EMBED_TEXT(install_script, "src/tool/install/host.sh");
 EMBED_TEXT(install_unit, "packaging/triton.service");
+EMBED_TEXT(install_needrestart, "packaging/needrestart.conf");
 
 struct pairs facts_parse(struct arena *a, struct str text)
 {
@@ -71,12 +72,19 @@ bool host_has_package(const struct host *h)
 	return str_is(host_fact(h, "prefix"), "/usr");
 }
 
+struct str host_program_hash(struct install *i, const struct host *h)
+{
+	const char *path = release_program(i->a, i->flags.from, host_fact(h, "arch"));
+
+	return path ? release_hash(i->a, path) : STR_NONE;
+}
+
 static int send_package(struct install *i, struct host *h, struct err *e)
 {
 	struct str arch = host_fact(h, "arch");
 	const char *path = release_package(i->a, i->flags.from, arch);
 
-	if (str_eq(host_fact(h, "installed"), i->release))
+	if (h->has_this)
 		return 0;
 	if (!path)
 		return err_set(
@@ -101,20 +109,24 @@ static int send_program(struct install *i, struct host *h, struct err *e)
 			h->name, STR_ARG(arch), STR_ARG(arch));
 	unit = arena_printf(i->a, "%.*s/usr/local%s", prefix, unit.p,
 	                    unit.p + prefix + strlen("@PREFIX@"));
-	return send_file(i, h, "triton", STR_NONE, path, e)
-	               ?: send_file(i, h, "triton.service", unit, NULL, e);
+	if (send_file(i, h, "triton", STR_NONE, path, e) ||
+	    send_file(i, h, "triton.service", unit, NULL, e))
+		return -1;
+	return send_file(i, h, "needrestart.conf", str_of(install_needrestart), NULL, e);
 }
 
 int host_stage(struct install *i, struct host *h, struct err *e)
 {
 	struct str version;
+	const char *hash;
 
 	if (h->staged)
 		return 0;
 	h->staged = true;
+	hash = h->has_this ? "" : arena_cstr(i->a, host_program_hash(i, h));
 	if (host_call(i, h, ARGV("stage_open"), NULL, e) ||
 	    (host_has_package(h) ? send_package(i, h, e) : send_program(i, h, e)) ||
-	    host_call(i, h, ARGV("stage_program"), &version, e))
+	    host_call(i, h, ARGV("stage_program", hash), &version, e))
 		return -1;
 	if (!str_eq(version, i->release))
 		return err_set(e, EINVAL,

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # What `triton install` does on a host, as root. The program contains this file, and sends it to
-# `sh -s` followed by the call of one function. It needs only a POSIX shell and systemd. A function
+# `sh -s` followed by the call of one function. It needs only a base system with systemd. A function
 # that changes something runs to its end even if the connection is lost.
 set -euf
 trap '' HUP PIPE
@@ -13,6 +13,7 @@ HEALTH_SECONDS=120
 
 fail() { echo "$*" >&2 && exit 1; }
 have() { command -v "$1" >/dev/null 2>&1; }
+hash_of() { sha256sum "$1" 2>/dev/null | cut -d ' ' -f 1; } # FILE
 unit() { systemctl show --property "$1" --value triton.service; } # PROPERTY
 
 # --- the flags of serve ---
@@ -83,6 +84,8 @@ survey() {
 	echo "hosts=$(flag hosts)"
 	echo "installed=$("$PROGRAM" version 2>/dev/null)"
 	echo "running=$("/proc/$pid/exe" version 2>/dev/null)"
+	echo "installed_hash=$(hash_of "$PROGRAM")"
+	echo "running_hash=$(hash_of "/proc/$pid/exe")"
 	echo "enabled=$(unit UnitFileState)"
 	echo "node=$(cat "$DATA/node" 2>/dev/null)"
 	[ ! -e "$DATA/worker" ] || echo worker=yes
@@ -92,25 +95,53 @@ survey() {
 	done
 }
 
+container_with_port() { # PORT
+	timeout 10 docker --host unix:///var/run/docker.sock ps --format '{{.Names}} {{.Ports}}' 2>/dev/null |
+		sed -n "s/ .*:$1->.*//p" | head -n 1 | grep .
+}
+
+port_holders() { # TCP_PORT...: prints PORT=HOLDER for those that are taken
+	for port; do
+		socket=$(ss -Hltnp "sport = :$port" 2>/dev/null | head -n 1)
+		[ "$socket" ] || continue
+		holder=$(echo "$socket" | cut -s -d '"' -f 2)
+		case $holder in
+		docker*) holder="Docker's container $(container_with_port "$port")" || holder=Docker ;;
+		esac
+		echo "$port=${holder:-another program}"
+	done
+}
+
 # --- the files that were sent ---
 
 stage_open() { rm -rf $STAGE && mkdir -p $STAGE; }
 stage_remove() { rm -rf $STAGE; }
 
 # With the package of this release in place, nothing is sent.
-stage_program() {
+stage_program() { # HASH, or empty
 	if [ -e $STAGE/triton.deb ]; then
 		dpkg-deb --fsys-tarfile $STAGE/triton.deb | tar -xO ./usr/bin/triton >$STAGE/triton
 	elif [ ! -e $STAGE/triton ]; then
 		cp "$PROGRAM" $STAGE/triton
 	fi
 	chmod 755 $STAGE/triton
+	[ -z "$1" ] || [ "$1" = "$(hash_of $STAGE/triton)" ] ||
+		fail "the file for it holds another build, $($STAGE/triton version); use the files of one release"
 	$STAGE/triton version
 }
 
 # shellcheck disable=SC2046
 check() { $STAGE/triton check --json $(flags_without_join) "$@" || [ $? = 1 ]; } # FLAG...
 probe() { $STAGE/triton install-probe "$@"; }
+
+# The lock on the file is held for as long as the listener runs.
+listener_start() { # PORT LOGIN_PID
+	{ flock 9 && probe listen "$@" >&9; } 9>$STAGE/listener
+}
+listener_stop() {
+	flock --nonblock $STAGE/listener true || kill "$(cat $STAGE/listener)"
+	flock $STAGE/listener true
+}
 
 put() { # MODE FROM TO
 	mkdir -p "${3%/*}"
@@ -136,6 +167,7 @@ put_program() {
 		dpkg --force-confold --install $STAGE/triton.deb >/dev/null
 	elif [ $PREFIX = /usr/local ]; then
 		put 755 $STAGE/triton "$PROGRAM" && put 644 $STAGE/triton.service "$UNIT" &&
+			put 644 $STAGE/needrestart.conf /etc/needrestart/conf.d/triton.conf &&
 			systemctl daemon-reload
 	fi
 }
@@ -194,15 +226,15 @@ await_start() {
 
 restart() { systemctl daemon-reload && systemctl restart --no-block triton.service; }
 
-await_program() { # VERSION
+await_program() { # FILE
 	deadline=$(($(date +%s) + HEALTH_SECONDS))
 	while [ "$(unit Job)" ] && [ "$(date +%s)" -lt $deadline ]; do sleep 0.2; done
-	await_health && [ "$("/proc/$(unit MainPID)/exe" version)" = "$1" ]
+	await_health && [ "$(hash_of "/proc/$(unit MainPID)/exe")" = "$(hash_of "$1")" ]
 }
 
 switch_to() { # DIRECTORY
 	put 755 "$1/triton" "$PROGRAM" && put 644 "$1/triton.service" "$UNIT" && restart &&
-		await_program "$("$1/triton" version)"
+		await_program "$1/triton"
 }
 
 upgrade() {
@@ -214,7 +246,7 @@ upgrade() {
 		fail "the old program keeps running: $(tail -n 2 $STAGE/errors)"
 	fi
 	[ "$(unit MainPID)" != "$pid" ] || restart
-	if await_program "$($STAGE/triton version)"; then
+	if await_program $STAGE/triton; then
 		replace_images
 		return
 	fi
@@ -250,30 +282,50 @@ ufw_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 
 # A reload would drop the operator's runtime rules, so each rule is added to both sets. firewall-cmd
 # is slow to start, so one call takes all rules of a kind.
-firewalld_want() { # KIND [ZONE] <VALUES
+firewalld_want() { # KIND ZONE <VALUES
 	wanted=$(cat)
 	[ "$wanted" ] || return 0
 	for set in --permanent ''; do
-		present=$(firewall-cmd $set ${2:+"--zone=$2"} "--list-$1s" 2>/dev/null)
+		present=$(firewall-cmd $set "--zone=$2" "--list-$1s" 2>/dev/null)
 		[ "$1" = rich-rule ] || present=$(echo "$present" | tr ' ' '\n')
 		options=$(echo "$wanted" | grep -Fxv -e "$present" | sed "s/.*/'--add-$1=&'/" | tr '\n' ' ')
-		[ -z "$options" ] || echo "firewall-cmd $set ${2:+--zone=$2} $options"
+		[ -z "$options" ] || echo "firewall-cmd $set --zone=$2 $options"
 	done
+}
+
+link_of_route() { ip -o route "$@" 2>/dev/null | sed -n '1s/.* dev \([^ ]*\).*/\1/p'; } # ARGUMENT...
+
+# A packet is judged by the zone of the link that it arrives on.
+zone_of_route() { # ARGUMENT OF ip-route...
+	echo "$active_zones" | awk -v link="$(link_of_route "$@")" -v found="$default_zone" '
+		/^[^ ]/ { zone = $1 }
+		$1 == "interfaces:" { for (i = 2; i <= NF; i++) if ($i == link) found = zone }
+		END { print found }'
 }
 
 firewalld_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 	to=$1 public=$2 port=$3
 	shift 3
+	active_zones=$(firewall-cmd --get-active-zones) default_zone=$(firewall-cmd --get-default-zone)
 	if [ "$to" = all ]; then
 		echo tr+ | firewalld_want interface trusted
-		for one in $public; do echo "$one/tcp"; done | firewalld_want port
+		for zone in $({ zone_of_route show default && zone_of_route get "$laptop"; } | sort -u); do
+			for one in $public; do echo "$one/tcp"; done | firewalld_want port "$zone"
+		done
 	fi
-	for peer; do
-		printf 'rule family="ipv4" source address="%s" port port="%s" protocol="%s" accept\n' \
-			"$peer" "$port" tcp "$peer" 7800-7999 tcp \
-			"$peer" "$port-$((port + 1))" udp "$peer" 4789 udp
-	done | firewalld_want rich-rule
+	for zone in $(for peer; do zone_of_route get "$peer"; done | sort -u); do
+		for peer; do
+			printf 'rule family="ipv4" source address="%s" port port="%s" protocol="%s" accept\n' \
+				"$peer" "$port" tcp "$peer" 7800-7999 tcp \
+				"$peer" "$port-$((port + 1))" udp "$peer" 4789 udp
+		done | firewalld_want rich-rule "$zone"
+	done
 }
 
-firewall_missing() { "$(firewall_kind)_missing" "$@"; } # prints commands
+# Prints commands.
+firewall_missing() { # LAPTOP all|nodes PUBLIC_PORTS PEER_PORT PEER...
+	laptop=$1
+	shift
+	"$(firewall_kind)_missing" "$@"
+}
 firewall_open() { firewall_missing "$@" | sh -e >/dev/null; }

@@ -16,6 +16,8 @@
 
 #define INSTALL_STAGE    "/usr/local/lib/triton-install" /* STAGE in host.sh */
 #define INSTALL_MANAGERS 3
+#define OPERATOR_LOGIN   "admin"
+#define ORDINARY_LOGIN   "deploy"
 
 enum host_state {
 	HOST_FRESH,   /* it has never been a node */
@@ -28,12 +30,13 @@ struct host {
 	const char *name;   /* for messages: what was typed */
 	struct pairs facts; /* as survey() in host.sh prints them */
 	enum host_state state;
-	bool worker;           /* it is one, or is to be one */
-	bool staged;           /* INSTALL_STAGE is there, and must be removed */
-	int64_t clock_ahead_s; /* of this machine's */
-	struct str ca;         /* the fingerprint of its data center */
-	struct strs addresses; /* of a fresh one: its IPv4 addresses */
-	struct str peer_ip;    /* where the other nodes reach it; empty while it is alone */
+	bool worker;              /* it is one, or is to be one */
+	bool runs_this, has_this; /* very program: as its node; installed */
+	bool staged;              /* INSTALL_STAGE is there, and must be removed */
+	int64_t clock_ahead_s;    /* of this machine's */
+	struct str ca;            /* the fingerprint of its data center */
+	struct strs addresses;    /* of a fresh one: its IPv4 addresses */
+	struct str peer_ip;       /* where the other nodes reach it; empty while it is alone */
 	int64_t peer_port;
 };
 
@@ -50,6 +53,7 @@ struct datacenter {
 struct login {
 	const char *name;
 	bool is_operator;
+	const char *key;    /* as for -k; NULL until it is chosen */
 	struct setup setup; /* has the key once it is open */
 };
 
@@ -75,6 +79,7 @@ struct install {
 	struct datacenter dc;
 	struct login operator_, ordinary;
 	LIST_OF(struct step) plan;
+	bool firewalls_are_open; /* the plan has got that far */
 	struct strs failures, warnings, done;
 };
 
@@ -94,6 +99,8 @@ int host_call(struct install *i, struct host *h, const char *const *words, struc
 /* Sends what the host needs of this release to INSTALL_STAGE, unless it is there. */
 int host_stage(struct install *i, struct host *h, struct err *e);
 int host_stage_images(struct install *i, struct host *h, struct err *e);
+/* The SHA-256 of the program that the host would get; empty if that is not at hand. */
+struct str host_program_hash(struct install *i, const struct host *h);
 bool host_has_package(const struct host *h);
 /* The lines NAME=VALUE of the text. The result borrows from it. Pure. */
 struct pairs facts_parse(struct arena *a, struct str text);
@@ -117,11 +124,21 @@ void install_fail(struct install *i, const struct host *h, const char *format, .
 	__attribute__((format(printf, 3, 4)));
 void install_warn(struct install *i, const struct host *h, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+int failures_print(struct install *i, struct err *e); /* fails if there are any */
+void checks_door_ports(struct install *i);            /* once it is known who is to be a worker */
 void checks_membership(struct install *i);
 void checks_machines(struct install *i);
 void checks_run(struct install *i, struct host *h, const char *join); /* `triton check` */
 void network_choose(struct install *i);                               /* sets each host's peer_ip */
+int network_verify(struct install *i, struct err *e); /* between the firewalls and the first node */
 bool address_is_private(struct str text);
+
+/* --- keys.c --- */
+
+/* Sets `l->key`. It may ask for a passphrase. Returns 1 if the key is open, 0 if it has yet to be
+ * made, or -1. */
+int login_key_choose(struct install *i, struct login *l, struct err *e);
+int login_key_open(struct login *l, struct err *e); /* unless it is open */
 
 /* --- nodes.c, access.c: they add to `plan` --- */
 

@@ -2,7 +2,7 @@
  * do not tell: clouds give machines private ones that lead nowhere, and others with a /32 that do.
  *
  * Each fresh host listens on a node's ports meanwhile (probe.h). Where ufw or firewalld is still to
- * be opened, only the way to the host's SSH port can be tried. */
+ * be opened, any answer from the host must do, and the ports are tried once it is open. */
 #include "tool/install/install.h"
 
 #include "base/ip.h"
@@ -62,10 +62,13 @@ static void check_address_is_free(struct install *i, const struct host *h)
 
 static struct str target_of(struct install *i, const struct host *h, struct str ip)
 {
-	if (host_fact(h, "firewall").n)
-		return arena_printf(i->a, "%s:%lld", ip.p, (long long)h->remote.ssh_port);
-	return arena_printf(i->a, "%s%s:%lld", h->state == HOST_FRESH ? "+" : "", ip.p,
-	                    (long long)h->peer_port);
+	struct str ports = arena_printf(i->a, "%s%s:%lld", h->state == HOST_FRESH ? "+" : "", ip.p,
+	                                (long long)h->peer_port);
+
+	if (!host_fact(h, "firewall").n || i->firewalls_are_open)
+		return ports;
+	return arena_printf(i->a, "%s,%s:%lld,%s", ip.p, ip.p, (long long)h->remote.ssh_port,
+	                    ports.p);
 }
 
 /* Sets the host's address to the one from which it reaches the first target, unless it has one. */
@@ -169,22 +172,33 @@ static void try_candidates(struct install *i, struct host *first)
 
 static void try_while_listening(struct install *i, struct host *first)
 {
-	struct held_command *listeners = arena_new_n(i->a, struct held_command, i->hosts.n);
 	struct err e;
 
 	EACH_HOST (h, i) {
-		struct str command =
-			arena_printf(i->a, INSTALL_STAGE "/triton install-probe listen %lld",
-		                     (long long)h->peer_port);
+		const char *port = arena_printf(i->a, "%lld", (long long)h->peer_port).p;
+		const char *login = arena_cstr(i->a, h->remote.login_pid);
 
 		if (h->state == HOST_FRESH &&
-		    remote_hold(i->a, &h->remote, command.p, &listeners[h - i->hosts.v], &e))
-			install_fail(i, h, "%s", e.msg);
+		    host_call(i, h, ARGV("listener_start", port, login), NULL, &e))
+			install_fail(i, NULL, "%s", e.msg);
 	}
 	if (!i->failures.n)
 		try_candidates(i, first);
-	for (size_t k = 0; k < i->hosts.n; k++)
-		remote_release(&listeners[k]);
+	EACH_HOST (h, i)
+		if (h->state == HOST_FRESH && host_call(i, h, ARGV("listener_stop"), NULL, &e))
+			install_fail(i, NULL, "%s", e.msg);
+}
+
+int network_verify(struct install *i, struct err *e)
+{
+	bool was_guessed = false;
+
+	EACH_HOST (h, i)
+		was_guessed |= host_fact(h, "firewall").n && !i->firewalls_are_open;
+	i->firewalls_are_open = true;
+	if (was_guessed && i->hosts.n > 1)
+		try_while_listening(i, i->manager ?: i->hosts.v);
+	return failures_print(i, e);
 }
 
 /* A new data center encrypts if its first node can, and then admits only nodes that can. */

@@ -68,6 +68,7 @@ static int firewall_call(struct install *i, struct host *h, const char *function
 	struct str ip, port;
 
 	strs_add(i->a, &words, str_of(function));
+	strs_add(i->a, &words, h->remote.client);
 	strs_add(i->a, &words, str_of(opens_to_clients(i, h) ? "all" : "nodes"));
 	strs_add(i->a, &words, str_of(h->worker ? "" : door ? API_PORTS " 80 443" : API_PORTS));
 	strs_add(i->a, &words, arena_printf(i->a, "%lld", (long long)h->peer_port));
@@ -130,9 +131,11 @@ static void plan_upgrades(struct install *i)
 
 			if (!n || (n->server == i->dc.status.state.leader_server) != leaders)
 				continue;
-			if (!str_eq(running, i->release))
+			if (!h->runs_this)
 				plan_add(i, (struct step){ .run = upgrade, .host = h },
-				         "upgrade %.*s to %s%s", STR_ARG(running), i->release.p,
+				         "upgrade %.*s to %s%s", STR_ARG(running),
+				         str_eq(running, i->release) ? "another build of it"
+				                                     : i->release.p,
 				         host_has_package(h) ? ", with the package" : "");
 			if (str_is(host_fact(h, "enabled"), "disabled"))
 				plan_add(i, (struct step){ .run = enable, .host = h },
@@ -168,6 +171,8 @@ static int first_start(struct install *i, const struct step *step, struct err *e
 	struct host *h = step->host;
 	struct strs words = { 0 };
 
+	if (network_verify(i, e))
+		return -1;
 	strs_add(i->a, &words, STR("first_start"));
 	if (h->peer_ip.n && h->addresses.n > 1 && !host_fact(h, "peer").n)
 		add_flag(i, &words, "--peer",
@@ -232,6 +237,7 @@ int plan_nodes(struct install *i, struct err *e)
 	EACH_HOST (h, i)
 		if (h->state == HOST_FRESH)
 			h->worker = managers++ >= INSTALL_MANAGERS;
+	checks_door_ports(i);
 	if (plan_firewalls(i, e))
 		return -1;
 	plan_upgrades(i);

@@ -2,6 +2,7 @@
 
 #include "base/fd.h"
 #include "base/version.h"
+#include "codec/crypto/sha256.h"
 #include "os/fd.h"
 #include "portable/client.h"
 
@@ -78,26 +79,27 @@ const char *release_program(struct arena *a, const char *dir, struct str arch)
 	                       arena_printf(a, "%.*s/triton", STR_ARG(arch))); /* in build/ */
 }
 
-static bool have_same_bytes(const char *one, const char *other)
+struct str release_hash(struct arena *a, const char *path)
 {
-	auto_fd x = open(one, O_RDONLY | O_CLOEXEC), y = open(other, O_RDONLY | O_CLOEXEC);
-	char of_x[1 << 14], of_y[sizeof of_x];
+	auto_fd file = open(path, O_RDONLY | O_CLOEXEC);
+	char bytes[1 << 14], digest[DIGEST_TEXT + 1];
+	struct sha256 sum;
 	ssize_t n;
 
-	do {
-		n = fd_read_full(x, of_x, sizeof of_x);
-		if (n < 0 || fd_read_full(y, of_y, sizeof of_y) != n ||
-		    memcmp(of_x, of_y, (size_t)n) != 0)
-			return false;
-	} while (n);
-	return true;
+	sha256_init(&sum);
+	while ((n = fd_read_full(file, bytes, sizeof bytes)) > 0)
+		sha256_add(&sum, bytes, (size_t)n);
+	sha256_digest(&sum, digest);
+	return n < 0 ? STR_NONE : arena_str(a, digest_hex(str_of(digest)));
 }
 
 const char *release_other_program(struct arena *a, const char *dir)
 {
 	const char *path = file_in(a, dir, arena_printf(a, "triton-linux-%s", release_arch().p));
 
-	return !CLIENT_BUILD && path && !have_same_bytes(path, own_path(a).p) ? path : NULL;
+	if (CLIENT_BUILD || !path)
+		return NULL;
+	return str_eq(release_hash(a, path), release_hash(a, own_path(a).p)) ? NULL : path;
 }
 
 const char *release_package(struct arena *a, const char *dir, struct str arch)

@@ -18,6 +18,8 @@ struct str release_arch(void);                /* of this program */
 struct str release_debian_arch(struct str arch);
 struct str release_name(struct arena *a); /* as `triton version` prints it: "triton 0.5.0 (...)" */
 
+struct str release_hash(struct arena *a, const char *path); /* SHA-256; empty if unreadable */
+
 /* Compares the version numbers in two such names, as strcmp() would. Pure. */
 int release_compare(struct str one, struct str other);
 

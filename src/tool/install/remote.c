@@ -1,5 +1,6 @@
 #include "tool/install/remote.h"
 
+#include "base/clock.h"
 #include "codec/crypto/privkey.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
@@ -9,15 +10,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#define READY          "ready"
-#define LINE_BYTES     256
+#define READY          "triton-ready"
 #define GREETING_MAX   (64 << 10) /* that a shell's startup files may print */
 #define COMPLAINT_MAX  360
 #define PASSWORD_MAX   1024
 #define SUDO_SILENT    "sudo -n "
-#define SUDO_FROM_PIPE "sudo -k -S -p '' "
+#define SUDO_FROM_PIPE "sudo -k -S -p '' sh -c 'echo " READY "; exec \"$@\"' - "
+#define SUDO_MS        120000
+#define POLL_MS        5
+#define NO_SESSION     "Session open refused by peer"
+#define SESSION_TRIES  5
+#define SESSION_MS     200
 
 /* macOS has no pipe2(). */
 static int pipe_open(int *from, int *to, struct err *e)
@@ -53,9 +59,9 @@ static struct str scratch_tail(struct arena *a, int fd, off_t most)
 	return str_make(text, n > 0 ? (size_t)n : 0);
 }
 
-static int complain(struct arena *a, int errors, int status, struct err *e)
+static int complain(struct arena *a, struct str rest, int status, struct err *e)
 {
-	struct str rest = scratch_tail(a, errors, COMPLAINT_MAX), line, all = STR("");
+	struct str line, all = STR("");
 
 	while (str_next(&rest, '\n', &line)) {
 		line = str_trim(str_head(line, line.n - str_ends(line, STR("\r"))));
@@ -81,13 +87,35 @@ static const char *const *command_argv(struct arena *a, const struct remote *r, 
 	return subprocess_argv(a, words);
 }
 
+static bool has_ended(pid_t pid)
+{
+	siginfo_t info = { 0 };
+
+	return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) || info.si_pid;
+}
+
+/* Some versions of sudo-rs read beyond the password, so the input must wait for the command. */
+static int await_sudo(pid_t pid, int out, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + SUDO_MS;
+
+	while (clock_mono_ms() < until_ms) {
+		auto_arena a = ARENA_INIT;
+
+		if (str_contains(scratch_tail(&a, out, GREETING_MAX), READY) || has_ended(pid))
+			return 0;
+		clock_sleep_ms(POLL_MS);
+	}
+	return err_set(e, ETIMEDOUT, "sudo no longer accepts the password");
+}
+
 /* A command that fails may not read its input, so only a failure to read the file counts here. */
-static int feed(const struct remote *r, int to, struct str input, int file, struct err *e)
+static int feed(int to, struct str input, int file, struct err *e)
 {
 	char bytes[1 << 16];
 	ssize_t n = 0;
 
-	if (fd_write_all(to, r->password.p, r->password.n) || fd_write_all(to, input.p, input.n))
+	if (fd_write_all(to, input.p, input.n))
 		return 0;
 	while (file >= 0 && (n = fd_read_full(file, bytes, sizeof bytes)) > 0)
 		if (fd_write_all(to, bytes, (size_t)n))
@@ -99,7 +127,7 @@ static int run(struct arena *a, const struct remote *r, const char *const *argv,
                int file, struct str *output, struct err *e)
 {
 	auto_fd out = scratch_open(e), errors = scratch_open(e), from = -1, to = -1;
-	int unread, status;
+	int unfed = 0, status;
 	pid_t pid;
 
 	if (out < 0 || errors < 0 || pipe_open(&from, &to, e))
@@ -109,89 +137,92 @@ static int run(struct arena *a, const struct remote *r, const char *const *argv,
 	if (pid < 0)
 		return -1;
 	fd_close(&from);
-	unread = feed(r, to, input, file, e);
+	fd_write_all(to, r->password.p, r->password.n);
+	if (r->password.n && (input.n || file >= 0))
+		unfed = await_sudo(pid, out, e);
+	unfed = unfed ?: feed(to, input, file, e);
 	fd_close(&to);
 	status = subprocess_wait(pid);
 	*output = scratch_tail(a, out, REMOTE_OUTPUT_MAX);
-	return unread ?: status ? complain(a, errors, status, e) : 0;
+	return unfed ?: status ? complain(a, scratch_tail(a, errors, COMPLAINT_MAX), status, e) : 0;
 }
 
+/* sshd may still count the session of the command before. */
 int remote_run(struct arena *a, struct remote *r, const char *command, struct str input, int file,
                struct str *output, struct err *e)
 {
-	return run(a, r, command_argv(a, r, command), input, file, output, e);
-}
+	struct err why;
 
-/* Returns the rest of the line that begins with READY, or STR_NONE if the output ends before. */
-static struct str await_ready(struct arena *a, int fd)
-{
-	char line[LINE_BYTES], c;
-	size_t n = 0;
-
-	for (int total = 0; total < GREETING_MAX && fd_read_full(fd, &c, 1) == 1; total++) {
-		if (c == '\n' && str_starts(str_make(line, n), STR(READY)))
-			return arena_str(a, str_trim(str_drop(str_make(line, n), strlen(READY))));
-		if (c == '\n')
-			n = 0;
-		else if (n < sizeof line)
-			line[n++] = c;
+	for (int attempt = 0; attempt < SESSION_TRIES; attempt++) {
+		if (run(a, r, command_argv(a, r, command), input, file, output, &why) == 0)
+			return 0;
+		if (!strstr(why.msg, NO_SESSION))
+			return err_set(e, why.code, "%s", why.msg);
+		if (file >= 0)
+			lseek(file, 0, SEEK_SET);
+		clock_sleep_ms(SESSION_MS);
 	}
-	return STR_NONE;
+	return err_set(e, EBUSY,
+	               "its SSH server refuses a second session; set MaxSessions to 2 or more in "
+	               "/etc/ssh/sshd_config there");
 }
 
-static int hold(struct arena *a, const struct remote *r, const char *const *argv,
-                struct held_command *out, struct str *said, struct err *e)
+/* `said` is the rest of the line that begins with READY or, if the output ends before, its end. */
+static bool await_ready(struct arena *a, int fd, struct str *said)
 {
-	auto_fd errors = scratch_open(e), its_input = -1, input = -1, output = -1, its_output = -1;
+	char *text = arena_alloc(a, GREETING_MAX);
+	size_t n = 0, line = 0;
+
+	for (; n < GREETING_MAX && fd_read_full(fd, text + n, 1) == 1; n++) {
+		if (text[n] != '\n')
+			continue;
+		*said = str_make(text + line, n - line);
+		if (str_starts(*said, STR(READY))) {
+			*said = str_trim(str_drop(*said, strlen(READY)));
+			return true;
+		}
+		line = n + 1;
+	}
+	*said = str_drop(str_make(text, n), n > COMPLAINT_MAX ? n - COMPLAINT_MAX : 0);
+	return false;
+}
+
+/* ssh keeps our stderr, where it may show a link to follow or ask for the touch of a key. A cloud
+ * image refuses root on stdout. */
+static int log_in(struct arena *a, struct remote *r, const char *const *argv, struct str *said,
+                  struct err *e)
+{
+	auto_fd its_input = -1, input = -1, output = -1, its_output = -1;
 	pid_t pid;
 
-	if (errors < 0 || pipe_open(&its_input, &input, e) || pipe_open(&output, &its_output, e))
+	if (pipe_open(&its_input, &input, e) || pipe_open(&output, &its_output, e))
 		return -1;
-	pid = subprocess_start(
-		&(struct subprocess){ argv, .in = its_input, .out = its_output, .errors = errors },
-		e);
+	pid = subprocess_start(&(struct subprocess){ argv, .in = its_input, .out = its_output }, e);
 	if (pid < 0)
 		return -1;
 	fd_close(&its_input);
 	fd_close(&its_output);
-	feed(r, input, STR_NONE, -1, NULL);
-	*said = await_ready(a, output);
-	if (!said->p) {
+	if (!await_ready(a, output, said)) {
 		fd_close(&input);
 		fd_close(&output);
-		return complain(a, errors, subprocess_wait(pid), e);
+		return complain(a, *said, subprocess_wait(pid), e);
 	}
-	*out = (struct held_command){ pid, fd_take(&input) };
+	r->ssh = pid;
+	r->ssh_input = fd_take(&input);
 	return 0;
 }
 
-int remote_hold(struct arena *a, struct remote *r, const char *command, struct held_command *out,
-                struct err *e)
-{
-	struct str said;
-
-	return hold(a, r, command_argv(a, r, command), out, &said, e);
-}
-
-void remote_release(struct held_command *c)
-{
-	if (!c->pid)
-		return;
-	close(c->input);
-	subprocess_wait(c->pid);
-	c->pid = 0;
-}
-
 /* HOST may be an alias from ssh's configuration. */
-static int host_find(struct arena *a, struct remote *r, struct err *e)
+static int settings_read(struct arena *a, struct remote *r, struct err *e)
 {
-	struct str rest, line;
+	struct str rest, line, name, value;
 
 	if (run(a, r, ARGV("ssh", "-G", "--", r->target), STR_NONE, -1, &rest, e))
 		return -1;
 	while (str_next(&rest, '\n', &line))
-		if (str_starts(line, STR("hostname ")))
-			r->host = arena_str(a, str_drop(line, strlen("hostname ")));
+		if (str_cut(line, ' ', &name, &value))
+			pairs_add(a, &r->settings, name, arena_str(a, value));
+	r->host = pairs_value(&r->settings, "hostname");
 	return r->host.n ? 0 : err_set(e, EPROTO, "`ssh -G` names no host; install OpenSSH");
 }
 
@@ -203,6 +234,8 @@ static int sudo_find(struct arena *a, struct remote *r, struct err *e)
 	r->sudo = SUDO_SILENT;
 	if (remote_run(a, r, "true", STR_NONE, -1, &output, e) == 0)
 		return 0;
+	if (e->code == EBUSY)
+		return -1;
 	r->password = BUF_INIT(PASSWORD_MAX);
 	if (strstr(e->msg, "not found") || tty_secret(prompt, &r->password, NULL))
 		return err_wrap(e, "log in as root, or as a user who may use sudo");
@@ -214,7 +247,7 @@ static int sudo_find(struct arena *a, struct remote *r, struct err *e)
 int remote_open(struct arena *a, struct remote *r, const char *key, struct err *e)
 {
 	const char *login =
-		"sh -c 'echo; echo " READY " `id -u` $SSH_CONNECTION; exec cat >/dev/null'";
+		"sh -c 'echo; echo " READY " `id -u` $$ $SSH_CONNECTION; exec cat >/dev/null'";
 	const char *identity = key ? arena_printf(a, "-i%s", key).p : "-T";
 	const char *const *argv =
 		ARGV("ssh", "-T", identity, "-S", r->socket, "-oControlMaster=yes",
@@ -223,11 +256,13 @@ int remote_open(struct arena *a, struct remote *r, const char *key, struct err *
 	struct str said, uid, connection;
 
 	r->sudo = "";
-	if (host_find(a, r, e))
+	if (settings_read(a, r, e))
 		return -1;
-	if (hold(a, r, argv, &r->login, &said, e))
+	if (log_in(a, r, argv, &said, e))
 		return err_wrap(e, "`ssh %s` must work, but fails", r->target);
-	str_cut(said, ' ', &uid, &connection);
+	str_cut(said, ' ', &uid, &said);
+	str_cut(said, ' ', &r->login_pid, &connection);
+	str_cut(connection, ' ', &r->client, &connection);
 	if (!str_to_i64(str_drop(connection, (size_t)(str_rfind(connection, ' ') + 1)),
 	                &r->ssh_port))
 		r->ssh_port = 22;
@@ -236,6 +271,10 @@ int remote_open(struct arena *a, struct remote *r, const char *key, struct err *
 
 void remote_close(struct remote *r)
 {
-	remote_release(&r->login);
+	if (r->ssh) {
+		close(r->ssh_input);
+		subprocess_wait(r->ssh);
+		r->ssh = 0;
+	}
 	buf_wipe(&r->password);
 }

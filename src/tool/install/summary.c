@@ -2,6 +2,7 @@
 #include "tool/install/install.h"
 
 #include "base/find.h"
+#include "base/ip.h"
 #include "model/alert.h"
 #include "tool/admin.h"
 #include "tool/profile.h"
@@ -27,8 +28,7 @@ static const struct field summary_fields[] = {
 	FIELD_END,
 };
 
-/* The address at which this machine reaches the host is the best guess at where others do. */
-static struct str public_address(struct install *i, const struct host *h)
+static struct str ssh_address(struct install *i, const struct host *h)
 {
 	struct addrinfo hints = { .ai_family = AF_INET, .ai_socktype = SOCK_STREAM }, *found;
 	char text[INET_ADDRSTRLEN];
@@ -40,25 +40,53 @@ static struct str public_address(struct install *i, const struct host *h)
 	return arena_str(i->a, str_of(text));
 }
 
-static void records_add(struct install *i, struct strs *records, struct str address)
+static bool is_public_ipv4(struct str text)
 {
-	strs_add(i->a, records,
-	         arena_printf(i->a, "%s. A %.*s", i->flags.domain, STR_ARG(address)));
-	strs_add(i->a, records,
-	         arena_printf(i->a, "*.%s. A %.*s", i->flags.domain, STR_ARG(address)));
+	struct ip ip;
+
+	return ip_parse(text, &ip) && ip.family == 4 && !address_is_private(text) &&
+	       !str_starts(text, STR("127.")) && !str_starts(text, STR("169.254."));
 }
 
-static struct strs records_of(struct install *i)
+/* Where this machine reaches the host is the best guess at where others do, unless that is over a
+ * VPN. Without a public address, it is that guess all the same. */
+static struct str public_address(struct install *i, const struct host *h)
 {
-	struct strs records = { 0 };
+	const struct node *n = survey_node(i, h);
+	struct str guess = ssh_address(i, h);
 
+	if (is_public_ipv4(guess))
+		return guess;
+	if (is_public_ipv4(h->peer_ip))
+		return h->peer_ip;
+	for (size_t k = 0; n && k < n->other_ips.n; k++)
+		if (is_public_ipv4(n->other_ips.v[k]))
+			return n->other_ips.v[k];
+	return guess;
+}
+
+static void records_add(struct install *i, struct summary *s, struct str address)
+{
+	strs_add(i->a, &s->records,
+	         arena_printf(i->a, "%s. A %.*s", i->flags.domain, STR_ARG(address)));
+	strs_add(i->a, &s->records,
+	         arena_printf(i->a, "*.%s. A %.*s", i->flags.domain, STR_ARG(address)));
+	if (!is_public_ipv4(address))
+		strs_add(i->a, &s->missing,
+		         arena_printf(i->a,
+		                      "a public address in place of %.*s in the DNS records, "
+		                      "or a public CA cannot issue certificates",
+		                      STR_ARG(address)));
+}
+
+static void records_find(struct install *i, struct summary *s)
+{
 	if (i->dc.door.address.n)
-		records_add(i, &records, i->dc.door.address);
+		records_add(i, s, i->dc.door.address);
 	else
 		EACH_HOST (h, i)
 			if (!h->worker)
-				records_add(i, &records, public_address(i, h));
-	return records;
+				records_add(i, s, public_address(i, h));
 }
 
 /* `triton alert list` would show only those of root. */
@@ -183,7 +211,7 @@ void summary_print(struct install *i)
 	};
 
 	if (i->flags.domain)
-		s.records = records_of(i);
+		records_find(i, &s);
 	if (i->flags.json)
 		admin_print_json(summary_fields, &s);
 	else

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/ip.h"
 #include "codec/crypto/x509.h"
+#include "tool/install/release.h"
 
 #include <errno.h>
 
@@ -35,6 +36,26 @@ static void peer_set(struct install *i, struct host *h, struct str address)
 		h->peer_ip = arena_str(i->a, host);
 }
 
+/* Two builds may have one name, as those from a source archive do. */
+static void programs_compare(struct install *i, struct host *h)
+{
+	struct str hash = host_fact(h, "installed").n ? host_program_hash(i, h) : STR_NONE;
+
+	if (host_has_package(h) && !release_package(i->a, i->flags.from, host_fact(h, "arch"))) {
+		if (hash.n && str_eq(host_fact(h, "installed"), i->release) &&
+		    !str_eq(host_fact(h, "installed_hash"), hash))
+			install_warn(i, h,
+			             "its package is another build of %s; to replace it, "
+			             "give --from the folder with this one",
+			             i->release.p);
+		hash = host_fact(h, "installed_hash");
+	}
+	h->runs_this = str_eq(host_fact(h, "running"), i->release) &&
+	               (!hash.n || str_eq(host_fact(h, "running_hash"), hash));
+	h->has_this = str_eq(host_fact(h, "installed"), i->release) &&
+	              (!hash.n || str_eq(host_fact(h, "installed_hash"), hash));
+}
+
 static int survey_host(struct install *i, struct host *h, struct err *e)
 {
 	struct str text, arch;
@@ -49,6 +70,7 @@ static int survey_host(struct install *i, struct host *h, struct err *e)
 	if (!str_is(arch, "x86_64") && !str_is(arch, "aarch64"))
 		return err_set(e, ENOTSUP, "%s is neither x86-64 nor arm64, which triton needs",
 		               h->name);
+	programs_compare(i, h);
 	h->worker = host_fact(h, "worker").n;
 	h->state = !host_fact(h, "ca").n       ? HOST_FRESH
 	           : host_fact(h, "running").n ? HOST_RUNNING

@@ -14,6 +14,9 @@ traces() { server "$1" find /usr/local /etc /var/lib/triton -path '*triton*' ! -
 logins() { server "$1" journalctl -q -u ssh -g '^Accepted ' | wc -l; } # I
 nodes() { server 1 triton node list --json | jq -r '[.[].node | "\(.name) \(.address)"] | sort | join(", ")'; }
 
+# Prints a value for RELEASE. It lacks the images, which are slow to send and to load.
+release_bare() { install -D "$TRITON" "$LAPTOP/bare/triton" && echo "$LAPTOP/bare"; }
+
 site() { # I [PATH] [FLAG OF CURL...]
 	[ -s "$LAPTOP/issuer.crt" ] || on 8 curl -skf -o "$LAPTOP/issuer.crt" https://127.0.0.1:15000/roots/0
 	on 9 curl -sSf -m 40 --cacert "$LAPTOP/issuer.crt" --connect-to "::198.51.100.$1:" \
@@ -63,5 +66,5 @@ def show(fd):
     if text.endswith((b": ", b"] ")):
         os.write(fd, answers.pop(0).encode() + b"\n")
     return text
-sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[2:], show)))' "$1" "$C/release/triton" install "${@:2}"
+sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[2:], show)))' "$1" "${RELEASE:-$C/release}/triton" install "${@:2}"
 }
