@@ -100,7 +100,7 @@ static int standing_of(struct admin *c, const char *image, struct err *e)
 		return -1;
 	if (!str_eq(platform.arch, release_debian_arch(release_arch())))
 		return IMAGE_OWN;
-	return str_eq(release, release_name(&c->arena)) ? IMAGE_CURRENT : IMAGE_DUE;
+	return str_eq(release, release_name(&c->arena)) && !c->force ? IMAGE_CURRENT : IMAGE_DUE;
 }
 
 /* Returns whether a door runs on another image than the newest, or -1. */

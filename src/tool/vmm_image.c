@@ -14,7 +14,7 @@
 
 const char system_usage[] =
 	"usage: triton system add FILE\n"
-	"       triton system update [--dry-run]\n"
+	"       triton system update [--dry-run] [--force]\n"
 	"\n"
 	"`add` installs a system image, which nodes copy as they need it:\n"
 	"  build/triton-vmm.tar.gz    of `make vmm`; each VM uses this qemu from its next start\n"
@@ -28,6 +28,7 @@ const char system_usage[] =
 
 const struct option system_options[] = {
 	OPTION_SWITCH(admin, dry_run, "dry-run", 0, "update: only print what is due"),
+	OPTION_SWITCH(admin, force, "force", 0, "update: also from another build of this version"),
 	ADMIN_OPTIONS,
 	OPTION_END,
 };
@@ -114,7 +115,7 @@ int tool_system(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "add", 1, add, 0 },
-		{ "update", 0, system_update, 0 },
+		{ "update", 0, system_update, ADMIN_TAKES_FORCE },
 		{ 0 },
 	};
 

@@ -150,15 +150,18 @@ test_dns_records_have_a_public_address() {
 }
 
 test_another_build_with_the_same_name_is_an_upgrade() {
-	local RELEASE
+	local RELEASE image
 	world_create 1
-	RELEASE=$(release_bare)
 	triton_install --yes $N1
 	server 1 perl -e 'do "/etc/needrestart/conf.d/triton.conf" or die;
 		grep { "triton.service" =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}} or die'
-	echo >>"$RELEASE/triton"
+	image=$(api /images/triton-door/json | jq -er .Id)
+	echo | cat "$TRITON" - | install /dev/stdin "$LAPTOP/triton"
+	RELEASE=$LAPTOP/other
+	release_make "$RELEASE" "$LAPTOP/triton"
 	has "$(triton_install --yes $N1)" "to another build of it"
 	server 1 sh -c 'cmp - /proc/$(cat /run/triton/serve.pid)/exe' <"$RELEASE/triton"
+	is "$(api /images/triton-door/json | jq ".Id == \"$image\"")" false
 	has "$(triton_install $N1)" "There is nothing to do."
 }
 

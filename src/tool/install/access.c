@@ -301,10 +301,15 @@ static int images_send(struct install *i, const struct step *step, struct err *e
 	               : 0;
 }
 
+/* An image tells only the name of its release, which two builds may share. */
 static int images_update(struct install *i, const struct step *step, struct err *e)
 {
+	bool same_name = false;
+
 	(void)step;
-	return manager_call(i, NULL, e, "system", "update");
+	EACH_HOST (h, i)
+		same_name |= !h->runs_this && str_eq(host_fact(h, "running"), i->release);
+	return manager_call(i, NULL, e, "system", "update", same_name ? "--force" : NULL);
 }
 
 /* While some node has another release, the nodes do this by themselves later. */
