@@ -104,6 +104,8 @@ port_holders() { # TCP_PORT...: prints PORT=HOLDER for those that are taken
 	for port; do
 		socket=$(ss -Hltnp "sport = :$port" 2>/dev/null | head -n 1)
 		[ "$socket" ] || continue
+		pid=${socket#*pid=}
+		! grep -qs /triton "/proc/${pid%%,*}/cgroup" || continue # a door that is just closing
 		holder=$(echo "$socket" | cut -s -d '"' -f 2)
 		case $holder in
 		docker*) holder="Docker's container $(container_with_port "$port")" || holder=Docker ;;
