@@ -1,7 +1,6 @@
 /* What `triton install` says at its end: how to go on, and what production still needs. */
 #include "tool/install/install.h"
 
-#include "base/find.h"
 #include "base/ip.h"
 #include "model/alert.h"
 #include "tool/admin.h"
@@ -115,7 +114,6 @@ static void need(struct install *i, struct strs *all, const char *what, const ch
 
 static struct strs missing_of(struct install *i)
 {
-	const struct account *own = FIND_BY(&i->dc.accounts, login, str_of(i->ordinary.name));
 	const struct status *s = &i->dc.status;
 	struct strs all = { 0 }, without_quotas = { 0 };
 
@@ -132,9 +130,6 @@ static struct strs missing_of(struct install *i)
 		     "backup schedule s3://BUCKET --key FILE");
 	if (!has_alerts(i))
 		need(i, &all, "alerts", "alert add URL");
-	if (own && !own->limits.memory)
-		need(i, &all, "limits",
-		     arena_printf(i->a, "account limit %s --memory SIZE", i->ordinary.name).p);
 	for (size_t k = 0; k < s->nodes.n; k++)
 		if (s->nodes.v[k].server && !s->nodes.v[k].quotas)
 			strs_add(i->a, &without_quotas, s->nodes.v[k].name);
