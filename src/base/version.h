@@ -90,6 +90,8 @@ enum {
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 	RECORDS_OVERCOMMIT = 12,                      /* the grant overcommit: older nodes would reserve and enforce each limit */
 	RECORDS_DOOR_SOURCE = 12,                     /* the door connects from a private address: older nodes would not admit it */
+	RECORDS_MORE_BINDS = 12,                      /* binds of devices, volumes that name a bind: older nodes would mount empty directories */
+	RECORDS_DEFAULT_IPV6 = 12,                    /* IPv6 that nobody asked for: older nodes would resolve names to it */
 	RECORDS_DEFAULT_SNAPSHOTS = 12,               /* the setting default-snapshot: older nodes would take none, and bill them */
 	RECORDS_NODE_RESCUE = 12,                     /* a lost node's removal restores its volumes: older leaders would delete them */
 	RECORDS_AUTHORS = 12,                         /* every container and template names its author: older nodes send none */

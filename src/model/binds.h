@@ -4,6 +4,10 @@
  *   "volume"    the path `subpath` in the account's tree, which is the volume BIND_TREE
  *   "socket"    the Docker API; `name` identifies the user whose rights it has, if any
  *   "timezone"  a private copy of /etc/localtime or /etc/timezone
+ *   "device"    the container's own /dev/null, or another of the devices that each one has
+ *
+ * A volume with o=bind is only a name for such a bind. Its options are kept in `bind`, which no
+ * node reads: in `options` they would mean a path of the node.
  *
  * The account `operator` has two more, for the data center's own backups:
  *
@@ -38,7 +42,7 @@ static inline bool mount_in_tree(const struct mount_point *m)
 static inline bool mount_is_generated(const struct mount_point *m)
 {
 	return str_is(m->type, "socket") || str_is(m->type, "timezone") ||
-	       str_is(m->type, "program");
+	       str_is(m->type, "program") || str_is(m->type, "device");
 }
 
 #endif

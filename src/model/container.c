@@ -220,6 +220,7 @@ const struct field endpoint_settings_fields[] = {
 	FIELD(19, endpoint_settings, prefix6_len, "prefix6_len", 0),
 	FIELD(20, endpoint_settings, want_ip6,    "want_ip6",    0),
 	FIELD(21, endpoint_settings, link_local,  "link_local",  0),
+	FIELD(85, endpoint_settings, ip6_by_default, "ip6_by_default", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 

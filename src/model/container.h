@@ -149,6 +149,7 @@ struct endpoint_settings {                            /* one network the contain
 	struct strs aliases, links;
 	struct str  ip6, gateway6;                    /* "fd00::2"; "": the network has no IPv6 */
 	int64_t     prefix6_len;
+	bool        ip6_by_default;                   /* as the network's ipv6_by_default: no name leads to ip6 */
 	struct str  want_ip, want_ip6, want_mac;      /* asked for by the client, or "" */
 	struct pairs driver_opts;
 	struct strs link_local;                       /* --link-local-ip: extra addresses that the client manages */
@@ -159,6 +160,7 @@ struct endpoint_settings {                            /* one network the contain
 };
 struct endpoints_settings { struct endpoint_settings *v; size_t n; };
 extern const struct field endpoint_settings_fields[];
+static inline struct str endpoint_named_ip6(const struct endpoint_settings *ep) { return ep->ip6_by_default ? STR_NONE : ep->ip6; }
 
 struct published_port {
 	struct str proto;                             /* "tcp" or "udp" */

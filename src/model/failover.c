@@ -9,6 +9,7 @@
 const struct field datacenter_settings_fields[] = {
 	FIELD(1, datacenter_settings, on_partition, "on_partition", 0),
 	FIELD(0, datacenter_settings, audit_syslog, "audit_syslog", FIELD_OMIT_EMPTY),
+	FIELD(85, datacenter_settings, door_source, "door_source", FIELD_OMIT_EMPTY),
 	FIELD(91, datacenter_settings, encryption, "encryption", FIELD_OMIT_EMPTY),
 	FIELD(92, datacenter_settings, encryption_problems, "encryption_problems",
 	      FIELD_OMIT_EMPTY),

@@ -33,6 +33,7 @@ bool container_is_rescheduled(const struct container *c);
 struct datacenter_settings {
 	struct str on_partition; /* to set, "": as it is */
 	struct str audit_syslog; /* shown; CMD_AUDIT_SYSLOG sets it */
+	struct str door_source;  /* store/door_source.h; to set, "": as it is */
 	int64_t cloudapi_port;   /* to set, 0: as it is */
 	struct strs pending;     /* shown: the nodes whose CloudAPI is not on that port yet */
 	struct str encryption;   /* to set: "on", "off" or ""; shown: encryption_state() */

@@ -103,6 +103,7 @@ const struct field volume_fields[] = {
 	FIELD(190, volume, hold,    "hold",       FIELD_NO_JSON),
 	FIELD(151, volume, networks, "networks",  FIELD_NO_JSON),
 	FIELD(152, volume, affinities, "affinities", FIELD_NO_JSON),
+	FIELD(85, volume, bind, "bind", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume, unknown),
 	FIELD_END
 };
@@ -154,6 +155,7 @@ const struct field network_fields[] = {
 	FIELD(23, network, gateway_chosen, "gateway_chosen", 0),
 	FIELD(24, network, gateway6_chosen, "gateway6_chosen", 0),
 	FIELD(25, network, ipam_options, "ipam_options", 0),
+	FIELD(85, network, ipv6_by_default, "ipv6_by_default", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(network, unknown),
 	FIELD_END
 };

@@ -63,6 +63,7 @@ struct volume {
 	struct str   hold;                            /* why no new container may use it now (model/migration.h); usually "" */
 	struct strs  networks;                        /* ids; its containers must be on one of them (store/volume_terms.h) */
 	struct str   affinities;                      /* that chose its first home, as in the label of sched/rules.h */
+	struct pairs bind;                            /* an ordinary account's type, o and device (model/binds.h); then `options` is empty */
 	struct str   unknown;
 };
 extern const struct field volume_fields[];
@@ -88,6 +89,7 @@ struct network {
 	bool         swarm_scope;                     /* --scope swarm, which is only shown as well */
 	struct pairs labels, options;
 	bool         ipv6;                            /* it has what follows */
+	bool         ipv6_by_default;                 /* because the nodes have it. To create: it may get it so */
 	struct str   subnet6, gateway6, ip_range6;    /* as those of IPv4 */
 	struct pairs aux6;
 	bool         subnet6_given;
