@@ -2,10 +2,12 @@
  * out. */
 #include "admin/admin.h"
 
+#include "api/audit.h"
 #include "model/access.h"
 #include "model/admin.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 static int read_keys(struct req *r, bool for_ssh, struct access_keys *out, struct err *e)
 {
@@ -44,6 +46,24 @@ int admin_access(struct req *r, struct err *e)
 		              .ca_pem = api_of(r)->client_cas };
 
 	return read_keys(r, true, &out.keys, e) ? -1 : reply(r, 200, access_fields, &out, e);
+}
+
+/* From here on, root's connection has the rights of the SSH client that it has named, and no
+ * others (docker/auth.c). */
+int admin_access_hand_over(struct req *r, struct err *e)
+{
+	struct str client = req_header(r, AUDIT_SSH_HEADER), login, rest;
+
+	if (!who(r)->local)
+		return err_set(e, EPERM,
+		               "only `triton ssh-command` on this node hands over connections");
+	if (!str_cut(client, ' ', &login, &rest) || client.n >= sizeof r->conn->ssh_client)
+		return err_set(e, EINVAL,
+		               "the header " AUDIT_SSH_HEADER " must be ACCOUNT KEY ADDRESS");
+	if (req_owner(r, login, e))
+		return -1;
+	snprintf(r->conn->ssh_client, sizeof r->conn->ssh_client, "%.*s", STR_ARG(client));
+	return reply_empty(r, 204, e);
 }
 
 int admin_lockout_check(struct req *r, struct str login, struct str key, struct err *e)

@@ -13,6 +13,7 @@ int admin_choose_account(struct req *r, struct err *e);
 int admin_lockout_check(struct req *r, struct str login, struct str key, struct err *e);
 
 endpoint_fn admin_access, admin_account_promote, admin_account_demote, admin_backup, admin_log, admin_machine, admin_roles, admin_waiting, admin_accept;
+endpoint_fn admin_access_hand_over;
 endpoint_fn admin_alerts, admin_alert_add, admin_alert_remove, admin_alert_test, admin_alert_silence;
 endpoint_fn admin_port_check;
 endpoint_fn admin_problems, admin_node_promote, admin_node_demote;

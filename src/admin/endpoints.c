@@ -141,6 +141,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/backup/volumes",             admin_backup_volume_create, ADMIN, "account" },
 	{ PUT,    "/triton/v1/backup/disks/{id}",          admin_backup_disk_put, ADMIN, "account from start" },
 	{ GET,    "/triton/v1/access",                     admin_access,          ADMIN, "" },
+	{ POST,   "/triton/v1/access/hand-over",           admin_access_hand_over, ADMIN, "" },
 	{ GET,    "/triton/v1/state",                      admin_dump,            ADMIN, "prefix" },
 	{ 0 }
 };

@@ -28,6 +28,7 @@ static const struct {
 	{ GET, "/triton/v1/backup/images/*", "export" },
 	{ POST, "/triton/v1/backup/trees", "export" },
 	{ POST, AUDIT_SSH_ROUTE, "login" },
+	{ POST, SSH_HAND_OVER_ROUTE, "login" },
 };
 
 /* The parameters that say which object is meant, or how. Others may hold secrets: build arguments,
@@ -172,7 +173,9 @@ static void set_caller(struct req *r, const struct principal *p, struct audit_li
 	entry->key = p->access_key.n ? p->access_key : p->key;
 	if (p->session.n)
 		entry->api = STR("portal");
-	if (p->local && req_header(r, AUDIT_SSH_HEADER).n)
+	if (*r->conn->ssh_client)
+		set_ssh_client(entry, str_of(r->conn->ssh_client));
+	else if (p->local && req_header(r, AUDIT_SSH_HEADER).n)
 		set_ssh_client(entry, req_header(r, AUDIT_SSH_HEADER));
 }
 

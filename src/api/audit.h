@@ -10,8 +10,9 @@
 
 /* `triton ssh-command` names its client in this header: "ACCOUNT KEY ADDRESS", each "-" if it is
  * not known. Only root on the local socket is believed. */
-#define AUDIT_SSH_HEADER "Triton-Ssh"
-#define AUDIT_SSH_ROUTE  "/triton/v1/audit/ssh"
+#define AUDIT_SSH_HEADER    "Triton-Ssh"
+#define AUDIT_SSH_ROUTE     "/triton/v1/audit/ssh"
+#define SSH_HAND_OVER_ROUTE "/triton/v1/access/hand-over"
 
 /* Call it once r->status is set, before the client can see that. `api` names the protocol. */
 void audit_request(struct req *r, const char *api);

@@ -9,8 +9,22 @@
 
 #include <errno.h>
 
+/* The key is looked up for each request, as that of a certificate is. */
+static int by_ssh_key(struct req *r, struct principal *p, struct err *e)
+{
+	struct str rest = str_of(r->conn->ssh_client);
+	struct credential client = { 0 };
+	auto_view t = { 0 };
+
+	str_next(&rest, ' ', &client.account);
+	str_next(&rest, ' ', &client.key);
+	return api_view(r, &t, e) ?: api_authenticate(&t, &r->arena, &client, p, e);
+}
+
 static int identify(struct req *r, struct principal *p, struct err *e)
 {
+	if (*r->conn->ssh_client)
+		return by_ssh_key(r, p, e);
 	return session_token(r).n ? session_identify(r, p, e) : by_certificate(r, false, p, e);
 }
 
@@ -56,7 +70,7 @@ int authorize_docker(struct req *r, struct err *e)
 	r->principal = p;
 	if (r->endpoint && r->endpoint->flags & PUBLIC)
 		return version_check(r, e);
-	if (r->conn->cert.n == 0 && !session_token(r).n)
+	if (r->conn->cert.n == 0 && !session_token(r).n && !*r->conn->ssh_client)
 		return err_set(e, EACCES, "no client certificate; run `triton setup -k KEY` and use what it prints");
 	if (r->endpoint && r->endpoint->flags & ADMIN)
 		return authorize_operator(r, p, e);
@@ -69,6 +83,8 @@ int authorize_local(struct req *r, struct err *e)
 {
 	struct principal *p = arena_new(&r->arena, struct principal);
 
+	if (*r->conn->ssh_client)
+		return authorize_docker(r, e);
 	*p = (struct principal){ .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
 	r->principal = p;
 	if (r->conn->uid != 0)

@@ -5,12 +5,14 @@
 #include "api/audit.h"
 #include "image/shellwords.h"
 #include "ipc/sandbox.h"
+#include "os/fd.h"
 #include "os/proc.h"
 #include "tool/request.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define COMMAND_MAX   4096
@@ -18,6 +20,7 @@
 #define SETUP_SECONDS 120 /* an agent may ask its owner */
 #define REPORT_MS     3000
 #define EXIT_REFUSED  77
+#define DOCKER_DIAL   "docker system dial-stdio" /* what docker runs for DOCKER_HOST=ssh://... */
 
 const char ssh_keys_usage[] =
 	"usage: triton ssh-keys\n"
@@ -36,7 +39,9 @@ const char ssh_command_usage[] =
 	"  ssh root@NODE status\n"
 	"  ssh root@NODE backup - >FILE\n"
 	"  eval \"$(ssh -A root@NODE setup)\"                        macOS, Linux\n"
-	"  ssh -A root@NODE setup powershell | Out-String | iex    Windows\n";
+	"  ssh -A root@NODE setup powershell | Out-String | iex    Windows\n"
+	"It also serves the Docker API, with the rights of the key's account:\n"
+	"  docker -H ssh://root@NODE ps\n";
 
 #define RUN_DIR_OPTION                                    \
 	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR", \
@@ -167,18 +172,24 @@ static void report(struct session *s, struct str command, bool refused)
 	admin_finish(&c, "ssh-command", 0, &ignored);
 }
 
-static int drop_privileges(struct session *s, struct err *e)
+static int drop_privileges(struct err *e)
 {
-	static const char *const calls[] = { "@base", NULL };
+	static const char *const calls[] = { "@base", "shutdown", NULL };
 	const struct sandbox box = {
 		.uid = NOBODY, .gid = NOBODY, .root = "", .syscalls = calls, .deny_eperm = true
 	};
+
+	return sandbox_enter(&box, e);
+}
+
+static int confine_setup(struct session *s, struct err *e)
+{
 	struct err ignored;
 
 	if (agent_open(&s->agent, &ignored)) /* ssh_setup() says what to do */
 		agent_close(&s->agent);
 	alarm(SETUP_SECONDS);
-	return sandbox_enter(&box, e);
+	return drop_privileges(e);
 }
 
 static int read_command(struct session *s, struct err *e)
@@ -242,12 +253,13 @@ static int run_setup(struct session *s, struct err *e)
 static _Noreturn void tenant_main(struct session *s)
 {
 	struct err e = { 0 };
-	bool refused = drop_privileges(s, &e) || read_command(s, &e);
+	bool refused = confine_setup(s, &e) || read_command(s, &e);
 	int status = -1;
 
 	if (!refused && !str_is(s->words.v[0], "setup"))
 		refused = err_set(&e, EPERM,
-		                  "account %.*s is not an operator; it can only run `setup`",
+		                  "account %.*s is not an operator; it can only run `setup`, and "
+		                  "use DOCKER_HOST=ssh://root@NODE",
 		                  STR_ARG(s->caller.account));
 	if (!refused)
 		status = run_setup(s, &e);
@@ -274,12 +286,64 @@ static int run_tenant(struct session *s, struct err *e)
 	return 1;
 }
 
+static void copy_to_end(int from, int to)
+{
+	char bytes[64 << 10];
+	ssize_t n;
+
+	while ((n = read(from, bytes, sizeof bytes)) > 0)
+		if (fd_write_all(to, bytes, (size_t)n))
+			return;
+}
+
+/* Root gives its connection away before the client's first byte. Without --key it keeps it, since
+ * that client is an operator without an account. */
+static int docker_connect(struct session *s, struct err *e)
+{
+	struct admin *c = &s->admin;
+	struct str target =
+		c->key ? STR(SSH_HAND_OVER_ROUTE) : STR(AUDIT_SSH_ROUTE "?command=docker");
+
+	if (admin_do(c, "POST", target, e))
+		return -1;
+	if (!c->http.conn || fd_nonblock(c->http.conn->fd, false))
+		return err_set(e, EPIPE, "the node has closed the connection; try again");
+	return c->http.conn->fd;
+}
+
+/* One process for each direction. The session ends with the node's side. */
+static int run_docker(struct session *s, struct err *e)
+{
+	int api = docker_connect(s, e);
+	pid_t sender;
+
+	if (api < 0)
+		return -1;
+	sender = fork();
+	if (sender < 0)
+		return err_sys(e, "start to forward requests");
+	if (drop_privileges(e))
+		return -1;
+	if (sender == 0) {
+		close(STDOUT_FILENO);
+		close(STDERR_FILENO);
+		copy_to_end(STDIN_FILENO, api);
+		shutdown(api, SHUT_WR);
+		_exit(0);
+	}
+	copy_to_end(api, STDOUT_FILENO);
+	shutdown(STDOUT_FILENO, SHUT_WR); /* it may be one socket with the sender's input */
+	return 0;
+}
+
 /* Returns the command's exit status, or -1. */
 static int run_session(struct session *s, const struct applet *applets, struct err *e)
 {
 	int rc = identify(s, e);
 
 	name_client(s);
+	if (rc == 0 && str_is(str_of(getenv("SSH_ORIGINAL_COMMAND")), DOCKER_DIAL))
+		return run_docker(s, e);
 	if (rc == 0 && !s->caller.operator_)
 		return run_tenant(s, e);
 	if (rc || read_command(s, e)) {
@@ -289,7 +353,7 @@ static int run_session(struct session *s, const struct applet *applets, struct e
 	if (!str_is(s->words.v[0], "setup"))
 		return run_applet(s, applets, e);
 	report(s, s->words.v[0], false);
-	if ((!s->admin.key && fetch_access(&s->admin, &s->access, e)) || drop_privileges(s, e))
+	if ((!s->admin.key && fetch_access(&s->admin, &s->access, e)) || confine_setup(s, e))
 		return -1;
 	return run_setup(s, e);
 }

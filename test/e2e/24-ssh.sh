@@ -60,6 +60,37 @@ test_ssh_runs_operator_commands_and_nothing_else() {
 		"boss:login:status boss:login:backup boss:refusal:null boss:refusal:env boss:refusal:null me:login:null me:refusal:null"
 }
 
+docker_over_ssh() { # KEY ARGUMENT...
+	mkdir -p "$TMP/bin"
+	cat >"$TMP/bin/ssh" <<-END
+		#!/bin/sh
+		exec $(command -v ssh) -F /dev/null -i "$E2E/keys/$1" -o IdentitiesOnly=yes -o BatchMode=yes \\
+			-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=error "\$@"
+	END
+	chmod +x "$TMP/bin/ssh"
+	timeout 60 env -u DOCKER_TLS_VERIFY -u DOCKER_CERT_PATH PATH="$TMP/bin:$PATH" \
+		DOCKER_HOST=ssh://root@127.0.0.1:2222 docker "${@:2}"
+}
+
+test_docker_works_over_ssh_as_the_keys_account() {
+	local request='%s HTTP/1.1\r\nHost: d\r\nTriton-Ssh: boss - -\r\nContent-Length: 0\r\n\r\n'
+	sshd_prepare
+	is "$(head -c 3000000 /dev/zero | docker_over_ssh me run -i --name piped busybox cat | wc -c)" 3000000
+	is "$(docker ps -a --format '{{.Names}}')" piped
+	refused "No such container" docker_over_ssh other rm piped
+	refused "operator" docker_over_ssh me create --pid host busybox
+	docker_over_ssh boss run --rm --pid host busybox true
+	docker_over_ssh me rm piped
+	is "$("$TRITON" audit --run-dir "$RUN" --json --match '"DELETE"' -n 1 | jq -r '.api, .account, .address' | xargs)" \
+		"ssh me 127.0.0.1"
+	for route in "GET /triton/v1/access" "POST /triton/v1/access/hand-over"; do
+		# shellcheck disable=SC2059
+		has "$(printf "$request" "$route" | ssh_as me docker system dial-stdio)" "403*me is not an operator"
+	done
+	has "$(curl_as boss -X POST "https://$DOCKER_ADDR/triton/v1/access/hand-over" -H 'Triton-Ssh: me - -')" \
+		"only*ssh-command"
+}
+
 test_ssh_checks_the_key_at_each_login() {
 	account_create leaver ed25519 --operator
 	sshd_prepare
