@@ -51,6 +51,14 @@ test_the_name_gives_one_address_for_the_ready_tasks() {
 	exits 7 outside curl -s -m 3 192.0.2.1:8080
 }
 
+test_a_service_publishes_a_range_of_ports() {
+	trap services_clear EXIT
+	refused "at most 1024 ports" site calls -p 20000-21024:20000-21024/udp
+	site calls -p 20000-21000:20000-21000/udp -p 21001:80
+	wait_for 20 who 192.0.2.1:21001
+	is "$(docker service inspect -f '{{len .Endpoint.Ports}}' calls)" 1002
+}
+
 test_the_firewall_sees_the_client() {
 	trap services_clear EXIT
 	docker network create shop

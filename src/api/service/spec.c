@@ -8,7 +8,7 @@
 
 #define SHOWN(s)   STR_ARG(str_head(s, 64))
 #define DEFAULT_NS INT64_C(5000000000) /* of the monitor period and the restart delay */
-#define PORTS_MAX  128
+#define PORTS_MAX  1024
 
 #define ORDER_IS_DEFAULT "OrderIsDefault" /* see policy_defaults() */
 
