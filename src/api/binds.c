@@ -3,12 +3,14 @@
 
 #include "api/auth/access.h"
 #include "api/create.h"
+#include "api/ports.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "image/change.h"
 #include "model/binds.h"
 #include "model/grant.h"
 #include "model/messages.h"
+#include "model/share.h"
 #include "os/path.h"
 #include "volume/sync/protocol.h"
 
@@ -23,6 +25,12 @@ static const struct {
 	{ "/run/docker.sock", "socket" },
 	{ "/etc/localtime", "timezone" },
 	{ "/etc/timezone", "timezone" },
+	{ "/dev/null", "device" },
+	{ "/dev/zero", "device" },
+	{ "/dev/full", "device" },
+	{ "/dev/random", "device" },
+	{ "/dev/urandom", "device" },
+	{ "/dev/tty", "device" },
 };
 
 #define NODE_PATH_REMEDY                                                                          \
@@ -48,6 +56,35 @@ static bool is_node_path(struct str path)
 	return str_is(path, "/") || str_is(path, "/run") || str_is(path, "/var/run");
 }
 
+/* What every Linux has, and an empty directory in its place would break. */
+static bool is_system_path(struct str path)
+{
+	static const char *const paths[] = {
+		"/dev",
+		"/dev/pts",
+		"/dev/mqueue",
+		"/dev/log",
+		"/etc/passwd",
+		"/etc/group",
+		"/etc/shadow",
+		"/etc/hosts",
+		"/etc/hostname",
+		"/etc/resolv.conf",
+		"/etc/machine-id",
+		"/etc/os-release",
+		"/etc/ssl",
+		"/etc/ssl/certs",
+		"/etc/ssl/certs/ca-certificates.crt",
+		"/usr/share/ca-certificates",
+		"/usr/share/zoneinfo",
+	};
+
+	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+		if (str_is(path, paths[i]))
+			return true;
+	return false;
+}
+
 static int confine_one(struct arena *a, struct mount_point *m, struct err *e)
 {
 	bool above;
@@ -65,6 +102,14 @@ static int confine_one(struct arena *a, struct mount_point *m, struct err *e)
 			m->type = str_of(generated[i].type);
 			return 0;
 		}
+	}
+	if (str_is(m->source, "/dev/shm")) { /* it is bound to get more than --shm-size */
+		*m = (struct mount_point){ .type = STR("tmpfs"),
+			                   .destination = m->destination,
+			                   .rw = m->rw,
+			                   .mode = STR("exec"),
+			                   .tmpfs_mode = 01777 };
+		return 0;
 	}
 	m->type = STR("volume");
 	m->name = STR(BIND_TREE);
@@ -89,6 +134,55 @@ int binds_confine(struct arena *a, struct mount_points *mounts, struct err *e)
 			return -1;
 		if (str_is(m->source, CGROUP_MOUNT) && str_is(m->destination, CGROUP_MOUNT))
 			mount_drop(mounts, i);
+	}
+	return 0;
+}
+
+/* Unlike other binds, an empty directory gets the image's files, as any volume does. */
+static int volume_to_bind(struct arena *a, struct pairs options, struct mount_point *m,
+                          struct err *e)
+{
+	const struct str *device = pairs_get(&options, STR("device")),
+			 *flags = pairs_get(&options, STR("o"));
+	const struct mount_point volume = *m;
+
+	*m = (struct mount_point){
+		.source = arena_printf(a, "%.*s/%.*s", STR_ARG(*device), STR_ARG(volume.subpath)),
+		.destination = volume.destination,
+		.rw = volume.rw,
+		.create_source = true,
+	};
+	for (struct str rest = flags ? *flags : STR_NONE, flag; str_next(&rest, ',', &flag);)
+		m->rw &= !str_is(flag, "ro");
+	if (confine_one(a, m, e))
+		return -1;
+	m->no_copy = volume.no_copy || !m->rw;
+	return 0;
+}
+
+int bind_volumes_resolve(struct req *r, struct view_txn *t, struct mount_points *mounts,
+                         struct err *e)
+{
+	struct arena *a = &r->arena;
+
+	for (struct mount_point *m = mounts->v; m < mounts->v + mounts->n; m++) {
+		bool describes_bind = !who(r)->operator_ && volume_is_host_path(&m->options) &&
+		                      !volume_is_nfs(&m->options);
+		struct volume v = { 0 };
+
+		if (!str_is(m->type, "volume") || mount_in_tree(m))
+			continue;
+		if (m->name.n && view_get(t, a, key_make(a, KEY_VOLUME, who(r)->login, m->name),
+		                          volume_fields, &v, e) < 0)
+			return -1;
+		if (describes_bind && v.name.n && !v.bind.n)
+			return err_set(e, EINVAL,
+			               "volume %.*s exists without o=bind; remove it, or choose "
+			               "another name",
+			               STR_ARG(v.name));
+		if ((v.bind.n || describes_bind) &&
+		    volume_to_bind(a, v.bind.n ? v.bind : m->options, m, e))
+			return -1;
 	}
 	return 0;
 }
@@ -190,8 +284,7 @@ static int report_missing(struct arena *a, const struct container *c, const stru
 	return 0;
 }
 
-static int check_sources(struct req *r, const struct container *c, struct strs *warnings,
-                         struct err *e)
+static int check_sources(struct req *r, struct container *c, struct strs *warnings, struct err *e)
 {
 	const struct timeval limit = { .tv_sec = NODE_TIMEOUT_MS / 1000 };
 	auto_fd fd = bind_tree_open(r, false, e);
@@ -202,13 +295,25 @@ static int check_sources(struct req *r, const struct container *c, struct strs *
 	if (fd >= 0)
 		setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
 	budget_rest();
-	for (const struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++) {
+	for (size_t i = 0; i < c->mounts.n;) {
+		const struct mount_point *m = &c->mounts.v[i++];
 		struct sync_message found = { .kind = SYNC_STAT, .path = m->source };
 
 		if (!mount_in_tree(m))
 			continue;
-		if ((fd >= 0 && sync_ask(&stream, &found, NULL, NULL, e)) ||
-		    (!found.mode && report_missing(&r->arena, c, m, warnings, e)))
+		if (fd >= 0 && sync_ask(&stream, &found, NULL, NULL, e))
+			return -1;
+		if (!found.mode && str_eq(m->source, m->destination) && is_system_path(m->source)) {
+			strs_add(
+				&r->arena, warnings,
+				arena_printf(&r->arena,
+			                     "the container keeps its own %.*s, because an "
+			                     "ordinary account's binds never show the node's files",
+			                     STR_ARG(m->source)));
+			mount_drop(&c->mounts, --i);
+			continue;
+		}
+		if (!found.mode && report_missing(&r->arena, c, m, warnings, e))
 			return -1;
 		if (is_node_path(m->source))
 			strs_add(&r->arena, warnings,
@@ -232,6 +337,9 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 		uses_tree |= mount_in_tree(m);
 		if (str_is(m->type, "socket")) /* also one from --volumes-from */
 			m->name = who(r)->user_id;
+		if (str_is(m->type, "device") &&
+		    records_need(r, RECORDS_MORE_BINDS, "a bind of a device", e))
+			return -1;
 		if (mount_is_generated(m) && records_need(r, RECORDS_BINDS, "a bind mount", e))
 			return -1;
 	}

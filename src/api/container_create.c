@@ -162,7 +162,7 @@ static int mounts_allowed(struct req *r, const struct mount_points *mounts, stru
 {
 	for (size_t i = 0; i < mounts->n; i++) {
 		if (!who(r)->operator_ && volume_is_host_path(&mounts->v[i].options))
-			return err_set(e, EPERM, "volume-opt=type=none with a host path, like type=nfs, reaches into the machine itself and is for operator accounts only");
+			return err_set(e, EPERM, "a volume that is NFS or a path of the node reaches into the machine itself and is for operator accounts only");
 		if (mounts->v[i].image_id.n && records_need(r, RECORDS_IMAGE_MOUNTS, "--mount type=image", e))
 			return -1;
 	}
@@ -225,6 +225,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
+	    bind_volumes_resolve(r, &t, &in.c.mounts, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c, &in.c.host.ipc_mode, e))

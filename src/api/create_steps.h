@@ -18,6 +18,10 @@ int image_take_alternate(struct req *r, struct view_txn *t, struct str platform,
 /* Replaces every mount of type "bind". Pure. Errors: EINVAL; EPERM for shared propagation. */
 int binds_confine(struct arena *a, struct mount_points *mounts, struct err *e);
 
+/* Replaces every mount of a volume that only names a path in the tree by a bind of that path. */
+int bind_volumes_resolve(struct req *r, struct view_txn *t, struct mount_points *mounts,
+                         struct err *e);
+
 /* Before `c` is created: gives its sockets the caller's identity, and looks for its sources in the
  * tree. One that is missing is a warning if it is made on demand, else EINVAL. Blocks. */
 int binds_prepare(struct req *r, struct container *c, struct strs *warnings, struct err *e);

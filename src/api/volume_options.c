@@ -123,6 +123,6 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 		*mode = m.tmpfs_mode;
 		return 0;
 	}
-	return type.n ? err_set(e, ENOTSUP, "volumes of type %.*s are not supported: tmpfs is, and nfs, nfs4 and none with o=bind for operators",
+	return type.n ? err_set(e, ENOTSUP, "volumes of type %.*s are not supported: tmpfs and none with o=bind are, and nfs and nfs4 for operators",
 				STR_ARG(str_head(type, 40))) : 0;
 }

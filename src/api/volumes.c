@@ -5,8 +5,10 @@
 #include "api/auth/users.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
+#include "model/binds.h"
 #include "model/drbd_volume.h"
 #include "model/messages.h"
+#include "model/share.h"
 
 #include <errno.h>
 
@@ -58,13 +60,27 @@ int api_volume_find(struct req *r, struct str name, struct volume *v, struct err
 	return found == 0 ? no_volume(name, e) : found < 0 ? -1 : 0;
 }
 
+/* For an ordinary account, o=bind means a path in its tree (model/binds.h). */
+static int host_path_confine(struct req *r, struct volume *v, struct err *e)
+{
+	if (volume_is_nfs(&v->options))
+		return err_set(e, EPERM, "a volume that is NFS reaches into the machine itself and is for operator accounts only");
+	if (str_is(v->name, BIND_TREE))
+		return err_set(e, EINVAL, "volume " BIND_TREE " holds bind mounts and cannot have a type");
+	if (str_is(v->driver, DRIVER_SHARED))
+		return err_set(e, EINVAL, "the option type is for the driver local");
+	v->bind = v->options;
+	v->options = (struct pairs){ 0 };
+	return records_need(r, RECORDS_MORE_BINDS, "a volume with o=bind", e);
+}
+
 int api_volume_create(struct req *r, struct volume *in, struct volume *out, struct err *e)
 {
 	drbd_volume_options_split(&r->arena, &in->options);
 	if (volume_options_check(&r->arena, &in->options, &in->size, &in->mode, e))
 		return -1;
-	if (volume_is_host_path(&in->options) && !who(r)->operator_)
-		return err_set(e, EPERM, "a volume that is NFS or a path of the machine reaches into the machine itself and is for operator accounts only");
+	if (volume_is_host_path(&in->options) && !who(r)->operator_ && host_path_confine(r, in, e))
+		return -1;
 	if (in->name.n && volume_name_check(in->name, e))
 		return -1;
 	if ((pairs_get(&in->options, STR("snapshot")) || pairs_get(&in->options, STR("from"))) && records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))

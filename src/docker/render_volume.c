@@ -28,7 +28,7 @@ void render_volume(struct render_env *env, struct buf *b, const struct volume *v
 {
 	struct volume_json j = {
 		.name = v->name, .driver = v->driver, .mountpoint = volume_mountpoint(env, v->account, v->name), .scope = STR("local"),
-		.created = v->created, .labels = v->labels, .options = v->options, .usage = env->usage,
+		.created = v->created, .labels = v->labels, .options = v->bind.n ? v->bind : v->options, .usage = env->usage,
 	};
 	auto_arena a = ARENA_INIT;
 

@@ -371,10 +371,7 @@ int exec_create(struct req *r, struct err *e)
 		return -1;
 	if (in.config.cmd.n == 0 || in.config.cmd.v[0].n == 0)
 		return err_set(e, EINVAL, "No exec command specified");
-	if (c.nesting && c.asked_privileged && !who(r)->operator_)
-		in.config.privileged = false;         /* its execs have all capabilities already */
-	if (in.config.privileged && !who(r)->operator_)
-		return err_set(e, EPERM, "exec --privileged reaches into the machine itself and is for operator accounts only");
+	in.config.privileged &= who(r)->operator_;    /* another account's exec has the privileges of its container */
 	in.container = c.id;
 	in.account = c.account;
 	if (api_command(r, CMD_EXEC_CREATE, exec_fields, &in, exec_fields, &out, e))

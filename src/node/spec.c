@@ -166,6 +166,9 @@ static void mounts(struct arena *a, const struct container *c, struct runtime_sp
 		} else if (str_is(m->type, "timezone")) {
 			o->kind = MOUNT_TIMEZONE;
 			o->source = m->source;
+		} else if (str_is(m->type, "device")) {
+			o->kind = MOUNT_OWN_DEVICE;
+			o->source = m->source;
 		} else if (str_is(m->type, "program")) {
 			o->kind = MOUNT_PROGRAM;
 			o->source = m->source;

@@ -273,7 +273,8 @@ static int hand_mounts(const struct job *j, pid_t pid, int sock, struct err *e)
 
 static bool outlasts_run(const struct runtime_mount *m)
 {
-	return m->kind != MOUNT_TMPFS && m->kind != MOUNT_SOCKET && m->kind != MOUNT_TIMEZONE && m->kind != MOUNT_PROGRAM && m->kind != MOUNT_SECRET;
+	return m->kind != MOUNT_TMPFS && m->kind != MOUNT_SOCKET && m->kind != MOUNT_TIMEZONE && m->kind != MOUNT_PROGRAM && m->kind != MOUNT_SECRET &&
+	       m->kind != MOUNT_OWN_DEVICE;
 }
 
 /* Start the child; `*sock` is where its answer comes from. */

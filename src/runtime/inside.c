@@ -284,7 +284,7 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 		if (master < 0)
 			birth_fail(io->sync, &e, 128);
 	}
-	if ((view >= 0 && procview_attach(view, &e)) || rootfs_finish(s, &e))
+	if ((view >= 0 && procview_attach(view, &e)) || rootfs_finish(s, s->tty ? slave : io->err, &e))
 		birth_fail(io->sync, &e, 128);
 	fd_close(&view);
 	m = (struct birth_msg){ .kind = BIRTH_READY };

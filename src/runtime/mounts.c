@@ -32,6 +32,12 @@ static int subpath_open(int data, struct arena *a, const struct runtime_mount *m
 	return err_set(e, ENOENT, MSG_NO_BIND_SOURCE ": %.200s; " BIND_REMEDY, path);
 }
 
+/* As on any machine, all users may write to these two directories of an account's tree. */
+static bool is_tmp_of_tree(const struct runtime_mount *m)
+{
+	return str_ends(m->source, STR("/" BIND_TREE)) && (str_is(m->subpath, "/tmp") || str_is(m->subpath, "/var/tmp"));
+}
+
 static int volume_open(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e)
 {
 	auto_fd data = path_open(rt->data, arena_printf(a, "fs/volumes/%.*s/_data", STR_ARG(m->source)).p, O_PATH | O_DIRECTORY, 0, e);
@@ -40,6 +46,8 @@ static int volume_open(struct runtime *rt, struct arena *a, const struct runtime
 
 	if (data < 0 || (m->subpath.n && sub < 0))
 		return err_wrap(e, "cannot access path %.*s of volume %.*s", STR_ARG(str_head(m->subpath, 60)), STR_ARG(str_head(m->source, 100)));
+	if (is_tmp_of_tree(m) && !m->read_only && fchmodat(sub, ".", 01777, 0) && errno != ENOTDIR)
+		return err_sys(e, "make %.*s writable", STR_ARG(m->subpath));
 	fd = mount_clone(m->subpath.n ? sub : data, "", false, e);
 	if (fd < 0 || (userns >= 0 && mount_set(fd, 0, false, userns, e)))
 		return err_wrap(e, "volume %.*s", STR_ARG(str_head(m->source, 100)));

@@ -88,7 +88,7 @@ int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, stru
 /* Only the files: layers, volumes and binds, for archives of a container that does not run. */
 int rootfs_enter_files(const struct runtime_spec *s, const int *fds, size_t nfds, struct err *e);
 int rootfs_terminal(const struct runtime_spec *s, int *slave, struct err *e); /* master; bound on /dev/console */
-int rootfs_finish(const struct runtime_spec *s, struct err *e);               /* sysctls, masks, read-only paths */
+int rootfs_finish(const struct runtime_spec *s, int log, struct err *e);      /* sysctls, masks, read-only paths */
 
 /* copy.c: fills a volume with everything below `from`, with owners, modes, times, xattrs. It is due where nothing is yet, or where
  * whoever filled it ended before all was there. */
@@ -114,7 +114,7 @@ int  copy_is_empty(int dir, struct err *e);           /* no entry but "lost+foun
 int runtime_limits(const struct runtime_spec *s, struct arena *a, struct cgroup_limits *l, struct err *e);
 
 /* Is it something of the machine, which comes by descriptor? Images and a tmpfs of its own are put together inside. */
-static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_TMPFS ? m->source.n > 0 : m->kind != MOUNT_IMAGE && m->kind != MOUNT_SECRET; }
+static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_TMPFS ? m->source.n > 0 : m->kind != MOUNT_IMAGE && m->kind != MOUNT_SECRET && m->kind != MOUNT_OWN_DEVICE; }
 /* mounts.c. A directory of ours, and a volume or host path, as detached mounts whose ids are those of `userns` (-1: as they are). */
 int mapped_clone(int dir, const char *path, int userns, struct err *e);
 int remote_mount(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e); /* remote_mount.c */

@@ -1,6 +1,7 @@
 /* The root file system of a container, made by its own init inside its user and mount namespace. What is the host's comes in as
  * descriptors of detached mounts (BIRTH_MOUNTS); all paths below the root are resolved in the root. */
 #include "runtime/parts.h"
+#include "runtime/sysctls.h"
 #include "base/clock.h"
 #include "model/share.h"
 #include "runtime/build.h"
@@ -355,6 +356,13 @@ static int wrong_type(const struct runtime_mount *m, struct err *e)
 	return err_set(e, ENOTDIR, "%s Check if the specified host path exists and is the expected type", what);
 }
 
+static int own_device_open(int root, const char *path, struct err *e)
+{
+	auto_fd node = path_root_open(root, path, O_PATH | O_NOFOLLOW, 0, e);
+
+	return node < 0 ? -1 : mount_clone(node, "", false, e);
+}
+
 /* `fd`: of what is not made here; `base`: fs/layers and the container's own files, as in rootfs_enter(). */
 static int add_mount(const struct runtime_mount *m, int root, int fd, const int *base, struct err *e)
 {
@@ -366,6 +374,8 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 	if (m->kind == MOUNT_TMPFS && !mount_has_source(m))
 		return add_tmpfs(m, root, path, e);
 	if (m->kind == MOUNT_SECRET && (fd = image = build_secret_mount(m, e)) < 0)
+		return -1;
+	if (m->kind == MOUNT_OWN_DEVICE && (fd = image = own_device_open(root, arena_cstr(&a, m->source), e)) < 0)
 		return -1;
 	if (m->kind == MOUNT_SERVED && m->subpath.n && (fd = image = served_subpath_open(m, fd, base[1], e)) < 0)
 		return -1;
@@ -687,19 +697,13 @@ static int protect(int root, const char *path, struct err *e)
 	return 0;
 }
 
-int rootfs_finish(const struct runtime_spec *s, struct err *e)
+int rootfs_finish(const struct runtime_spec *s, int log, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_fd root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
-	for (size_t i = 0; i < s->sysctls.n; i++) {
-		char *path = arena_cstr(&a, arena_printf(&a, "proc/sys/%.*s", STR_ARG(s->sysctls.v[i].key)));
-
-		for (char *p = path + 9; *p; p++)
-			*p = *p == '.' ? '/' : *p;
-		if (path_put(root, path, arena_cstr(&a, s->sysctls.v[i].val), e))
-			return err_wrap(e, "sysctl %.*s", STR_ARG(s->sysctls.v[i].key));
-	}
+	if (sysctls_apply(root, &s->sysctls, log, e))
+		return -1;
 	for (size_t i = 0; i < s->readonly_paths.n; i++)
 		if (protect(root, arena_cstr(&a, s->readonly_paths.v[i]), e))
 			return -1;

@@ -48,6 +48,7 @@ enum runtime_mount_kind { MOUNT_VOLUME = 1, MOUNT_BIND, MOUNT_TMPFS, MOUNT_IMAGE
 	MOUNT_SOCKET,                                 /* source: the service (guest_socket.h) */
 	MOUNT_TIMEZONE,                               /* source: the path for timezone_file() */
 	MOUNT_PROGRAM,                                /* a copy of this program */
+	MOUNT_OWN_DEVICE,                             /* source: a path in the container's own /dev */
 	MOUNT_SERVED = 230,                           /* a volume of another node; data: its share_call (model/share.h) */
 	MOUNT_NFS,                                    /* source: the export; data: "nfs" or "nfs4"; options */
 	MOUNT_BUILD_CONTEXT = 140, MOUNT_BUILD_SOCKET, /* source: the id of a scratch root */

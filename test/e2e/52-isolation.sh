@@ -508,7 +508,7 @@ test_the_rest_of_run() {
 	docker rm rest >/dev/null
 	is "$(docker run --rm --domainname example.org busybox cat /proc/sys/kernel/domainname)" example.org
 	up --name rest busybox sleep 100
-	refused "exec --privileged reaches into the machine" docker exec --privileged rest true
+	is "$(docker exec --privileged rest awk '/^(CapEff|Seccomp):/ {print $2}' /proc/self/status | xargs)" "00000000a80425fb 2"
 	as boss docker run -d --name priv busybox sleep 100 >/dev/null
 	has_not "$(as boss docker exec --privileged priv awk '/^CapEff/ {print $2}' /proc/self/status)" 00000000a80425fb
 	refused "No such container" docker exec priv true
@@ -528,8 +528,7 @@ test_options_of_volumes() {
 		$'750 1000\n1024\ntmpfs'
 	is "$(docker run --rm --mount type=volume,source=memory2,target=/m,volume-opt=type=tmpfs,volume-opt=o=size=2m busybox sh -c 'df -k /m | tail -1 | awk "{ print \$2 }"')" 2048
 	is "$(docker volume inspect memory2 -f '{{.Options.type}}')" tmpfs
-	refused "for operator accounts only" docker volume create -o type=none -o o=bind -o device=/etc evil
-	refused "for operator accounts only" docker create --mount type=volume,target=/e,volume-opt=type=none,volume-opt=o=bind,volume-opt=device=/etc busybox
+	refused "for operator accounts only" docker create --mount type=volume,target=/e,volume-opt=type=nfs,volume-opt=o=addr=192.0.2.2,volume-opt=device=:/x busybox
 	refused "for operator accounts only" docker volume create -o type=nfs -o o=addr=192.0.2.2 -o device=:/x share
 	refused "invalid option" docker volume create -o nosuch=1 x1
 	mkdir -p "$at"

@@ -41,6 +41,49 @@ test_a_bind_is_a_directory_of_the_account() {
 	is "$(ls "$TMP/data")" private
 }
 
+test_paths_that_every_linux_has_can_be_bound() {
+	mkdir "$TMP/app"
+	echo secret >"$TMP/app/.env"
+	"$TRITON" sync "$TMP/app"
+	exits 0 docker run --name devices -u 1200 -v "$TMP/app:/app" -v /dev/null:/app/.env \
+		-v /dev/urandom:/dev/random:ro -v /dev/zero:/jail/dev/zero -v /dev/null:/dev/null:ro busybox \
+		sh -ec 'cat /app/.env; od -N4 /jail/dev/zero >/dev/null; stat -c %t:%T /dev/random'
+	is "$out" 1:9
+	has "$(inspect devices '{{range .Mounts}}{{.Type}}={{.Source}} {{end}}')" bind=/dev/urandom
+	is "$(docker cp devices:/app/.env - | tar -xO)" secret
+	docker rm devices
+	docker run --rm -u 1200 -v /dev/shm:/dev/shm -v /var/tmp:/scratch busybox \
+		sh -ec 'dd if=/dev/zero of=/dev/shm/large bs=1M count=65; touch /scratch/mine'
+	exits 0 docker run --rm -v /etc/passwd:/etc/passwd:ro -v /dev:/dev busybox sh -c 'whoami 2>/dev/null'
+	has "$out" "keeps its own /etc/passwd*keeps its own /dev*root"
+}
+
+test_a_volume_can_name_a_bind() {
+	local options=volume-opt=type=none,volume-opt=o=bind,volume-opt=device
+	mkdir "$TMP/site"
+	echo synced >"$TMP/site/page"
+	"$TRITON" sync "$TMP/site"
+	echo "of the node" >"$TMP/site/page"
+	docker volume create -o type=none -o o=bind,ro -o "device=$TMP/site" site
+	is "$(docker volume inspect -f '{{.Options.device}}' site)" "$TMP/site"
+	is "$(docker run --rm -v site:/s busybox cat /s/page)" synced
+	refused "Read-only" docker run --rm -v site:/s busybox touch /s/new
+	docker volume rm site
+	is "$(docker run --rm --mount "source=site,target=/s,$options=$TMP/site" busybox cat /s/page)" synced
+
+	docker run --rm --mount "target=/etc,$options=$TMP/filled" busybox true
+	[ -s "$(in_tree filled/passwd)" ]
+	timeout 60 docker service create -q --no-resolve-image --name slots --mode replicated-job \
+		--mount "source=slot,target=/s,$options=$TMP/slot-{{.Service.Name}}" busybox touch /s/ran
+	docker service rm slots
+	[ -e "$(in_tree slot-slots/ran)" ]
+
+	docker volume create plain
+	refused "exists without o=bind" docker create --mount "source=plain,target=/s,$options=/x" busybox
+	docker volume rm plain
+	refused "cannot have a type" docker volume create -o type=none -o o=bind -o device=/x triton-binds
+}
+
 test_a_bind_for_a_monitor_says_what_works() {
 	local remedy="an operator's account, or triton's own metrics"
 	refused "$remedy" docker create --mount type=bind,source=/var/lib/docker/containers,target=/d busybox

@@ -322,13 +322,16 @@ test_b32_flags_that_give_the_machine() {
 	local flags
 	for flags in "-v /:/host:rshared" "--mount type=bind,source=/etc/passwd,target=/h" "--pid host" "--network host" "--ipc host" "--uts host" \
 		"--userns host" "--cgroupns host" "--cap-add ALL" "--cap-add SYS_ADMIN" "--cap-add NET_ADMIN" "--security-opt systempaths=unconfined" \
-		"--device /dev/null" "--device-cgroup-rule a" "--cgroup-parent /" "--oom-score-adj -1000" \
-		"--mount type=volume,target=/h,volume-opt=type=none,volume-opt=device=/,volume-opt=o=bind"; do
+		"--device /dev/null" "--device-cgroup-rule a" "--cgroup-parent /" "--oom-score-adj -1000"; do
 		exits 125 docker run --rm $flags busybox true
 	done
-	refused "" docker volume create --driver local --opt type=none --opt device=/ --opt o=bind evil
+	docker volume create --driver local --opt type=none --opt device=/ --opt o=bind evil
+	for flags in "-v evil:/h" "--mount type=volume,target=/h,volume-opt=type=none,volume-opt=device=/,volume-opt=o=bind"; do
+		exits 0 docker run --rm $flags busybox test ! -e /h/etc/passwd
+	done
+	docker volume rm evil
 	docker run -d --name plain busybox sleep 100 >/dev/null
-	refused "" docker exec --privileged plain true
+	is "$(docker exec --privileged plain grep ^Cap /proc/self/status)" "$(docker exec plain grep ^Cap /proc/self/status)"
 	api_refused 403 "" POST /containers/create -d '{"Image":"busybox","HostConfig":{"Privileged":true,"PidMode":"host"}}'
 	docker rm -f plain >/dev/null
 }

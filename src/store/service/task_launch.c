@@ -3,6 +3,7 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/binds.h"
 #include "model/rbac.h"
 #include "model/template.h"
 #include "store/ledger.h"
@@ -34,6 +35,8 @@ static void volume_description_expand(struct arena *a, const struct placeholder_
 	for (struct pair *option = m->options.v; option < m->options.v + m->options.n; option++)
 		if (str_is(option->key, "device"))
 			option->val = placeholders_expand(a, option->val, v);
+	if (mount_in_tree(m)) /* what an ordinary account's `device` has become */
+		m->source = m->subpath = placeholders_expand(a, m->source, v);
 }
 
 /* Placement needs the names of the volumes. A slot keeps the node volumes that it had. */

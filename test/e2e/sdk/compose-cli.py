@@ -169,7 +169,7 @@ def life():
     same(compose("exec -T -u 1000 -e E=f -w /tmp web sh -c 'id -u; echo $E; pwd'"), "1000\nf\n/tmp\n", "exec")
     compose("exec -T -d --index=1 web touch /tmp/detached")
     until("what a detached exec does", lambda: web.exec_run("test -e /tmp/detached").exit_code == 0)
-    has(compose("exec -T --privileged web true", 1), "privileged", "exec --privileged")
+    has(compose("exec -T --privileged web grep CapEff /proc/self/status"), "00000000a80425fb", "exec --privileged")
     compose("exec -T web sh -c 'exit 7'", 7)
     has(compose("top web"), "httpd", "top")
     has(compose("logs --no-color web"), "web_1   | serving", "logs")
