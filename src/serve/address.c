@@ -1,5 +1,6 @@
 #include "serve/address.h"
 
+#include "image/address.h"
 #include "os/net/netlink.h"
 #include "os/path.h"
 
@@ -31,6 +32,29 @@ static struct addr_infos addresses(struct netlink *nl, struct arena *a)
 	                                                              : all;
 }
 
+static bool is_reachable(struct ip ip)
+{
+	return address_class_of_ip(ip) <= ADDRESS_PRIVATE;
+}
+
+/* Its IPv6 address, a public one if it can, on a machine without IPv4. Else family 0. */
+static struct ip only_ipv6(struct addr_infos all)
+{
+	struct ip best = { 0 };
+
+	for (size_t i = 0; i < all.n; i++) {
+		struct ip ip = all.v[i].cidr.ip;
+
+		if (!is_reachable(ip))
+			continue;
+		if (ip.family == 4)
+			return (struct ip){ 0 };
+		if (!best.family || address_class_of_ip(ip) < address_class_of_ip(best))
+			best = ip;
+	}
+	return best;
+}
+
 struct home home_choose(struct ip peer)
 {
 	const struct ip unrouted = { 4, { 192, 88, 99, 1 } }; /* deprecated by RFC 7526 */
@@ -41,6 +65,8 @@ struct home home_choose(struct ip peer)
 
 	if (!h.ip.family || h.ip.b[0] == 127)
 		h.ip = address_toward(unrouted);
+	if (!h.ip.family)
+		h.ip = only_ipv6(all);
 	for (size_t i = 0; i < all.n; i++)
 		if (ip_eq(all.v[i].cidr.ip, h.ip) && link_name(&nl, all.v[i].index, h.link))
 			return h;
@@ -60,7 +86,8 @@ struct ip home_address(const struct home *h)
 
 		if (ip_eq(ip, h->ip))
 			return ip;
-		if (!other.family && all.v[i].index == link && ip.family == 4 && ip.b[0] != 127)
+		if (!other.family && all.v[i].index == link && ip.family == h->ip.family &&
+		    (ip.family == 4 ? ip.b[0] != 127 : is_reachable(ip)))
 			other = ip;
 	}
 	return other;

@@ -13,7 +13,7 @@ struct home {
 	char link[16];
 };
 
-/* By the route to `peer`, or else by the default route. */
+/* By the route to `peer`, or else by the default route. IPv6 only if there is no IPv4. */
 struct home home_choose(struct ip peer);
 
 /* That address if the machine has it, or else another one of that link, or else family 0. */

@@ -47,7 +47,8 @@ static void check_address(struct checker *c, const struct serve_options *o)
 	bool exposed = !str_is(address, o->peer) && address_class_of_ip(own) == ADDRESS_PUBLIC;
 
 	for (size_t i = 0; exposed && i < all.n; i++)
-		if (ip_parse(all.v[i], &ip) && address_class_of_ip(ip) == ADDRESS_PRIVATE) {
+		if (ip_parse(all.v[i], &ip) && ip.family == 4 &&
+		    address_class_of_ip(ip) == ADDRESS_PRIVATE) {
 			check_add(c, "address", CHECK_WARNING,
 			          arena_printf(c->a,
 			                       "if the nodes share a private network, name it, as "

@@ -92,7 +92,8 @@ int check_join(struct checker *c, const struct serve_options *o, int udp, bool w
 	struct ip own;
 
 	if (!host_port_cut(q.address, &host, &port) || !ip_parse(host, &own) || own.family != 4) {
-		check_add(c, NAME, CHECK_WARNING, PEER, "%s is no IPv4 address, which VXLAN needs",
+		check_add(c, NAME, CHECK_WARNING, PEER,
+		          "%s is no IPv4 address, which encryption and this check need",
 		          q.address.p);
 		return 0;
 	}

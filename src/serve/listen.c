@@ -32,6 +32,13 @@ int listen_tcp(const char *flag, const char *text, struct err *e)
 		return err_set(e, EINVAL, "%s %s: %s", flag, text, gai_strerror(rc));
 	auto_fd fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
+	if (fd < 0 && errno == EAFNOSUPPORT && strcmp(host, "::") == 0) { /* the kernel has no IPv6 */
+		freeaddrinfo(found);
+		snprintf(host, sizeof host, "0.0.0.0:%s", port);
+		return listen_tcp(flag, host, e);
+	}
+	if (found->ai_family == AF_INET6)             /* whatever net.ipv6.bindv6only says */
+		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 0 }, sizeof(int));
 	if (fd < 0)
 		rc = err_sys(e, "socket");
 	else if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)), bind(fd, found->ai_addr, found->ai_addrlen))

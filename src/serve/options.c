@@ -5,6 +5,7 @@
 #include "base/size.h"
 #include "codec/text.h"
 #include "image/egress.h"
+#include "image/address.h"
 #include "model/cns.h"
 #include "model/listeners.h"
 #include "model/image.h"
@@ -21,6 +22,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#define HOSTS_WITH_IPV6_MAX 32                        /* names in a certificate: a machine may have thousands of IPv6 addresses */
+
 const char serve_usage[] =
 	"usage: triton serve [flags]\n"
 	"\n"
@@ -28,9 +31,9 @@ const char serve_usage[] =
 	"\n"
 	"  --data-dir DIR        what must survive (default /var/lib/triton)\n"
 	"  --run-dir DIR         sockets and logs (default /run/triton)\n"
-	"  --docker HOST:PORT    Docker API over TLS (default 0.0.0.0:2376)\n"
-	"  --cloudapi HOST:PORT  CloudAPI over TLS, for triton setup (default 0.0.0.0:8443)\n"
-	"  --peer HOST:PORT      other nodes (default 0.0.0.0:2377)\n"
+	"  --docker HOST:PORT    Docker API over TLS (default: port 2376 of all addresses)\n"
+	"  --cloudapi HOST:PORT  CloudAPI over TLS, for triton setup (default: port 8443 of all addresses)\n"
+	"  --peer HOST:PORT      other nodes (default 0.0.0.0:2377; without IPv4, [::]:2377)\n"
 	"  --manta HOST:PORT     object store over TLS (default: port 8444 of the host of --cloudapi)\n"
 	"  --metrics HOST:PORT   Prometheus metrics over TLS (default: port 9163 of that host)\n"
 	"  --name NAME           what this node is called (default: its host's, with a number if it is taken)\n"
@@ -123,8 +126,8 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name }, { "--authority", &o->authority },
 	};
 
-	*o = (struct serve_options){ .data_dir = "/var/lib/triton", .run_dir = "/run/triton", .docker = "0.0.0.0:2376",
-		.cloudapi = "0.0.0.0:8443", .peer = "0.0.0.0:2377", .datacenter = "dc1", .suffix = "triton.local", .hosts = "",
+	*o = (struct serve_options){ .data_dir = "/var/lib/triton", .run_dir = "/run/triton", .docker = "[::]:2376",
+		.cloudapi = "[::]:8443", .peer = SERVE_PEER_DEFAULT, .datacenter = "dc1", .suffix = "triton.local", .hosts = "",
 		.instance = "main", .uid_base = 64000, .private_registries = true, .usage_days = 30 };
 	for (int i = 1; i < argc; i++) {
 		size_t k = 0, count = sizeof(values) / sizeof(values[0]), n = strcspn(argv[i], "=");
@@ -237,6 +240,19 @@ static void add_addresses(struct arena *a, struct strs *out, const struct ifaddr
 	}
 }
 
+static void add_addresses6(struct arena *a, struct strs *out, const struct ifaddrs *all)
+{
+	char text[64];
+
+	for (const struct ifaddrs *i = all; i && out->n < HOSTS_WITH_IPV6_MAX; i = i->ifa_next) {
+		if (!i->ifa_addr || i->ifa_addr->sa_family != AF_INET6 || address_class_of(i->ifa_addr) == ADDRESS_FORBIDDEN)
+			continue;
+		inet_ntop(AF_INET6, &((struct sockaddr_in6 *)i->ifa_addr)->sin6_addr, text, sizeof(text));
+		if (!strs_has(out, str_of(text)))
+			strs_add(a, out, arena_str(a, str_of(text)));
+	}
+}
+
 struct strs serve_hosts(const struct serve_options *o, struct arena *a)
 {
 	struct strs out = { 0 };
@@ -260,6 +276,7 @@ struct strs serve_hosts(const struct serve_options *o, struct arena *a)
 	getifaddrs(&all);
 	add_addresses(a, &out, all, false);
 	add_addresses(a, &out, all, true);
+	add_addresses6(a, &out, all);
 	freeifaddrs(all);
 	while (str_next(&rest, ',', &one))
 		if (one.n && !strs_has(&out, one))
@@ -289,5 +306,5 @@ struct str serve_address(const struct serve_options *o, struct arena *a, const c
 		best = str_of(host);
 	else if ((ip = home_address(&o->home)).family)
 		best = ip_format(ip, host);
-	return arena_printf(a, "%.*s:%s", STR_ARG(best), port);
+	return arena_printf(a, str_find(best, ':') < 0 ? "%.*s:%s" : "[%.*s]:%s", STR_ARG(best), port);
 }

@@ -7,6 +7,8 @@
 #include "model/egress.h"
 #include "serve/address.h"
 
+#define SERVE_PEER_DEFAULT "0.0.0.0:2377"
+
 struct serve_options {
 	const char *tls_cert, *tls_key;               /* NULL: none */
 	const char *data_dir, *run_dir;               /* "/var/lib/triton", "/run/triton" */

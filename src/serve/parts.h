@@ -97,6 +97,9 @@ struct str serve_listeners(const struct serve *s, struct arena *a); /* as model/
 void serve_listeners_store(const struct serve *s);    /* in the run directory, for `triton check` */
 struct str serve_listeners_load(struct arena *a, const char *run_dir); /* empty if they are not known */
 
+/* serve/mount_namespace.c; before any role is started */
+void serve_mount_namespace_warn(void);
+
 /* serve/cloudapi_port.c */
 int  serve_cloudapi_listen(struct serve *s, struct err *e); /* as listen_tcp() */
 int  serve_cloudapi_move(struct ipc_req *r, void *in, struct err *e); /* OP_CLOUDAPI_PORT */

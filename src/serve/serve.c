@@ -199,12 +199,13 @@ void serve_home_find(struct serve *s)
 	if (s->data.fresh && s->o.join && host_port_resolve("--join", s->o.join, host, &port, &(struct err){ 0 }) == 0)
 		ip_parse(str_of(host), &peer);
 	s->o.home = s->data.fresh ? home_choose(peer) : home_load(s->data.fd);
+	if (s->o.home.ip.family == 6 && strcmp(s->o.peer, SERVE_PEER_DEFAULT) == 0)
+		s->o.peer = "[::]:2377";
 }
 
 /* A member is never refused: its containers may run. */
 static int first_look(struct serve *s, struct err *e)
 {
-	serve_home_find(s);
 	return s->data.fresh && (serve_check_machine(s, e) || home_store(s->data.fd, &s->o.home, e)) ? -1 : 0;
 }
 
@@ -220,7 +221,10 @@ static int directories(struct serve *s, struct err *e)
 	if (mkdirat(s->run, "log", 0750) && errno != EEXIST)
 		return err_sys(e, "create %s/log", s->o.run_dir);
 	log_dir = openat(s->run, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (datadir_open(&s->arena, s->o.data_dir, owner, &s->data, e) || serve_listen(s, e) || first_look(s, e) || join_first(s, e) ||
+	if (datadir_open(&s->arena, s->o.data_dir, owner, &s->data, e))
+		return -1;
+	serve_home_find(s);
+	if (serve_listen(s, e) || first_look(s, e) || join_first(s, e) ||
 	    datadir_certificates(&s->arena, &s->data, str_of(s->o.datacenter), serve_hosts(&s->o, &s->arena), e) || servelog_open(&s->log, log_dir, e))
 		return -1;
 	snprintf(pid, sizeof(pid), "%d\n", (int)getpid());
@@ -263,6 +267,8 @@ static int serve_start(struct serve *s, struct err *e)
 		return err_set(e, EPERM, "triton serve needs root: it makes namespaces and mounts for containers");
 	if (directories(s, e) || (s->unix_socket = listen_unix(s->run, e)) < 0)
 		return -1;
+	if (!s->o.stop_containers)
+		serve_mount_namespace_warn();
 	s->signals = (struct loop_watch){ .fd = signals_open(e), .ready = on_signal };
 	s->log_watch = (struct loop_watch){ .fd = s->log.read_fd, .ready = log_ready };
 	if (s->signals.fd < 0 || loop_add(&s->loop, &s->signals, EPOLLIN, e) || loop_add(&s->loop, &s->log_watch, EPOLLIN, e))

@@ -36,9 +36,10 @@ static int addresses_read(struct install *i, struct host *h, struct err *e)
 	while (str_next(&rest, '\n', &line))
 		if (ip_parse(line, &ip))
 			strs_add(i->a, &h->addresses, arena_str(i->a, line));
-	return h->addresses.n
+	return h->addresses.n || (i->hosts.n == 1 && !i->manager)
 	               ? 0
-	               : err_set(e, ENOENT, "%s has no IPv4 address, which nodes need", h->name);
+	               : err_set(e, ENOENT, "%s has no IPv4 address, which several nodes need",
+	                         h->name);
 }
 
 /* A machine that was wiped would join beside its own former node, which still counts as a manager.
