@@ -8,6 +8,7 @@
 #include "model/listeners.h"
 #include "model/messages.h"
 #include "model/removed_volume.h"
+#include "store/door_source.h"
 
 #include <errno.h>
 
@@ -21,6 +22,8 @@ int admin_datacenter_show(struct req *r, struct err *e)
 
 	if (api_view(r, &t, e) || view_cluster(&t, a, &dc, e) < 0 || view_nodes(&t, a, &nodes, e))
 		return -1;
+	out.door_source =
+		door_source_is_private(&t) ? STR(DOOR_SOURCE_PRIVATE) : STR(DOOR_SOURCE_UPLINK);
 	view_get_raw(&t, a, STR(KEY_REBALANCE), &out.rebalance, NULL);
 	view_get_raw(&t, a, STR(KEY_KEEP_REMOVED), &out.keep_removed, NULL);
 	view_end(&t);
@@ -51,6 +54,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 		return -1;
 	/* An older leader would only say "unknown command", or skip the port. */
 	if (dc.records < (in.cloudapi_port ? RECORDS_CLOUDAPI_PORT : RECORDS_FAILOVER) ||
+	    (in.door_source.n && dc.records < RECORDS_DOOR_SOURCE) ||
 	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
 	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))

@@ -5,6 +5,7 @@
 #include "os/path.h"
 #include "os/tunable.h"
 #include "overlay/balance.h"
+#include "overlay/door_source.h"
 #include "overlay/fast_path.h"
 #include "overlay/state.h"
 
@@ -167,10 +168,10 @@ static int forwarding(struct overlay *o, struct err *e)
 int node_table(struct overlay *o, enum nft_family f, struct err *e)
 {
 	struct kept k[] = { { .set = RULES_PORTS_ANY }, { .set = RULES_PORTS_IP }, { .set = RULES_NODES }, { .set = RULES_PEERS },
-		{ .set = RULES_STORES } };
+		{ .set = RULES_STORES }, { .set = DOOR_SOURCE_SET } };
 	struct rules_node r = { .table = o->table, .uplinks = o->uplinks, .family = f, .deny = o->deny, .ndeny = o->ndeny, .store = o->store,
 		.pool = f == NFT_IPV6 ? plan_uplinks6(o->pool) : o->pool,
-		.vxlan_port = f == NFT_IPV4 && o->vtep.family ? o->vxlan_port : 0 };
+		.vxlan_port = o->vtep.family == (f == NFT_IPV6 ? 6 : 4) ? o->vxlan_port : 0 };
 	auto_arena a = ARENA_INIT;
 	struct nft *n = &o->nft;
 
@@ -182,8 +183,12 @@ int node_table(struct overlay *o, enum nft_family f, struct err *e)
 	o->published.seen = 0;                            /* they may be those of an earlier process */
 	rules_node(n, &r);
 	kept_put(n, k, sizeof k / sizeof *k);
+	if (f == NFT_IPV4)
+		door_source_put(o);
 	return nft_commit(n, e);
 }
+
+#define IPV6_HEADER_EXTRA 20                          /* bytes more than that of IPv4 */
 
 /* By the link that has this address. An address on lo, or on no link yet, says nothing about the wire. */
 static int mtu_over(struct ip vtep, struct err *e)
@@ -201,7 +206,7 @@ static int mtu_over(struct ip vtep, struct err *e)
 			index = addrs.v[i].index;
 	for (size_t i = 0; i < links.n; i++)
 		if (links.v[i].index == index && strcmp(links.v[i].name, "lo") != 0)
-			return plan_mtu(links.v[i].mtu);
+			return plan_mtu(links.v[i].mtu - (vtep.family == 6 ? IPV6_HEADER_EXTRA : 0));
 	return plan_mtu(ETHERNET_MTU);
 }
 
@@ -260,6 +265,8 @@ static int begin(struct overlay *o, const struct overlay_config *c, struct err *
 	for (size_t i = 0; i < o->nnet; i++)
 		if (o->net[i].v6 && node_begin6(o, e))
 			return -1;
+	if (o->vtep.family == 6 && node_begin6(o, e))     /* its table guards the VXLAN port */
+		return -1;
 	return netns_sysctl("ipv4/ip_forward", "1", false, e); /* after the rules that keep the rest closed */
 }
 

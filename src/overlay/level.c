@@ -234,7 +234,7 @@ int nodes_apply(struct overlay *o, struct err *e)
 	o->nodes_known = false;
 	if (nft_again(&o->nft, o->netns, e))
 		return -1;
-	nodes_become(o, 4, true, &o->peers, known);
+	nodes_become(o, o->vtep.family ?: 4, true, &o->peers, known);
 	for (size_t f = 0; f < (o->v6 ? 2 : 1); f++) {
 		nodes_become(o, families[f].ip, false, &o->node_ips[f], known);
 		stores_become(o, f, known);

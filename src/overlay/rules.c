@@ -1,6 +1,7 @@
 #include "overlay/rules.h"
 
 #include "model/door.h"
+#include "overlay/door_source.h"
 #include "overlay/firewall.h"
 #include "overlay/leaf.h"
 #include "overlay/relay.h"
@@ -159,6 +160,8 @@ static void door_snat(struct nft *n, const struct rules_node *r, uint16_t port)
 static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loopback)
 {
 	nft_chain(n, "postrouting", NFT_NAT, NFT_POSTROUTING, SRCNAT, NFT_ACCEPT);
+	if (r->family == NFT_IPV4)
+		door_source_node_rules(n);
 	nft_rule(n, "postrouting");
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_saddr(n, NFT_IS, loopback);
@@ -300,8 +303,7 @@ void rules_node(struct nft *n, const struct rules_node *r)
 	nft_set(n, RULES_NODES, s->address, NULL);
 	nft_set(n, RULES_CONFINED, s->address, NULL);
 	nft_set(n, RULES_STORES, s->port_ip, NULL);
-	if (r->family == NFT_IPV4)
-		nft_set(n, RULES_PEERS, s->address, NULL);
+	nft_set(n, RULES_PEERS, s->address, NULL);
 	if (r->closed.n)
 		nft_set(n, RULES_CLOSED, interface, NULL);
 	for (size_t i = 0; i < r->closed.n; i++) {
@@ -439,6 +441,8 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_NET_PORTS, false);
 	nft_chain(n, "postrouting", NFT_NAT, NFT_POSTROUTING, SRCNAT, NFT_ACCEPT);
+	if (f == NFT_IPV4)
+		door_source_network_rules(n, net);
 	own_nat(n, s);
 	nft_rule(n, "postrouting");
 	nft_oif(n, NFT_IS, OVERLAY_UPLINK);

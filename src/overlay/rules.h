@@ -12,7 +12,7 @@
 #define RULES_PORTS_IP  "ports_ip"                    /* proto . address . port  -> the same */
 #define RULES_CLOSED    "closed"                      /* interfaces: see rules_node.closed */
 #define RULES_NODES     "nodes"                       /* all addresses of other nodes */
-#define RULES_PEERS     "peers"                       /* those of them that may send VXLAN; IPv4 only */
+#define RULES_PEERS     "peers"                       /* those of them that may send VXLAN */
 #define RULES_CONFINED  "confined"                    /* uplink addresses of accounts that have had their share of NAT ports */
 #define RULES_NAT_LAST  32767                         /* theirs end here, below the ports that programs choose */
 #define RULES_STORES    "stores"                      /* proto . address . port of the other nodes' object stores, and of all doors */
@@ -32,7 +32,7 @@ struct rules_node {
 	const char *table, *uplinks;                  /* plan_table, plan_uplink_pattern */
 	enum nft_family family;
 	struct cidr pool;                             /* of uplink addresses, of that family */
-	uint16_t    vxlan_port;                       /* 0: no VXLAN here; it is IPv4 */
+	uint16_t    vxlan_port;                       /* 0: no VXLAN in this family */
 	struct strs closed;                           /* interfaces of when forwarding was off, before us: between them it stays so */
 	const struct cidr *deny;
 	size_t      ndeny;

@@ -84,6 +84,7 @@ struct overlay {
 	struct nft_elems node_ips[2], peers;          /* of that, in RULES_NODES of each family and in RULES_PEERS */
 	struct nft_elems stores[2];                   /* and in RULES_STORES */
 	bool        nodes_known;                      /* they hold those and no others */
+	struct { bool known, is_private; } door_source; /* door_source.h */
 };
 
 #define DIGEST_START 14695981039346656037u            /* of no ports at all */

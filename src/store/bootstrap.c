@@ -4,6 +4,7 @@
 
 #include "model/encryption.h"
 #include "model/package.h"
+#include "store/door_source.h"
 
 #include "codec/rec.h"
 
@@ -51,8 +52,10 @@ COMMAND(cmd_cluster_init)
 		n->id = c->node;
 	n->joined.ns = n->seen.ns = c->now_ns;
 	n->server = c->server;
-	if (cluster_save(c, cl, e) || put_packages(c, e) || put_operator(c, e))
+	if (cluster_save(c, cl, e) || put_packages(c, e))
+		return -1;
+	if (cl->records >= RECORDS_DOOR_SOURCE && door_source_set(c, STR(DOOR_SOURCE_PRIVATE), e))
 		return -1;
 	return txn_put(c->t, key_make(c->a, "d", n->id, STR_NONE, STR_NONE), node_fields, n, e) ||
-	       place_node_changed(c, n, e) ? -1 : 0;
+	       place_node_changed(c, n, e) || put_operator(c, e) ? -1 : 0;
 }

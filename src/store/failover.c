@@ -5,6 +5,7 @@
 #include "store/sites.h"
 
 #include "model/listeners.h"
+#include "store/door_source.h"
 
 #include <errno.h>
 
@@ -44,11 +45,12 @@ COMMAND(cmd_datacenter_set)
 	struct cluster dc = { 0 };
 
 	if (operators_only(c, e) || (q->encryption.n && encryption_set(c, q->encryption, e)) ||
+	    (q->door_source.n && door_source_set(c, q->door_source, e)) ||
 	    (q->keep_removed.n && keep_removed_set(c, q->keep_removed, e)) ||
 	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
 		return -1;
-	if ((q->on_partition.n ||
-	     !(q->cloudapi_port || q->encryption.n || q->rebalance.n || q->keep_removed.n)) &&
+	if ((q->on_partition.n || !(q->cloudapi_port || q->door_source.n || q->encryption.n ||
+	                            q->rebalance.n || q->keep_removed.n)) &&
 	    on_partition_check("on-partition", q->on_partition, e))
 		return -1;
 	if (q->cloudapi_port && q->cloudapi_port != dc.cloudapi_port) {

@@ -23,6 +23,7 @@ const char datacenter_usage[] =
 	"       triton datacenter set cloudapi-port PORT\n"
 	"       triton datacenter set audit-syslog tcp://HOST[:PORT]|udp://HOST[:PORT]|none\n"
 	"       triton datacenter set certificate NAME|none\n"
+	"       triton datacenter set door-source private|uplink\n"
 	"       triton datacenter rotate [--keep-old] [--force]\n"
 	"\n"
 	"on-partition: what happens to reschedulable containers whose node has no leader.\n"
@@ -48,6 +49,10 @@ const char datacenter_usage[] =
 	"\n"
 	"certificate: the portal, CloudAPI and the object store show a certificate from the\n"
 	"door's CA to clients that use this name, which must lead to the door.\n"
+	"\n"
+	"door-source: the address from which containers get the door's new connections.\n"
+	"  private  One of their own network, so that applications trust X-Forwarded-For.\n"
+	"  uplink   One of 198.19.0.0/16. Firewall rules see that range in both cases.\n"
 	"\n"
 	"rotate: replaces the data center's CA and the secrets key. Remove or demote a node\n"
 	"that you distrust first. Containers run on; each node's API restarts twice. Then\n"
@@ -96,6 +101,8 @@ static void print(struct admin *c, const struct datacenter_settings *now)
 		printf("              node %.*s: %.*s\n", STR_ARG(table_clean(&c->arena, p->key)),
 		       STR_ARG(table_clean(&c->arena, p->val)));
 	}
+	if (now->door_source.n)
+		printf("door-source   %.*s\n", STR_ARG(now->door_source));
 	if (now->rebalance.n)
 		printf("rebalance     %.*s\n", STR_ARG(now->rebalance));
 	if (now->keep_removed.n)
@@ -129,6 +136,11 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		in->encryption = str_of(word[1]);
 		return encryption_value_check(in->encryption, e);
 	}
+	if (strcmp(word[0], "door-source") == 0) {
+		in->door_source = str_of(word[1]);
+		return in->door_source.n ? 0
+		                         : err_set(e, EINVAL, "door-source is private or uplink");
+	}
 	if (strcmp(word[0], "rebalance") == 0) {
 		in->rebalance = str_of(word[1]);
 		return in->rebalance.n ? 0 : err_set(e, EINVAL, "rebalance is on or off");
@@ -142,7 +154,7 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 	if (strcmp(word[0], "cloudapi-port") != 0)
 		return err_set(
 			e, EINVAL,
-			"there is no setting \"%.40s\"; use on-partition, encryption, "
+			"there is no setting \"%.40s\"; use on-partition, encryption, door-source, "
 			"rebalance, keep-removed, cloudapi-port, audit-syslog or certificate",
 			word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||

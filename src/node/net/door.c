@@ -15,6 +15,8 @@
 #include "node/net/remotes.h"
 #include "node/report.h"
 #include "os/net/netns.h"
+#include "overlay/door_source.h"
+#include "store/door_source.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -470,6 +472,16 @@ static void problem_note(struct node_role *n, struct view_txn *t)
 	report(n, &(struct door_report){ .subject = ABOUT_PLAN, .error = problem });
 }
 
+static void source_follow(struct node_role *n, struct view_txn *t)
+{
+	struct err e;
+
+	if (overlay_door_source_set(n->overlay, door_source_is_private(t), &e)) {
+		log_failed("the setting door-source is not applied", &e);
+		scan_within(n, RETRY_MS);
+	}
+}
+
 void door_prepare(struct node_role *n, struct view_txn *t)
 {
 	struct ip source;
@@ -477,6 +489,7 @@ void door_prepare(struct node_role *n, struct view_txn *t)
 	if (!view_get_number(t, STR(KEY_DOOR_CHANGED)) || !n->overlay)
 		return;
 	addresses_follow(n, t);
+	source_follow(n, t);
 	source = links_follow(n);
 	problem_note(n, t);
 	n->ports_dirty |= !ip_eq(source, self.source);

@@ -98,6 +98,7 @@ void nft_daddr_local(struct nft *n);                             /* an address o
 void nft_ct_established(struct nft *n);                          /* established or related */
 void nft_ct_new(struct nft *n);
 void nft_ct_dnat(struct nft *n);                                 /* the connection was redirected by a published port */
+void nft_ct_daddr_in(struct nft *n, const char *set);            /* the IPv4 destination before any NAT */
 void nft_ether_type(struct nft *n, uint16_t type);
 void nft_ether_multicast(struct nft *n, enum nft_cmp c);         /* the destination; broadcast too */
 void nft_over_rate(struct nft *n, uint64_t per_second, bool bytes); /* packets or bytes; a second's worth may come at once */

@@ -85,6 +85,16 @@ void nft_ct_mark_from_packet(struct nft *n)
 	ct(n, NFTA_CT_SREG, NFT_CT_MARK);
 }
 
+void nft_ct_daddr_in(struct nft *n, const char *set)
+{
+	expr(n, "ct");
+	be32(n, NFTA_CT_DREG, SLOT(0));
+	be32(n, NFTA_CT_KEY, NFT_CT_DST_IP);
+	nla_put_u8(n->nl.msg, NFTA_CT_DIRECTION, IP_CT_DIR_ORIGINAL);
+	expr_end(n);
+	lookup(n, NFT_IS, set, false);
+}
+
 void nft_ct_zone_from_sender(struct nft *n)
 {
 	sender_tail(n, ZONE_BYTES);

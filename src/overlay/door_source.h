@@ -1,0 +1,26 @@
+/* The door's connections come from an address of the container's own network, as those of any proxy
+ * there do: applications believe X-Forwarded-For only from private addresses.
+ *
+ * It takes two steps. The node gives them one address of OVERLAY_UPLINKS that nothing else has. The
+ * network translates that address after its firewall, whose rules therefore see that range as
+ * before. Other containers, which reach a published port through the same uplink, stay in it. */
+#ifndef OVERLAY_DOOR_SOURCE_H
+#define OVERLAY_DOOR_SOURCE_H
+
+#include "overlay/apply.h"
+
+struct nft;
+
+#define DOOR_SOURCE_SET "door" /* in the node's table: DOOR_BACKENDS_IP, while this is on */
+
+/* These queue into the IPv4 table in use, ahead of the other rules of its chain "postrouting". */
+void door_source_node_rules(struct nft *n);
+void door_source_network_rules(struct nft *n, const struct overlay_network *net);
+
+/* Queues the set's content, if overlay_door_source_set() has been called. */
+void door_source_put(struct overlay *o);
+
+/* Turns it on or off for new connections. Without a change it costs nothing. */
+int overlay_door_source_set(struct overlay *o, bool is_private, struct err *e);
+
+#endif
