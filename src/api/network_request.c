@@ -156,6 +156,7 @@ struct network network_request_plan(const struct network_request *q)
 {
 	struct network in = { .name = q->name, .driver = str_is(q->driver, "default") ? STR_NONE : q->driver, .internal = q->internal,
 		.attachable = q->attachable, .swarm_scope = str_is(q->scope, "swarm"), .ipv6 = wants_ipv6(q), .labels = q->labels, .options = q->options,
+		.ipv6_by_default = !str_is(q->ipv6.json, "false") && !pairs_get(&q->options, STR(OPTION_IPV6)),
 		.ipam_options.json = q->ipam.options.json.n ? q->ipam.options.json : STR("null") };
 
 	for (size_t i = 0; i < q->ipam.config.n; i++) {

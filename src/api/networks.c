@@ -124,6 +124,8 @@ int api_network_create(struct req *r, struct network_request *q, struct network 
 
 	if (network_request_check(q, e) || mtu_check(r, q, e) || encryption_check(r, q, e))
 		return -1;
+	if (r->api_minor && r->api_minor < 47 && str_is(q->ipv6.json, "false")) /* such clients send it unasked */
+		q->ipv6.json = STR_NONE;
 	in = network_request_plan(q);
 	if (in.subnet6.n && !in.ipv6)
 		strs_add(&r->arena, &q->warnings, STR("The IPv6 subnet is not used without --ipv6 (enable_ipv6)."));

@@ -303,7 +303,7 @@ void machine_encode(struct buf *b, struct arena *a, const struct machine *m, boo
 			strs_add(a, &v.networks, uuid_of_id(a, ep->network_id));
 		if (ep->ip.n)
 			strs_add(a, &v.ips, ep->ip);
-		if (ep->ip6.n)
+		if (endpoint_named_ip6(ep).n)
 			strs_add(a, &v.ips, ep->ip6);
 	}
 	json_encode(b, machine_view_fields, &v);

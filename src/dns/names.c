@@ -84,7 +84,7 @@ static void found_on(struct ask *k, const struct container *c)
 
 	if (ep && ip_parse(ep->ip, &ip))
 		found(k, ip);
-	if (ep && ip_parse(ep->ip6, &ip))
+	if (ep && ip_parse(endpoint_named_ip6(ep), &ip))
 		found(k, ip);
 }
 
@@ -143,7 +143,7 @@ static void index_container(struct index *x, struct arena *a, const struct conta
 	for (i = 0; i < 2 * c->endpoints.n; i++) {
 		const struct endpoint_settings *ep = &c->endpoints.v[i / 2];
 
-		if (!ip_parse(i % 2 ? ep->ip6 : ep->ip, &ip))
+		if (!ip_parse(i % 2 ? endpoint_named_ip6(ep) : ep->ip, &ip))
 			continue;
 		if (!str_eq(c->name, cns_lower(a, c->name)))  /* by_name() would not find it */
 			index_add(x, cns_lower(a, c->name), ep->network_id, ip);
@@ -178,7 +178,7 @@ static int index_endpoints(struct index *x, struct ask *k, struct err *e)
 	for (const struct service_endpoint *s = all.v; s < all.v + all.n; s++)
 		for (size_t i = 0; i < s->vips.n; i++) {
 			index_vip(x, &a, s->name, &s->vips.v[i], s->vips.v[i].ip);
-			index_vip(x, &a, s->name, &s->vips.v[i], s->vips.v[i].ip6);
+			index_vip(x, &a, s->name, &s->vips.v[i], endpoint_named_ip6(&s->vips.v[i]));
 			map_put(&x->balanced, arena_printf(&a, "%.*s/%.*s", STR_ARG(s->vips.v[i].network_id), STR_ARG(s->name)), x);
 		}
 	return 0;

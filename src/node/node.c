@@ -43,6 +43,7 @@
 #include "os/machine.h"
 #include "os/net/netlink.h"
 #include "sched/place.h"
+#include "store/default_ipv6.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -238,8 +239,10 @@ void node_record_refresh(struct node_role *n, struct view_txn *t)
 	struct strs ips = { 0 }, unreachable = connectivity_unreachable(&a);
 	struct err e;
 
-	if (n->alone || n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
+	if (n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
 	    other_ips(n, &a, &ips, &e) || (strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
+		return;
+	if (n->alone && any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips)) /* only its new networks care */
 		return;
 	n->ips_telling = true;
 	describe(n, ips, ips_told);
@@ -264,6 +267,8 @@ static void begin(struct node_role *n)
 	struct err e;
 
 	in.node.wireguard = encryption_capability(n);
+	in.node.address = n->address;                 /* these two tell whether the operator's network gets IPv6 */
+	other_ips(n, &a, &in.node.other_ips, &e);
 	if (view_begin(n->view, &t, &e) == 0 && view_get(&t, &a, STR("m/cluster"), cluster_fields, &there, &e) == 1)
 		introduce(n);
 	else if (!n->joined)

@@ -179,6 +179,7 @@ int alloc_address6(struct command_env *c, const struct network *n, struct str id
 	if (ep->want_ip6.n ? wanted(c, n, subnet, ep->want_ip6, &ep->ip6, e) : pick(c, n, subnet, number, &ep->ip6, e))
 		return -1;
 	ep->gateway6 = n->gateway6;
+	ep->ip6_by_default = n->ipv6_by_default;
 	ep->prefix6_len = subnet.bits;
 	return txn_put_raw(c->t, key_make(c->a, "A", n->id, ep->ip6, STR_NONE), id, e);
 }

@@ -59,7 +59,7 @@ static void etc_hosts(struct arena *a, const struct container *c, struct runtime
 		memcpy(l.v, c->endpoints.v, l.n * sizeof *l.v);
 	qsort(l.v, l.n, sizeof *l.v, by_slot);
 	for (size_t i = 0; i < 2 * l.n; i++) {
-		struct str ip = i % 2 ? l.v[i / 2].ip6 : l.v[i / 2].ip;
+		struct str ip = i % 2 ? endpoint_named_ip6(&l.v[i / 2]) : l.v[i / 2].ip;
 
 		if (ip.n)
 			buf_printf(&b, "%.*s\t%.*s\n", STR_ARG(ip), STR_ARG(full));

@@ -4,6 +4,7 @@
 #include "model/link.h"
 #include "model/vm.h"
 #include "store/cmd.h"
+#include "store/default_ipv6.h"
 
 #include <errno.h>
 
@@ -106,7 +107,7 @@ int endpoint_join(struct command_env *c, struct container *ct, struct endpoint_s
 	ep->slot = free_link(ct);
 	if (!ct->start_gen && !ct->host.dns.n)
 		ct->host.dns = n.resolvers;
-	if (alloc_address(c, &n, ct->id, ep, e))
+	if (alloc_container_address(c, n, ct, ep, e))
 		return -1;
 	ep->network_id = n.id;                        /* last: from here on it is one of the container's */
 	return 0;
@@ -351,7 +352,7 @@ int endpoints_ready(struct command_env *c, struct container *ct, struct err *e)
 		rc = txn_get(c->t, c->a, key_make(c->a, "N", ct->account, ep->network_id, STR_NONE), network_fields, &n, e);
 		if (rc == 0)
 			return err_set(e, ENOENT, "network %.*s not found", STR_ARG(ep->network_id));
-		if (rc < 0 || (!ep->ip.n && alloc_address(c, &n, ct->id, ep, e)))
+		if (rc < 0 || (!ep->ip.n && alloc_container_address(c, n, ct, ep, e)))
 			return -1;
 	}
 	if (!container_is_running(ct))

@@ -3,6 +3,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/cmd.h"
+#include "store/default_ipv6.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -142,8 +143,10 @@ static int save(struct command_env *c, struct network *n, struct err *e)
 int network_make_bridge(struct command_env *c, struct str account, struct err *e)
 {
 	struct network n = { .id = alloc_id(c), .name = STR("bridge"), .account = account, .driver = STR("bridge"),
-		.subnet = STR("172.17.0.0/16"), .gateway = STR("172.17.0.1"), .builtin = true };
+		.subnet = STR("172.17.0.0/16"), .gateway = STR("172.17.0.1"), .builtin = true, .ipv6_by_default = true };
 
+	if (default_ipv6_decide(c, &n, e) || (n.ipv6 && network_plan6(c, &n, NULL, 0, e)))
+		return -1;
 	return save(c, &n, e);
 }
 
@@ -337,7 +340,7 @@ COMMAND(cmd_network_create)
 	    attributes_check("labels of a network", &net->labels, e) || attributes_check("options of a network", &net->options, e))
 		return -1;
 	if ((net->subnet_given ? check_subnet(c, net, v, n, e) : choose_subnet(c, net, v, n, e)) || choose_gateway(c, net, e) ||
-	    fabric_network_check(c, net, e))
+	    fabric_network_check(c, net, e) || default_ipv6_decide(c, net, e))
 		return -1;
 	if ((net->ipv6 || net->subnet6.n) && network_plan6(c, net, v, n, e))
 		return -1;

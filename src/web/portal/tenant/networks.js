@@ -19,7 +19,7 @@ const CREATE = {
   command: (v) => sh`docker network create
     ${flags({ subnet: v.subnet, internal: !!v.internal, ipv6: !!v.ipv6 })} ${v.name || 'NAME'}`,
   run: (v) => post(`${DOCKER}/networks/create`, {
-    Name: v.name, Internal: !!v.internal, EnableIPv6: !!v.ipv6,
+    Name: v.name, Internal: !!v.internal, EnableIPv6: v.ipv6 ? true : undefined,
     IPAM: { Config: v.subnet ? [{ Subnet: v.subnet }] : [] },
   }),
 };
