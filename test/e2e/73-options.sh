@@ -169,3 +169,9 @@ test_detach_keys_are_checked() {
 	docker restart -t 0 --signal KILL keys
 	docker rm -f keys >/dev/null
 }
+
+test_somaxconn_is_set_or_said_to_stay() {
+	exits 0 docker run --rm --sysctl net.core.somaxconn=1024 --sysctl net.unix.max_dgram_qlen=512 busybox \
+		sh -c 'cat /proc/sys/net/core/somaxconn 2>/dev/null || :'
+	[[ $(uname -r) != 6.1.* && $out == *1024* ]] || has "$out" "net.core.somaxconn stays at 4096"
+}
