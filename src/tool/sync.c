@@ -18,14 +18,15 @@
 #define RETRY_MS        2000
 
 const char sync_usage[] =
-	"usage: triton sync [--watch] [--delete] [--exclude PATTERN]... PATH...\n"
+	"usage: triton sync [--watch] [--delete] [--keep-changed] [--exclude PATTERN]... PATH...\n"
 	"\n"
 	"Copies files to the same paths in your account's tree, where bind mounts find them:\n"
 	"\n"
 	"    triton sync . && docker compose up\n"
 	"\n"
 	"Only files with another size, time or mode are sent. A file " IGNORE_FILE " in PATH\n"
-	"lists what to leave out, in the syntax of .dockerignore.\n";
+	"lists what to leave out, in the syntax of .dockerignore. It names each file that a\n"
+	"container has written and that it overwrites.\n";
 
 struct root {
 	struct str path, excludes;
@@ -35,7 +36,7 @@ struct root {
 struct sync_command {
 	struct admin admin;
 	const char *exclude, *exclude_from;
-	bool watch, prune, quiet;
+	bool watch, prune, keep, quiet;
 	struct root *roots;
 	size_t n;
 };
@@ -43,6 +44,8 @@ struct sync_command {
 const struct option sync_options[] = {
 	OPTION_SWITCH(sync_command, watch, "watch", 'w', "keep sending changes until interrupted"),
 	OPTION_SWITCH(sync_command, prune, "delete", 0, "delete synced files that are gone here"),
+	OPTION_SWITCH(sync_command, keep, "keep-changed", 0,
+	              "spare the files that a container has written"),
 	OPTION_VALUE(sync_command, exclude, "exclude", 0, "PATTERN", "leave out; may be repeated"),
 	OPTION_VALUE(sync_command, exclude_from, "exclude-from", 0, "FILE",
 	             "read more patterns, such as .dockerignore"),
@@ -69,10 +72,21 @@ static int read_patterns(struct arena *a, const char *path, struct strs *out, st
 	return 0;
 }
 
+int sync_read_ignored(struct arena *a, const char *directory, struct str *patterns, struct err *e)
+{
+	struct strs all = { 0 };
+
+	if (read_patterns(a, arena_printf(a, "%s/" IGNORE_FILE, directory).p, &all, e) &&
+	    e->code != ENOENT && e->code != ENOTDIR)
+		return -1;
+	*patterns = all.n ? all.v[0] : STR("");
+	return 0;
+}
+
 static int root_init(struct arena *a, struct root *r, const char *typed, struct str patterns,
                      struct err *e)
 {
-	struct strs all = { 0 };
+	struct str own;
 
 	if (sync_absolute(a, typed, &r->path, e))
 		return -1;
@@ -80,16 +94,14 @@ static int root_init(struct arena *a, struct root *r, const char *typed, struct 
 		return err_set(e, EINVAL, "/ is this whole machine; name the project's directory");
 	if (access(r->path.p, R_OK))
 		return err_sys(e, "cannot read %s", r->path.p);
-	if (read_patterns(a, arena_printf(a, "%s/" IGNORE_FILE, r->path.p).p, &all, e) &&
-	    e->code != ENOENT && e->code != ENOTDIR)
+	if (sync_read_ignored(a, r->path.p, &own, e))
 		return -1;
-	strs_add(a, &all, patterns);
-	r->excludes = strs_join(a, &all, '\n');
+	r->excludes = arena_printf(a, "%.*s\n%.*s", STR_ARG(own), STR_ARG(patterns));
 	return 0;
 }
 
 /* On a terminal, the next line overwrites this one. */
-static void show_progress(int64_t sent, int64_t planned)
+void sync_show_progress(int64_t sent, int64_t planned)
 {
 	static int64_t shown_ms;
 	auto_arena a = ARENA_INIT;
@@ -121,24 +133,42 @@ static void show_totals(const struct sync_command *c, const struct sync_totals *
 	fflush(stdout);
 }
 
+/* Only the first round has listed the tree already. */
+static int push(struct sync_command *c, const struct root *r, bool listed, struct sync_plan *plan,
+                struct sync_stream *s, struct sync_totals *totals, struct err *e)
+{
+	auto_sync_listing there = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct strs changed;
+
+	if (sync_connect(&c->admin, true, s, e) ||
+	    (!listed && sync_list_remote(s, r->path, r->excludes, &there, e)))
+		return -1;
+	changed = sync_find_changed(&a, plan, listed ? &r->synced : &there, c->keep);
+	for (size_t i = 0; i < changed.n && !c->quiet; i++)
+		fprintf(stderr, "%s %s, which a container has changed%s\n",
+		        c->keep ? "Keeping" : "Overwriting", table_clean(&a, changed.v[i]).p,
+		        c->keep || i ? "" : " (--keep-changed spares such files)");
+	return sync_push(s, plan, c->quiet ? NULL : sync_show_progress, totals, e);
+}
+
 /* Later rounds compare with the round before, and connect only if something has changed. */
 static int sync_root(struct sync_command *c, struct root *r, struct sync_stream *s,
                      struct sync_totals *totals, struct err *e)
 {
 	auto_sync_listing now = { 0 };
 	auto_arena a = ARENA_INIT;
+	bool first = !r->synced.n;
 	struct sync_plan plan;
 
 	if (sync_list_local(r->path, r->excludes, &now, e))
 		return -1;
-	if (!r->synced.n && (sync_connect(&c->admin, true, s, e) ||
-	                     sync_list_remote(s, r->path, r->excludes, &r->synced, e)))
+	if (first && (sync_connect(&c->admin, true, s, e) ||
+	              sync_list_remote(s, r->path, r->excludes, &r->synced, e)))
 		return -1;
 	plan = sync_compare(&a, &r->synced, &now, c->prune);
 	totals->unchanged += plan.unchanged;
-	if ((plan.n || plan.prune.n) &&
-	    (sync_connect(&c->admin, true, s, e) ||
-	     sync_push(s, &plan, c->quiet ? NULL : show_progress, totals, e)))
+	if ((plan.n || plan.prune.n) && push(c, r, first, &plan, s, totals, e))
 		return -1;
 	sync_listing_release(&r->synced);
 	r->synced = now;

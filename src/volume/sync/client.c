@@ -26,14 +26,22 @@ static int listing_add(void *ctx, const struct sync_message *entry, struct err *
 	l->v[l->n] = *entry;
 	l->v[l->n].path = arena_str(&l->arena, entry->path);
 	l->v[l->n].data = arena_str(&l->arena, entry->data);
+	l->v[l->n].digest = arena_str(&l->arena, entry->digest);
 	map_count_set(&l->index, entry->path, ++l->n);
 	return 0;
+}
+
+const struct sync_message *sync_listing_find(const struct sync_listing *l, struct str path)
+{
+	size_t at = map_count(&l->index, path);
+
+	return at ? &l->v[at - 1] : NULL;
 }
 
 /* A root that is a link stands for its target, as the source of a bind does. */
 int sync_list_local(struct str root, struct str excludes, struct sync_listing *out, struct err *e)
 {
-	const struct sync_walk walk = { root, excludes, listing_add, out };
+	const struct sync_walk walk = { root, excludes, listing_add, .ctx = out };
 	char real[PATH_MAX];
 
 	if (!realpath(arena_cstr(&out->arena, root), real))
@@ -79,6 +87,39 @@ struct sync_plan sync_compare(struct arena *a, const struct sync_listing *old,
 	return plan;
 }
 
+static bool is_changed(const struct sync_message *file, bool if_unknown)
+{
+	if (!file || !S_ISREG(file->mode))
+		return false;
+	return file->writer == WRITER_UNKNOWN ? if_unknown : file->writer != WRITER_SYNC;
+}
+
+struct strs sync_find_changed(struct arena *a, struct sync_plan *plan,
+                              const struct sync_listing *there, bool spare)
+{
+	struct strs changed = { 0 };
+	size_t sent = 0, pruned = 0;
+
+	for (size_t i = 0; i < plan->n; i++) {
+		const struct sync_message *m = plan->send[i];
+		bool found = is_changed(sync_listing_find(there, m->path), spare);
+
+		if (found)
+			strs_add(a, &changed, m->path);
+		if (found && spare)
+			plan->bytes -= m->size;
+		else
+			plan->send[sent++] = m;
+	}
+	for (size_t i = 0; i < plan->prune.n; i++)
+		if (!spare || !is_changed(sync_listing_find(there, plan->prune.v[i]), true))
+			plan->prune.v[pruned++] = plan->prune.v[i];
+	plan->n = sent;
+	plan->prune.n = pruned;
+	plan->spare = spare;
+	return changed;
+}
+
 struct push {
 	struct sync_stream *stream;
 	struct sync_totals *totals;
@@ -98,17 +139,20 @@ static int flush(struct push *p, struct err *e)
 	return 0;
 }
 
-static int send_file(struct push *p, struct sync_message m, struct err *e)
+static int send_file(struct push *p, const struct sync_plan *plan, struct sync_message m,
+                     struct err *e)
 {
-	auto_fd fd = open(m.path.p, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	auto_arena a = ARENA_INIT;
+	const char *path = arena_printf(&a, "%.*s%s", STR_ARG(plan->from), m.path.p + plan->to.n).p;
+	auto_fd fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
 	if (fd < 0)
-		return errno == ENOENT ? 0 : err_sys(e, "cannot read %s", m.path.p);
+		return errno == ENOENT ? 0 : err_sys(e, "cannot read %s", path);
 	do {
 		ssize_t n = fd_read_full(fd, p->chunk, SYNC_DATA_MAX);
 
 		if (n < 0)
-			return err_sys(e, "cannot read %s", m.path.p);
+			return err_sys(e, "cannot read %s", path);
 		m.kind = n == SYNC_DATA_MAX ? SYNC_DATA : SYNC_ENTRY;
 		m.data = str_make(p->chunk, (size_t)n);
 		p->sent += n;
@@ -129,17 +173,21 @@ int sync_push(struct sync_stream *s, const struct sync_plan *plan, sync_progress
 		          .chunk = arena_alloc(&a, SYNC_DATA_MAX) };
 
 	for (size_t i = 0; i < plan->prune.n; i++) {
-		const struct sync_message m = { .kind = SYNC_PRUNE, .path = plan->prune.v[i] };
+		const struct sync_message m = { .kind = SYNC_PRUNE,
+			                        .path = plan->prune.v[i],
+			                        .spare = plan->spare };
 
 		if (sync_send(s, &m, e))
 			return -1;
 	}
 	for (size_t i = 0; i < plan->n; i++) {
-		const struct sync_message *m = plan->send[i];
+		struct sync_message m = *plan->send[i];
 
-		if (S_ISREG(m->mode) ? send_file(&p, *m, e) : sync_send(s, m, e))
+		m.spare = plan->spare;
+		if (m.kind == SYNC_ENTRY && S_ISREG(m.mode) ? send_file(&p, plan, m, e)
+		                                            : sync_send(s, &m, e))
 			return -1;
-		totals->files += !S_ISDIR(m->mode);
+		totals->files += !S_ISDIR(m.mode);
 	}
 	totals->bytes += p.sent;
 	return flush(&p, e);

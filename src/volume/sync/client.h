@@ -14,6 +14,8 @@ struct sync_listing { /* zeroed */
 void sync_listing_release(struct sync_listing *l);
 #define auto_sync_listing __attribute__((cleanup(sync_listing_release))) struct sync_listing
 
+const struct sync_message *sync_listing_find(const struct sync_listing *l, struct str path);
+
 int sync_list_local(struct str root, struct str excludes, struct sync_listing *out, struct err *e);
 int sync_list_remote(struct sync_stream *s, struct str root, struct str excludes,
                      struct sync_listing *out, struct err *e);
@@ -23,11 +25,19 @@ struct sync_plan {
 	size_t n;
 	struct strs prune; /* children first */
 	int64_t bytes, unchanged;
+	bool spare;          /* as in a message */
+	struct str from, to; /* if set, the files below `to` are read below `from` */
 };
 
 /* What turns `old` into `now`; borrows from both. Pure. */
 struct sync_plan sync_compare(struct arena *a, const struct sync_listing *old,
                               const struct sync_listing *now, bool prune);
+
+/* Returns the paths of those files in the plan that a container wrote last, by the tree's listing
+ * `there`. With `spare`, it takes them out of the plan, together with those of an unknown writer.
+ */
+struct strs sync_find_changed(struct arena *a, struct sync_plan *plan,
+                              const struct sync_listing *there, bool spare);
 
 struct sync_totals {
 	int64_t files, bytes, deleted, unchanged; /* links count as files */

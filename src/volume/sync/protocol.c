@@ -17,6 +17,9 @@ static const struct field message_fields[] = {
 	FIELD(6, sync_message, gid, "gid", 0),
 	FIELD(7, sync_message, size, "size", 0),
 	FIELD(8, sync_message, mtime_ns, "mtime_ns", 0),
+	FIELD(9, sync_message, writer, "writer", 0),
+	FIELD(10, sync_message, digest, "digest", 0),
+	FIELD(11, sync_message, spare, "spare", 0),
 	FIELD_END,
 };
 

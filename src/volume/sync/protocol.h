@@ -22,13 +22,20 @@ enum sync_kind {
 	SYNC_PRUNE,  /* removes a file or an empty directory, if a sync made it */
 	SYNC_REMOVE, /* removes everything at and below the path */
 	SYNC_END,    /* `data`: the error, if any; `size`: the number of entries pruned */
+	SYNC_COPY,   /* a change: as SYNC_ENTRY, with the contents of the tree's file `data` */
 };
+
+/* Who wrote a file last. It is unknown if an earlier release synced it, or runs on the node. */
+enum sync_writer { WRITER_UNKNOWN, WRITER_SYNC, WRITER_CONTAINER };
 
 struct sync_message {
 	uint32_t kind;
 	struct str path, data; /* the path is absolute and clean */
 	uint32_t mode, uid, gid;
 	int64_t size, mtime_ns;
+	uint32_t writer;   /* in a listing of the tree */
+	struct str digest; /* if the sender gives one, listings have it until the file changes */
+	bool spare;        /* a change leaves a file alone unless a sync wrote it last */
 };
 
 struct sync_stream {

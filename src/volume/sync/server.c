@@ -2,15 +2,13 @@
 
 #include "base/clock.h"
 #include "os/path.h"
+#include "volume/sync/mark.h"
 #include "volume/sync/walk.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/sendfile.h>
-#include <sys/xattr.h>
 
-/* Tells what a sync made from what containers made. A link cannot have it; its directory does. */
-#define MARK       "user.triton.synced"
 #define OPEN_FLAGS (O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
 
 struct session {
@@ -56,15 +54,10 @@ static int place_clear(struct place *p, struct err *e)
 	return 0;
 }
 
-static int mark(int fd, struct err *e)
-{
-	return fsetxattr(fd, MARK, "", 0, 0) && errno != ENOTSUP ? err_sys(e, "set " MARK) : 0;
-}
-
 /* An owner that containers cannot have (EINVAL) becomes root. */
 static int set_attributes(int fd, const struct sync_message *m, bool is_new, struct err *e)
 {
-	if (mark(fd, e))
+	if (sync_mark(fd, e))
 		return -1;
 	if (is_new && fchown(fd, m->uid, m->gid) && errno != EINVAL)
 		return err_sys(e, "set the owner");
@@ -126,7 +119,7 @@ static int put_file(struct session *s, struct place *p, const struct sync_messag
 	if (write_contents(fd, spool, m->data) || (!is_new && fdatasync(fd)) ||
 	    set_mtime(fd, m->mtime_ns))
 		return err_sys(e, "write");
-	return 0;
+	return sync_mark_complete(fd, m->digest, e);
 }
 
 /* An existing one keeps the owner and mode that a container may have given it. */
@@ -147,7 +140,7 @@ static int put_link(struct place *p, const char *target, struct err *e)
 {
 	auto_fd dir = path_open(p->dir, ".", O_RDONLY | O_DIRECTORY, 0, e);
 
-	if (dir < 0 || mark(dir, e) || place_clear(p, e))
+	if (dir < 0 || sync_mark(dir, e) || place_clear(p, e))
 		return -1;
 	return symlinkat(target, p->dir, p->name) ? err_sys(e, "create") : 0;
 }
@@ -156,7 +149,7 @@ static int prune(struct session *s, struct place *p, struct err *e)
 {
 	auto_fd fd = openat(p->dir, S_ISLNK(p->st.st_mode) ? "." : p->name, O_RDONLY | OPEN_FLAGS);
 
-	if (fd < 0 || fgetxattr(fd, MARK, NULL, 0) < 0)
+	if (fd < 0 || !sync_is_marked(fd))
 		return 0;
 	if (place_clear(p, e))
 		return e->code == ENOTEMPTY ? 0 : -1;
@@ -169,11 +162,27 @@ static int send_entry(void *stream, const struct sync_message *entry, struct err
 	return sync_send(stream, entry, e);
 }
 
+/* A container may have written the file since the client has seen it. */
+static bool is_spared(struct arena *a, const struct place *p, const struct sync_message *m)
+{
+	struct sync_message found = { 0 };
+
+	if (!m->spare || !S_ISREG(p->st.st_mode))
+		return false;
+	sync_mark_read(a, p->dir, p->name, &found);
+	return found.writer != WRITER_SYNC;
+}
+
 static int apply_at(struct session *s, struct arena *a, struct place *p,
                     const struct sync_message *m, struct err *e)
 {
-	const struct sync_walk walk = { m->path, m->data, send_entry, s->stream };
+	const struct sync_walk walk = { m->path, m->data, send_entry, s->stream,
+		                        .describe = sync_mark_read };
 
+	if (is_spared(a, p, m)) {
+		fd_close(&s->spool);
+		return 0;
+	}
 	switch (m->kind) {
 	case SYNC_LIST:
 		return p->st.st_mode ? sync_walk(&walk, p->dir, p->name, e) : 0;
@@ -206,6 +215,23 @@ static int mode_of(int tree, const char *path, uint32_t *mode, struct err *e)
 	return 0;
 }
 
+/* The source stands in for the data that a client would have sent. */
+static int copy(struct session *s, struct arena *a, struct place *p, struct sync_message m,
+                struct err *e)
+{
+	struct stat st;
+
+	fd_close(&s->spool);
+	s->spool = path_root_open(s->tree, arena_cstr(a, m.data), O_RDONLY | OPEN_FLAGS, 0, e);
+	if (s->spool < 0)
+		return -1;
+	if (fstat(s->spool, &st) || !S_ISREG(st.st_mode) || !S_ISREG(m.mode))
+		return err_set(e, EINVAL, "only a regular file can be copied");
+	m.kind = SYNC_ENTRY;
+	m.data = STR_NONE;
+	return place_open(s, a, &m, p, e) ?: apply_at(s, a, p, &m, e);
+}
+
 static int apply(struct session *s, const struct sync_message *m, uint32_t *mode, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -216,6 +242,8 @@ static int apply(struct session *s, const struct sync_message *m, uint32_t *mode
 		rc = spool_add(s, m->data, e);
 	else if (m->kind == SYNC_STAT)
 		rc = mode_of(s->tree, arena_cstr(&a, m->path), mode, e);
+	else if (m->kind == SYNC_COPY)
+		rc = copy(s, &a, &p, *m, e);
 	else if (m->kind != SYNC_FLUSH)
 		rc = place_open(s, &a, m, &p, e) || apply_at(s, &a, &p, m, e);
 	fd_close(&p.dir);

@@ -25,6 +25,7 @@ static int unreadable(struct str path, struct err *e)
 static int report(const struct sync_walk *w, int dir, const char *name, struct str path,
                   const struct stat *st, struct err *e)
 {
+	auto_arena a = ARENA_INIT;
 	char target[SYNC_PATH_MAX];
 	struct sync_message entry = {
 		.kind = SYNC_ENTRY,
@@ -46,6 +47,8 @@ static int report(const struct sync_walk *w, int dir, const char *name, struct s
 	} else if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode)) {
 		return 0;
 	}
+	if (S_ISREG(st->st_mode) && w->describe)
+		w->describe(&a, dir, name, &entry);
 	return w->each(w->ctx, &entry, e);
 }
 
@@ -64,7 +67,8 @@ static bool has_deep_exception(struct str excludes)
 static int visit(const struct sync_walk *w, int dir, const char *name, struct str path, int depth,
                  struct err *e)
 {
-	bool excluded = depth && pattern_ignored(w->excludes, relative_to(w->root, path));
+	bool excluded = depth && pattern_ignored(w->excludes,
+	                                         relative_to(w->base.n ? w->base : w->root, path));
 	auto_arena a = ARENA_INIT;
 	auto_fd fd = -1;
 	struct strs names;

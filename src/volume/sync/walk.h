@@ -11,6 +11,9 @@ struct sync_walk {
 	struct str excludes; /* as in .dockerignore, relative to the root */
 	sync_entry_fn *each;
 	void *ctx;
+	/* Adds to the entry of a regular file; may be NULL. */
+	void (*describe)(struct arena *a, int dir, const char *name, struct sync_message *entry);
+	struct str base; /* if set, a directory above the root to which `excludes` are relative */
 };
 
 /* Calls w->each for `name` in `dir` and everything below it, parents first. Follows no link. Skips
