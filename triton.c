@@ -27,6 +27,7 @@
 #include "tool/applet.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
+#include "tool/deploy/command.h"
 #include "tool/ssh.h"
 #include "tool/sync.h"
 #include "tool/system_images.h"
@@ -71,11 +72,12 @@ static const struct applet applets[] = {
 	{ "setup",   tool_setup,   "make a Docker client certificate from your SSH key", setup_usage, setup_options, false },
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
 	{ "portal",  tool_portal,  "sign in to the web portal", portal_usage, portal_options, false },
+	{ "deploy",  tool_deploy,  "deploy a Compose project without downtime", deploy_usage, deploy_options, false },
 	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
 	{ "forward", tool_forward, "reach a port of a container that publishes none", forward_usage, forward_options, false },
 	{ "import",  tool_import,  "move in from a Docker host or a Swarm", import_usage, import_options, false },
 	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },
-	{ "service", tool_service, "run a command beside a service, and wait for a deploy", service_usage, service_options, false },
+	{ "service", tool_service, "run commands in a service, read its logs, and wait for it", service_usage, service_options, false },
 	{ "volume",  tool_volume,  "move volumes between nodes, and take snapshots", volume_usage, volume_options, false },
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "door",    tool_door,    "HTTPS for your containers: routes and certificates", door_usage, door_options, false },

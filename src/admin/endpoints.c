@@ -1,5 +1,6 @@
 /* The routes below /triton/v1. A listener serves them beside the Docker API. */
 #include "admin/admin.h"
+#include "admin/deploy.h"
 #include "admin/backup_data.h"
 #include "admin/routes.h"
 #include "api/auth/access.h"
@@ -36,6 +37,8 @@ const struct endpoint admin_endpoints[] = {
 	{ PUT,    "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account", "enablemachinefirewall" },
 	{ DELETE, "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account", "disablemachinefirewall" },
 	{ GET,    "/triton/v1/services",                   admin_services,        0, "name", "listservices" },
+	{ POST,   "/triton/v1/services/check",             admin_service_check,   0, "", "createservice" },
+	{ POST,   "/triton/v1/secrets/fingerprint",        admin_secret_fingerprint, 0, "", "createsecret" },
 	{ POST,   "/triton/v1/services/{id}/run",          admin_service_run,     0, "", "updateservice" },
 	{ GET,    "/triton/v1/waiting",                    admin_waiting,         ADMIN, "" },
 	{ POST,   "/triton/v1/waiting/{code}",             admin_accept,          ADMIN, "role" },

@@ -211,7 +211,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		return -1;
 	if (q->config.image.n == 0)
 		return err_set(e, EINVAL, "no image specified: give Image in the request");
-	if (image_find(r, &t, q->config.image, &image, e))
+	if (!q->without_image && image_find(r, &t, q->config.image, &image, e))
 		return -1;
 	if (platform.n && image.alternates.n)
 		in.c.named_image = image.id;

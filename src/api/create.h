@@ -29,6 +29,7 @@ struct create_request {
 	const struct account *account;                /* for its grants; NULL has none */
 	bool        nesting;                          /* see uses_nesting() */
 	bool        privileges_withheld;              /* its user may not nest, so --privileged gives nothing */
+	bool        without_image;                    /* it is only checked, as if its image were empty */
 	struct strs warnings;                         /* added by api_container_create() */
 };
 

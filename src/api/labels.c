@@ -2,6 +2,7 @@
 
 #include "api/service/services.h"
 #include "model/cns.h"
+#include "model/deploy.h"
 #include "model/failover.h"
 #include "model/firewall.h"
 #include "model/pool.h"
@@ -39,6 +40,16 @@ static int partition_check(struct arena *a, struct pair label, struct err *e)
 	return on_partition_check("a partition", label.val, e);
 }
 
+static int port_check(struct arena *a, struct pair label, struct err *e)
+{
+	int64_t port;
+
+	(void)a;
+	if (str_to_i64(label.val, &port) && port >= 1 && port <= 65535)
+		return 0;
+	return err_set(e, EINVAL, "label %.*s takes a port from 1 to 65535", SHOWN(label.key));
+}
+
 const struct label label_table[] = {
 	{ LABEL_HTTP_HOST, ROUTED, route_label_check, "host names at the door" },
 	{ LABEL_HTTP_PORT, ROUTED, route_label_check, "the container's port" },
@@ -63,6 +74,7 @@ const struct label label_table[] = {
 	{ LABEL_SCHEDULE_ZONE, SERVICES, schedule_label_check, "its time zone" },
 	{ LABEL_RUN_TIMEOUT, SERVICES, schedule_label_check, "the longest run" },
 	{ LABEL_ADDRESS, ON_SERVICE, NULL, "its address in a pool" },
+	{ LABEL_READY_PORT, ON_SERVICE, port_check, "the port that shows that a task is ready" },
 
 	{ LABEL_CNS_SERVICES, CONTAINERS, cns_label_check, "its services in DNS" },
 	{ LABEL_CNS_STATUS, CONTAINERS, cns_label_check, "`down` leaves them" },

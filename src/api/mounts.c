@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #define MOUNTS_MAX 128
+#define TMPFS_OPTIONS_MAX 32
 
 /* "/a//b/../c/" is for the kernel to refuse or walk; here only what would confuse mount order. */
 static int destination_check(struct arena *a, struct str *dest, struct err *e)
@@ -273,6 +274,30 @@ static int image_plan(struct arena *a, const struct mount_request *q, struct mou
 	return 0;
 }
 
+/* [["exec"], ["uid", "1"]] means what "exec,uid=1" does in --tmpfs. */
+static int memory_options(struct arena *a, struct raw list, struct mount_point *m, struct err *e)
+{
+	struct json_reader r = json_reader_of(a, list.json);
+	struct mount_point parsed;
+	struct strs words = { 0 };
+	struct str part;
+
+	for (json_enter_array(&r); json_next_item(&r);) {
+		struct strs parts = { 0 };
+
+		for (json_enter_array(&r); json_next_item(&r) && json_read_str(&r, &part);)
+			strs_add(a, &parts, part);
+		if (words.n == TMPFS_OPTIONS_MAX)
+			return err_set(e, EINVAL, "a tmpfs has at most %d options", TMPFS_OPTIONS_MAX);
+		strs_add(a, &words, strs_join(a, &parts, '='));
+	}
+	if (json_finish(&r, e) || mounts_tmpfs(a, m->destination, strs_join(a, &words, ','), &(struct mount_points){ &parsed, 0 }, e))
+		return err_wrap(e, "TmpfsOptions.Options");
+	parsed.rw = parsed.rw && m->rw;
+	*m = parsed;
+	return 0;
+}
+
 static int memory_plan(struct arena *a, const struct mount_request *q, struct mount_point *m, struct err *e)
 {
 	struct tmpfs_options o = { 0 };
@@ -283,12 +308,12 @@ static int memory_plan(struct arena *a, const struct mount_request *q, struct mo
 		return mount_invalid(q, "field Source must not be specified", e);
 	if (raw_given(q->tmpfs_options) && json_decode(a, q->tmpfs_options.json, tmpfs_options_fields, &o, e))
 		return err_wrap(e, "TmpfsOptions");
-	if (raw_given(o.options))
-		return err_set(e, ENOTSUP, "TmpfsOptions.Options is not supported: --tmpfs takes options");
+	if (raw_given(o.options) && memory_options(a, o.options, m, e))
+		return -1;
 	if (o.size < 0 || o.mode < 0 || o.mode > 07777)
 		return mount_invalid(q, "the size must not be negative, the mode at most 7777", e);
-	m->tmpfs_size = o.size;
-	m->tmpfs_mode = o.mode;
+	m->tmpfs_size = o.size ?: m->tmpfs_size;
+	m->tmpfs_mode = o.mode ?: m->tmpfs_mode;
 	return 0;
 }
 

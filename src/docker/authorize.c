@@ -26,7 +26,7 @@ static const struct target {
 	{ "/networks/*connect", "machines", BODY },
 	{ "/networks*", "networks", PATH },
 	{ "*/services*", "services", PATH },
-	{ "/secrets*", "secrets", PATH },
+	{ "*/secrets*", "secrets", PATH },
 	{ "/configs*", "configs", PATH },
 	{ "/tasks*", "services", NO_OBJECT },
 	{ "*/removed-volumes*", "volumes", NO_OBJECT },

@@ -33,6 +33,7 @@ struct status_json {
 	struct str state, message, error;
 	struct container_json container;
 	struct ports_json ports;
+	bool port_closed; /* triton's own: the port that it was to open has not answered yet */
 };
 static const struct field status_json_fields[] = {
 	FIELD(0, status_json, time, "Timestamp", 0),
@@ -42,6 +43,7 @@ static const struct field status_json_fields[] = {
 	FIELD_OBJ(0, status_json, container, "ContainerStatus", FIELD_OMIT_EMPTY,
 	          container_json_fields),
 	FIELD_OBJ(0, status_json, ports, "PortStatus", 0, ports_json_fields),
+	FIELD(0, status_json, port_closed, "PortClosed", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -123,6 +125,8 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 		return -1;
 	j.status.state = j.status.message = str_of(task_state_name(seen.state));
 	j.status.error = seen.error;
+	j.status.port_closed =
+		task->serving && task->probed && !task->listens && task->health == HEALTH_UNCHECKED;
 	if (!seen.error.n && task_shared_writes(t, &a, task, &j.status.error, e))
 		return -1;
 	if (view_get(t, &a, task_template_key(&a, s, task->template), only_json, &template, e) < 0)

@@ -5,9 +5,9 @@
 #include "codec/json_format.h"
 #include "model/service.h"
 #include "model/service_progress.h"
-#include "os/subprocess.h"
-#include "tool/profile.h"
+#include "tool/docker_command.h"
 #include "tool/request.h"
+#include "tool/service_streams.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -21,15 +21,21 @@
 struct service_command {
 	struct admin admin;
 	const char *image;
-	bool interactive, tty;
+	struct stream_flags streams;
 };
 
 const char service_usage[] =
 	"usage: triton service list [NAME]\n"
+	"       triton service exec SERVICE [-it] -- COMMAND...\n"
+	"       triton service logs [-f] NAME\n"
 	"       triton service run SERVICE [--image IMAGE] [-it] [-- COMMAND...]\n"
 	"       triton service wait NAME\n"
 	"\n"
 	"NAME is a service or a stack. `list` shows how each stands, and when jobs run.\n"
+	"\n"
+	"`exec` runs a command in a task, and `logs` prints what all tasks have written. Both "
+	"need\n"
+	"the docker command, and take `web` for `shop_web` if no other stack has a `web`.\n"
 	"\n"
 	"`run` runs one container with the service's environment, secrets, networks and volumes.\n"
 	"It needs the docker command, and exits with the container's status.\n"
@@ -40,9 +46,16 @@ const char service_usage[] =
 const struct option service_options[] = {
 	OPTION_VALUE(service_command, image, "image", 0, "IMAGE",
 	             "run: use this image, not the service's"),
-	OPTION_SWITCH(service_command, interactive, "interactive", 'i',
-	              "run: pass the standard input on"),
-	OPTION_SWITCH(service_command, tty, "tty", 't', "run: give the command a terminal"),
+	OPTION_SWITCH(service_command, streams.interactive, "interactive", 'i',
+	              "run, exec: pass the standard input on"),
+	OPTION_SWITCH(service_command, streams.tty, "tty", 't',
+	              "run, exec: give the command a terminal"),
+	OPTION_SWITCH(service_command, streams.follow, "follow", 'f',
+	              "logs: keep printing new lines"),
+	OPTION_VALUE(service_command, streams.tail, "tail", 'n', "N",
+	             "logs: only the last N lines of each task"),
+	OPTION_VALUE(service_command, streams.since, "since", 0, "TIME",
+	             "logs: only since then, such as 10m"),
 	ADMIN_TARGET_OPTIONS(service_command),
 	OPTION_SWITCH(service_command, admin.json, "json", 0, "list, wait: print JSON"),
 	OPTION_END,
@@ -153,18 +166,11 @@ static void interrupt(int sig)
 /* The docker command carries the streams. Returns its exit status, or -1. */
 static int docker_start(struct admin *c, struct str id, bool interactive, struct err *e)
 {
-	struct arena *a = &c->arena;
 	const char *const *argv = ARGV("docker", "start", interactive ? "-ai" : "-a", id.p);
-	struct profile p = { 0 };
 	int status;
 
-	if (c->as && profile_load(a, c->as, &p, e))
+	if (docker_command_aim(c, e))
 		return -1;
-	unsetenv("DOCKER_CONTEXT");
-	unsetenv("DOCKER_TLS");
-	setenv("DOCKER_HOST", admin_endpoint(c).p, 1);
-	setenv("DOCKER_CERT_PATH", arena_cstr(a, p.dir), 1);
-	setenv("DOCKER_TLS_VERIFY", c->as ? "1" : "", 1);
 	docker = subprocess_start(&(struct subprocess){ .argv = argv }, e);
 	if (docker < 0)
 		return err_wrap(e, "this needs the docker command");
@@ -213,7 +219,7 @@ static int run(struct service_command *o, int words, char **word, struct err *e)
 	struct strs command = { 0 };
 	struct str answer;
 
-	if (o->tty && o->interactive && !isatty(STDIN_FILENO))
+	if (o->streams.tty && o->streams.interactive && !isatty(STDIN_FILENO))
 		return err_set(e, ENOTTY, "the standard input is no terminal; leave out -t");
 	for (int i = 1; i < words; i++)
 		strs_add(&c->arena, &command, str_of(word[i]));
@@ -221,29 +227,52 @@ static int run(struct service_command *o, int words, char **word, struct err *e)
 	if (admin_call(c, "POST", admin_path(c, SERVICES "/", word[0], "/run"),
 	               json_format(&c->arena, "{'Image':'%s','Cmd':%s,'OpenStdin':%s,'Tty':%s}",
 	                           o->image ?: "", json_strings(&c->arena, command).p,
-	                           JSON_BOOL_ARG(o->interactive), JSON_BOOL_ARG(o->tty)),
+	                           JSON_BOOL_ARG(o->streams.interactive),
+	                           JSON_BOOL_ARG(o->streams.tty)),
 	               &answer, e) ||
 	    json_decode(&c->arena, answer, service_stored_fields, &made, e))
 		return -1;
 	for (size_t i = 0; i < made.warnings.n; i++)
 		fprintf(stderr, "warning: %s\n", table_clean(&c->arena, made.warnings.v[i]).p);
-	return attend(c, arena_str(&c->arena, made.id), o->interactive, e);
+	return attend(c, arena_str(&c->arena, made.id), o->streams.interactive, e);
 }
 
 /* Returns what is wrong with the command line, or NULL. */
 static const char *misuse(const struct service_command *o, int words, struct str verb)
 {
-	bool runs = str_is(verb, "run"), waits = str_is(verb, "wait");
+	bool runs = str_is(verb, "run"), execs = str_is(verb, "exec"), logs = str_is(verb, "logs");
+	bool lists = str_is(verb, "list") || str_is(verb, "ls");
+	const struct stream_flags *f = &o->streams;
 
-	if (!runs && !waits && !str_is(verb, "list") && !str_is(verb, "ls"))
-		return "give list, run or wait";
-	if ((runs || waits) && words < 2)
+	if (!runs && !execs && !logs && !lists && !str_is(verb, "wait"))
+		return "give list, exec, logs, run or wait";
+	if (!lists && words < 2)
 		return "the name is missing";
-	if (!runs && words > 2)
+	if (execs && words < 3)
+		return "the command is missing";
+	if (!runs && !execs && words > 2)
 		return "it takes one name";
-	if (runs ? o->admin.json : o->image || o->interactive || o->tty)
-		return "--image, -i and -t go with run, and --json with the others";
+	if ((o->image && !runs) || ((f->interactive || f->tty) && !runs && !execs))
+		return "--image, -i and -t go with run, and the last two with exec";
+	if ((f->follow || f->tail || f->since) && !logs)
+		return "--follow, --tail and --since go with logs";
+	if (o->admin.json && (runs || execs || logs))
+		return "--json goes with list and wait";
 	return NULL;
+}
+
+static int dispatch(struct service_command *o, struct str verb, int words, char **word,
+                    struct err *e)
+{
+	if (str_is(verb, "run"))
+		return run(o, words, word, e);
+	if (str_is(verb, "exec"))
+		return service_exec_in_task(&o->admin, &o->streams, words, word, e);
+	if (str_is(verb, "logs"))
+		return service_show_logs(&o->admin, &o->streams, word[0], e);
+	if (str_is(verb, "wait"))
+		return await(&o->admin, word[0], e);
+	return list(&o->admin, words ? word[0] : "", e);
 }
 
 int tool_service(int argc, char **argv)
@@ -257,7 +286,7 @@ int tool_service(int argc, char **argv)
 	for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
 		if (strcmp(argv[i], "-it") == 0 || strcmp(argv[i], "-ti") == 0) {
 			argv[i] = "-i";
-			o.tty = true;
+			o.streams.tty = true;
 		}
 	words = options_parse(service_options, "service", argc, argv, &o, &e);
 	if (words < 0)
@@ -265,8 +294,6 @@ int tool_service(int argc, char **argv)
 	wrong = misuse(&o, words, str_of(words ? argv[1] : ""));
 	if (wrong)
 		return usage_error("service", wrong);
-	rc = strcmp(argv[1], "run") == 0    ? run(&o, words - 1, argv + 2, &e)
-	     : strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], &e)
-	                                    : list(&o.admin, words > 1 ? argv[2] : "", &e);
+	rc = dispatch(&o, str_of(argv[1]), words - 1, argv + 2, &e);
 	return admin_finish(&o.admin, "service", rc < 0, &e) ?: rc;
 }

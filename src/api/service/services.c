@@ -8,6 +8,7 @@
 #include "base/rand.h"
 #include "base/version.h"
 #include "model/binds.h"
+#include "model/deploy.h"
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/network_ids.h"
@@ -280,7 +281,11 @@ static int64_t probe_port(struct arena *a, const struct service_spec *spec,
                           const struct container *c)
 {
 	struct route_requests routes;
+	int64_t port;
 
+	if (!mode_is_job(spec->mode) &&
+	    str_to_i64(pairs_value(&spec->labels, LABEL_READY_PORT), &port))
+		return port;
 	route_labels_parse(a, &c->config, &routes, NULL);
 	if (!mode_is_job(spec->mode) && routes.n)
 		return routes.v[0].port;

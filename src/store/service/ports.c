@@ -110,7 +110,7 @@ static int own_check_subnet(struct command_env *c, const struct service_endpoint
 	struct cidr subnet;
 	struct ip ip;
 
-	if (!ip_parse(now->own.ip, &ip))
+	if (!ip_parse(now->own.ip, &ip) || !now->entry.network_id.n) /* a trial has no network */
 		return 0;
 	if (network_find(c, now->account, now->entry.network_id, &net, e))
 		return -1;

@@ -130,7 +130,7 @@ TEST(options_of_binds_and_tmpfs)
 	CHECK(out.v[0].tmpfs_size == 4096 && out.v[0].tmpfs_mode == 0700);
 	BAD(mount("tmpfs", "x", false, ""), EINVAL, "Source must not be specified");
 	BAD(mount("tmpfs", "", false, "{\"SizeBytes\":-1}"), EINVAL, "negative");
-	BAD(mount("tmpfs", "", false, "{\"Options\":[[\"noexec\"]]}"), ENOTSUP, "TmpfsOptions.Options");
+	BAD(mount("tmpfs", "", false, "{\"Options\":[[\"nonsense\"]]}"), EINVAL, "TmpfsOptions.Options");
 }
 
 TEST(options_of_tmpfs)

@@ -88,7 +88,6 @@ static const struct note notes[] = {
 	{ CREATE, "HostConfig.DeviceRequests[].Driver",       REFUSED, "", NULL },
 	{ CREATE, "HostConfig.DeviceRequests[].Capabilities", REFUSED, "", NULL },
 	{ CREATE, "HostConfig.Mounts[].Consistency",  HARMLESS, "for other systems", NULL },
-	{ CREATE, "HostConfig.Mounts[].TmpfsOptions.Options", REFUSED, "`--tmpfs` takes options", "[[\"noexec\"]]" },
 	{ CREATE, "HostConfig.Mounts[].ClusterOptions", ABSENT, "a mount of type `cluster` is refused", NULL },
 	{ CREATE, "NetworkingConfig.EndpointsConfig{}.DriverOpts",          REFUSED, "`com.docker.network.*`; others are only shown", "{\"com.docker.network.a\":\"b\"}" },
 	{ CREATE, "NetworkingConfig.EndpointsConfig{}.NetworkID",           ABSENT, OUTPUT, NULL },

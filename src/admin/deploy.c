@@ -1,0 +1,112 @@
+#include "admin/deploy.h"
+
+#include "api/create_steps.h"
+#include "api/handler.h"
+#include "api/service/services.h"
+#include "base/agreed_time.h"
+#include "base/find.h"
+#include "model/cns.h"
+#include "model/route_labels.h"
+#include "store/service/endpoint_trial.h"
+
+#include <errno.h>
+
+struct verdict {
+	struct strs refusals, warnings;
+};
+static const struct field verdict_fields[] = {
+	FIELD(0, verdict, refusals, "refusals", 0),
+	FIELD(0, verdict, warnings, "warnings", 0),
+	FIELD_END,
+};
+
+static int labels_check(struct req *r, struct service_request *q, struct err *e)
+{
+	return service_labels_review(r, NULL, q, e) ?: service_schedule_read(r, q, e);
+}
+
+static int container_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct create_request create = q->create;
+	struct container_create plan;
+
+	create.without_image = true;
+	create.config.cmd = (struct strs){ &STR("true"), 1 };
+	create.config.hostname = q->hostname;
+	create.config.labels = labels_without_traffic(&r->arena, &create.config.labels);
+	if (FIND_BY(&q->networks, target, STR("host")))
+		create.host.network_mode = STR("host");
+	if (api_container_plan(r, STR_NONE, STR_NONE, &create, &plan, e))
+		return -1;
+	q->create.warnings = create.warnings;
+	return 0;
+}
+
+static int files_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct secret_files files = { 0 };
+
+	return secret_files_decode(&r->arena, q->secrets, false, &files, e)
+	               ?: secret_files_decode(&r->arena, q->configs, true, &files, e);
+}
+
+static int routes_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct container c = { .config = q->create.config };
+
+	route_labels_inherit(&r->arena, &q->spec.labels, &c.config.labels);
+	return door_route_check(r, &c, &q->create.warnings, e);
+}
+
+/* A service of the same name hands on its ports and its address. */
+static int ports_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct service s = { .id = STR("checked"), .account = who(r)->login, .spec = q->spec };
+	auto_view t = { 0 };
+	const struct service *present;
+	struct services all;
+
+	if (!q->spec.ports.n)
+		return 0;
+	if (api_view(r, &t, e) || services_read(r, &t, &all, e))
+		return -1;
+	present = FIND_BY(&all, spec.name, q->spec.name);
+	if (present)
+		s.id = present->id;
+	return service_endpoint_try(&t, agreed_now_ns(), &s, e);
+}
+
+int admin_service_check(struct req *r, struct err *e)
+{
+	static int (*const checks[])(struct req *, struct service_request *, struct err *) = {
+		labels_check, container_check, files_check, routes_check, ports_check,
+	};
+	struct verdict verdict = { 0 };
+	struct service_request q;
+	struct str body;
+	struct err why;
+
+	if (req_body(r, REQ_JSON_MAX, &body, e) || service_decode(&r->arena, body, &q, e))
+		return -1;
+	for (size_t i = 0; i < sizeof checks / sizeof *checks; i++)
+		if (checks[i](r, &q, &why))
+			strs_add(&r->arena, &verdict.refusals,
+			         arena_str(&r->arena, str_of(why.msg)));
+	verdict.warnings = q.create.warnings;
+	return reply(r, 200, verdict_fields, &verdict, e);
+}
+
+int admin_secret_fingerprint(struct req *r, struct err *e)
+{
+	static const struct field question[] = { FIELD(0, pair, key, "data", FIELD_REQUIRED),
+		                                 FIELD_END };
+	static const struct field answer[] = { FIELD(0, pair, val, "fingerprint", 0), FIELD_END };
+	/* No secret has this name, so the answer matches no fingerprint in the state. */
+	struct str scope = secret_scope(&r->arena, who(r)->login, false, STR("(deploy)"));
+	struct pair both = { 0 };
+
+	if (req_json(r, question, &both, e))
+		return -1;
+	both.val = secret_fingerprint(&r->arena, api_of(r)->sealer, scope, both.key);
+	return reply(r, 200, answer, &both, e);
+}

@@ -1,0 +1,15 @@
+/* What `triton deploy` asks before it changes anything. Neither request stores anything. */
+#ifndef ADMIN_DEPLOY_H
+#define ADMIN_DEPLOY_H
+
+#include "api/api.h"
+
+/* Takes Docker's ServiceSpec, and answers with the "refusals" and "warnings" that creating it would
+ * get. Its image, networks, secrets and configs need not exist yet. */
+int admin_service_check(struct req *r, struct err *e);
+
+/* Takes "data", and answers with a keyed hash of it. A secret can be named after that, where a
+ * plain hash would let whoever lists the secrets check guesses at home. */
+int admin_secret_fingerprint(struct req *r, struct err *e);
+
+#endif

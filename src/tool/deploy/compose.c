@@ -1,0 +1,208 @@
+/* Compose reads the folder: it merges the files, .env, env_file, extends, include and profiles. */
+#include "tool/deploy/deploy.h"
+
+#include "os/path.h"
+#include "tool/docker_command.h"
+#include "tool/sync.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+
+#define HOW_TO_GET                                                                             \
+	"this needs the docker command with Compose 2.20 or later, but no Docker daemon; see " \
+	"https://docs.docker.com/compose/install/"
+
+static void flag_add(struct arena *a, struct strs *argv, const char *flag, struct strs values)
+{
+	for (size_t i = 0; i < values.n; i++)
+		strs_add(a, argv, arena_printf(a, "%s=%.*s", flag, STR_ARG(values.v[i])));
+}
+
+static bool is_usable(struct arena *a)
+{
+	const struct subprocess p = { .argv = ARGV("docker", "compose", "version", "--short"),
+		                      .errors = DEV_NULL };
+	struct str version;
+	struct err ignored;
+
+	if (docker_command_read(a, p, STR(""), &version, &ignored))
+		return false;
+	version = str_drop(version, version.p[0] == 'v');
+	return !str_glob(STR("1.*"), version) && !str_glob(STR("2.?.*"), version) &&
+	       !str_glob(STR("2.1?.*"), version);
+}
+
+/* The output is meant to be read by Compose again, so it has each $ twice. */
+static struct str dollars_halve(struct arena *a, struct str text)
+{
+	char *out = arena_alloc(a, text.n);
+	size_t n = 0;
+
+	for (size_t i = 0; i < text.n; i++) {
+		out[n++] = text.p[i];
+		i += str_starts(str_drop(text, i), STR("$$"));
+	}
+	return str_make(out, n);
+}
+
+/* Only the first run shows Compose's warnings. */
+static struct json *config(struct deploy *d, struct strs flags, const char *option,
+                           struct str input, struct err *e)
+{
+	auto_fd errors = unnamed_file(STR(""), e);
+	struct strs argv = { 0 };
+	struct str output = STR(""), said;
+	int status;
+
+	if (errors < 0)
+		return NULL;
+	strs_add(d->a, &argv, STR("docker"));
+	strs_add(d->a, &argv, STR("compose"));
+	for (size_t i = 0; i < flags.n; i++)
+		strs_add(d->a, &argv, flags.v[i]);
+	flag_add(d->a, &argv, "--env-file", d->env_files);
+	strs_add(d->a, &argv, STR("config"));
+	strs_add(d->a, &argv, STR("--format=json"));
+	if (option)
+		strs_add(d->a, &argv, str_of(option));
+	status = docker_command_read(
+		d->a, (struct subprocess){ .argv = subprocess_argv(d->a, argv), .errors = errors },
+		input, &output, e);
+	if (status && !is_usable(d->a))
+		return err_set_null(e, ENOENT, HOW_TO_GET);
+	if (status < 0)
+		return NULL;
+	if ((status || !d->project.compose) && lseek(errors, 0, SEEK_SET) == 0 &&
+	    read_to_end(d->a, errors, 1 << 20, &said, e) == 0)
+		fputs(said.p, stderr);
+	if (status)
+		return err_set_null(e, EINVAL,
+		                    "Compose cannot read the project; nothing has changed");
+	return json_parse(d->a, dollars_halve(d->a, output), e)
+	               ?: err_wrap_null(e, "the output of Compose");
+}
+
+static struct json *project_config(struct deploy *d, const char *option, struct err *e)
+{
+	struct strs flags = { 0 };
+
+	flag_add(d->a, &flags, "--file", d->files);
+	flag_add(d->a, &flags, "--profile", d->profiles);
+	if (d->name)
+		strs_add(d->a, &flags, arena_printf(d->a, "--project-name=%s", d->name));
+	return config(d, flags, option, STR(""), e);
+}
+
+struct json *compose_read_unresolved(struct deploy *d, struct err *e)
+{
+	return project_config(d, "--no-path-resolution", e);
+}
+
+/* `config --environment` is too new, and its output is ambiguous for a value with line breaks. */
+int compose_variable(struct deploy *d, const char *name, const char **value, struct err *e)
+{
+	struct str flags[] = { STR("--file=-"), STR("--project-name=probe"),
+		               arena_printf(d->a, "--project-directory=%s", d->directory) };
+	const struct json *found;
+
+	if ((*value = getenv(name)))
+		return 0;
+	found = config(
+		d, (struct strs){ flags, 3 }, NULL,
+		json_format(d->a, "{'services':{'it':{'image':'it','environment':['%s']}}}", name),
+		e);
+	if (!found)
+		return -1;
+	found = json_at(json_member(json_at(found, "services/it/environment"), name), "");
+	*value = found ? found->text : NULL;
+	return 0;
+}
+
+/* --- which files it has read; the output does not say --- */
+
+static bool mentions_files(struct arena *a, const char *env_file)
+{
+	auto_fd fd = open(env_file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct str text;
+
+	return fd >= 0 && read_to_end(a, fd, 1 << 20, &text, NULL) == 0 &&
+	       str_contains(text, "COMPOSE_FILE");
+}
+
+static int files_of_environment(struct deploy *d, struct err *e)
+{
+	const char *list = getenv("COMPOSE_FILE"),
+		   *separator = getenv("COMPOSE_PATH_SEPARATOR") ?: ":";
+	bool mentioned = mentions_files(d->a, ".env");
+
+	for (size_t i = 0; i < d->env_files.n; i++)
+		mentioned |= mentions_files(d->a, d->env_files.v[i].p);
+	if (mentioned && compose_variable(d, "COMPOSE_FILE", &list, e))
+		return -1;
+	for (struct str rest = str_of(list), one; rest.n && str_next(&rest, *separator, &one);)
+		strs_add(d->a, &d->files_read, arena_str(d->a, one));
+	return 0;
+}
+
+static bool first_add(struct deploy *d, const char *prefix, const char *const *names)
+{
+	for (; *names; names++) {
+		struct str path = arena_printf(d->a, "%s%s", prefix, *names);
+
+		if (access(path.p, F_OK) == 0) {
+			strs_add(d->a, &d->files_read, path);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void files_by_default(struct deploy *d)
+{
+	const char *prefix = "", *levels = d->directory;
+
+	while (!first_add(
+		d, prefix,
+		ARGV("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"))) {
+		if (!levels)
+			return;
+		levels = strchr(levels + 1, '/');
+		prefix = arena_printf(d->a, "../%s", prefix).p;
+	}
+	if (first_add(d, prefix,
+	              ARGV("compose.override.yml", "compose.override.yaml",
+	                   "docker-compose.override.yml", "docker-compose.override.yaml")))
+		note(&d->findings, "%s is often meant for development; leave it out with -f %s",
+		     d->files_read.v[1].p, d->files_read.v[0].p);
+}
+
+static int directory_set(struct deploy *d, const char *typed, struct err *e)
+{
+	struct str path;
+
+	if (sync_absolute(d->a, typed, &path, e))
+		return -1;
+	d->directory = arena_cstr(d->a, path);
+	return 0;
+}
+
+int compose_read(struct deploy *d, struct err *e)
+{
+	if (strs_has(&d->files, STR("-")))
+		return err_set(e, EINVAL, "-f takes a file, not the standard input");
+	d->project.compose = project_config(d, NULL, e);
+	if (!d->project.compose)
+		return -1;
+	d->project.name = json_text(d->project.compose, "name");
+	if (!*d->project.name)
+		return err_set(e, EINVAL, HOW_TO_GET);
+	d->files_read = d->files;
+	if (directory_set(d, ".", e) || (!d->files.n && files_of_environment(d, e)))
+		return -1;
+	if (!d->files_read.n)
+		files_by_default(d);
+	return d->files_read.n ? directory_set(d, dirname(arena_cstr(d->a, d->files_read.v[0])), e)
+	                       : 0;
+}

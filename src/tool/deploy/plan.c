@@ -1,0 +1,280 @@
+/* What it takes to get from the present stack to a release. */
+#include "tool/deploy/plan.h"
+
+#include "base/find.h"
+#include "model/binds.h"
+
+#define NEW_IMAGE "new image"
+
+const char *action_name(enum action action)
+{
+	static const char *const names[] = {
+		[ACTION_NONE] = "unchanged", [ACTION_CREATE] = "create",
+		[ACTION_UPDATE] = "update",  [ACTION_RESTART] = "restart",
+		[ACTION_RUN] = "run",        [ACTION_REMOVE] = "remove",
+	};
+
+	return names[action];
+}
+
+const struct json *task_newest(const struct json *tasks)
+{
+	const struct json *newest = json_first(tasks);
+
+	JSON_EACH (task, tasks)
+		if (json_int(task, "Version/Index") > json_int(newest, "Version/Index"))
+			newest = task;
+	return newest;
+}
+
+bool service_has_finished(const struct json *service)
+{
+	const struct json *spec = json_at(service, "Spec");
+
+	return json_is(service, "Progress/state", "failed") &&
+	       json_is(task_newest(json_at(service, "Tasks")), "Status/State", "complete") &&
+	       !json_is(spec, "TaskTemplate/RestartPolicy/Condition", "any") &&
+	       !json_has(spec, "EndpointSpec/Ports") && !json_has(spec, "Labels/triton.http.host");
+}
+
+/* --- what differs --- */
+
+/* Each row takes its part out of both specs, so a later one has what is left. */
+static const struct part {
+	const char *path;
+	const char *called; /* NULL: no change */
+} parts[] = {
+	{ "TaskTemplate/ForceUpdate", NULL },
+	{ "TaskTemplate/Runtime", NULL },
+	{ CONTAINER "Image", NEW_IMAGE },
+	{ CONTAINER "Command", "entrypoint" },
+	{ CONTAINER "Args", "command" },
+	{ CONTAINER "Healthcheck", "health check" },
+	{ SPEC_FILES, "files" },
+	{ CONTAINER "Labels", "labels" },
+	{ "TaskTemplate/Networks", "networks" },
+	{ "TaskTemplate/Resources", "resources" },
+	{ "EndpointSpec", "ports" },
+	{ "Mode", "replicas" },
+	{ SPEC_HOSTS, "host names" },
+	{ SPEC_AFTER, "depends_on" },
+	{ SPEC_PREPARES, "its dependents" },
+	{ "Labels", "labels" },
+	{ "TaskTemplate", "settings" },
+	{ "UpdateConfig", "update policy" },
+	{ "RollbackConfig", "update policy" },
+};
+
+/* Of these lists, the plan names the items. A variable is named by what precedes its '='. */
+static const struct part lists[] = {
+	{ CONTAINER "Env", "" },
+	{ CONTAINER "Mounts", "Target" },
+	{ CONTAINER "Secrets", "File/Name" },
+	{ CONTAINER "Configs", "File/Name" },
+};
+
+static void add_once(struct arena *a, struct strs *list, struct str text)
+{
+	if (!strs_has(list, text))
+		strs_add(a, list, arena_str(a, text));
+}
+
+static void items_compare(struct arena *a, const struct part *list, const struct json *one,
+                          const struct json *other, struct strs *changes)
+{
+	JSON_EACH (item, json_at(one, list->path)) {
+		const char *text = json_text(item, list->called);
+
+		if (!json_alike(item, json_find(json_at(other, list->path), list->called, text)))
+			add_once(a, changes, str_make(text, strcspn(text, "=")));
+	}
+}
+
+static const char *mode_of(const struct json *spec)
+{
+	const struct json *mode = json_first(json_at(spec, "Mode"));
+
+	return mode ? mode->name : "";
+}
+
+/* A job that was put back without running has no completions. */
+static bool is_parked(const struct json *spec)
+{
+	return json_is(spec, "Mode/ReplicatedJob/TotalCompletions", "0");
+}
+
+static struct strs changes_of(struct arena *a, const struct json *present, const struct json *spec)
+{
+	struct json *was = json_copy(a, present), *now = json_copy(a, spec);
+	struct strs changes = { 0 }, items = { 0 };
+
+	if (strcmp(mode_of(was), mode_of(now)) != 0)
+		add_once(a, &changes, STR("mode"));
+	if (changes.n || (spec_runs_once(now) && (is_parked(was) || is_parked(now))))
+		json_put(a, was, "Mode", json_at(now, "Mode"));
+	for (const struct part *l = lists; l < lists + sizeof lists / sizeof *lists; l++) {
+		items_compare(a, l, now, was, &items);
+		items_compare(a, l, was, now, &items);
+		json_put(a, was, l->path, NULL);
+		json_put(a, now, l->path, NULL);
+	}
+	for (const struct part *p = parts; p < parts + sizeof parts / sizeof *parts; p++) {
+		if (p->called && !json_alike(json_at(was, p->path), json_at(now, p->path)))
+			add_once(a, &changes, str_of(p->called));
+		json_put(a, was, p->path, NULL);
+		json_put(a, now, p->path, NULL);
+	}
+	for (size_t i = 0; i < items.n; i++)
+		add_once(a, &changes, items.v[i]);
+	return changes;
+}
+
+/* --- steps --- */
+
+static bool is_broken(const struct json *service)
+{
+	const struct json *spec = json_at(service, "Spec");
+
+	return json_has(service, "Progress/failed") && !service_has_finished(service) &&
+	       !json_is(service, "Progress/state", "rollback_completed") &&
+	       (!spec_is_job(spec) || spec_runs_once(spec));
+}
+
+/* triton's labels and the ports decide a task's routes and its probe. */
+static bool tasks_differ(struct arena *a, const struct json *present, const struct json *spec)
+{
+	struct json *rest = json_copy(a, spec);
+
+	json_set(a, rest, "TaskTemplate", json_at(present, "TaskTemplate"));
+	JSON_EACH (label, json_at(spec, "Labels"))
+		if (str_starts(str_of(label->name), STR("triton.")))
+			json_set(a, json_at(rest, "Labels"), label->name,
+			         json_member(json_at(present, "Labels"), label->name));
+	json_put(a, rest, SPEC_HOSTS, json_at(present, SPEC_HOSTS));
+	json_set(a, rest, "EndpointSpec", json_at(present, "EndpointSpec"));
+	return changes_of(a, rest, spec).n;
+}
+
+static struct step step_make(struct arena *a, const struct stack *s, const struct json *spec,
+                             bool returning)
+{
+	struct step step = { .name = str_of(spec->name),
+		             .action = ACTION_CREATE,
+		             .spec = spec,
+		             .present = json_member(s->services, spec->name) };
+
+	if (step.present) {
+		const struct json *was = json_at(step.present, "Spec");
+
+		step.changes = changes_of(a, was, spec);
+		step.replaces_tasks = tasks_differ(a, was, spec);
+		step.in_the_way = strcmp(mode_of(was), mode_of(spec)) != 0;
+		step.action = step.changes.n ? ACTION_UPDATE : ACTION_NONE;
+	}
+	if (step.action == ACTION_NONE && !returning && is_broken(step.present)) {
+		step.action = ACTION_RESTART;
+		add_once(a, &step.changes, STR("it has failed"));
+	}
+	if (step.action != ACTION_NONE && spec_runs_once(spec) && !returning)
+		step.action = ACTION_RUN;
+	return step;
+}
+
+static void order_visit(struct arena *a, const struct json *release, const struct json *spec,
+                        struct strs *seen, struct strs *order)
+{
+	if (strs_has(seen, str_of(spec->name)))
+		return;
+	strs_add(a, seen, str_of(spec->name));
+	JSON_EACH (other, release)
+		if (spec_depends_on(spec, other->name))
+			order_visit(a, release, other, seen, order);
+	strs_add(a, order, str_of(spec->name));
+}
+
+/* A renamed database must not run twice on the same files. */
+static bool takes_over_from(const struct step *step, const struct json *leaving)
+{
+	const struct json *has = json_at(step->spec, CONTAINER "Mounts");
+	const struct json *had = json_at(step->present, "Spec/" CONTAINER "Mounts");
+
+	JSON_EACH (port, json_at(leaving, "EndpointSpec/Ports"))
+		if (spec_publishes(step->spec, port))
+			return true;
+	JSON_EACH (mount, json_at(leaving, CONTAINER "Mounts"))
+		if (mount_holds_data(mount) &&
+		    json_find(has, "Source", json_text(mount, "Source")) &&
+		    !json_find(had, "Source", json_text(mount, "Source")))
+			return true;
+	return false;
+}
+
+static void removal_add(struct arena *a, struct plan *plan, const struct json *service)
+{
+	struct step step = { .name = str_of(service->name),
+		             .action = ACTION_REMOVE,
+		             .spec = json_at(service, "Spec"),
+		             .present = service };
+
+	for (size_t i = 0; i < plan->steps.n; i++)
+		step.in_the_way |= takes_over_from(&plan->steps.v[i], step.spec);
+	ARENA_APPEND(a, &plan->steps, step);
+}
+
+/* --- snapshots --- */
+
+/* A volume with a type or on each node has none, and `snapshot=off` asks for none. */
+static void snapshots_add(struct arena *a, const struct stack *s, const struct json *spec,
+                          struct strs *out)
+{
+	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts")) {
+		const char *source =
+			json_is(mount, "Type", "bind") ? BIND_TREE : json_text(mount, "Source");
+		size_t fixed = strcspn(source, "{");
+		struct str pattern =
+			arena_printf(a, "%.*s%s", (int)fixed, source, source[fixed] ? "*" : "");
+
+		JSON_EACH (v, mount_holds_data(mount) ? s->volumes : NULL)
+			if (str_glob(pattern, str_of(json_text(v, "Name"))) &&
+			    !json_has(v, "Options/type") && !json_is(v, "Options/scope", "node") &&
+			    !json_is(v, "Options/snapshot", "off"))
+				add_once(a, out, str_of(json_text(v, "Name")));
+	}
+}
+
+/* A migration can reach the data of any service, whatever depends_on says. */
+static void snapshots_plan(struct arena *a, const struct stack *s, struct plan *plan)
+{
+	const struct step *end = plan->steps.v + plan->steps.n;
+	bool migrates = false;
+
+	for (const struct step *step = plan->steps.v; step < end; step++)
+		migrates |= step->action == ACTION_RUN;
+	for (const struct step *step = plan->steps.v; step < end; step++)
+		if (migrates || strs_has(&step->changes, STR(NEW_IMAGE)) ||
+		    (!step->present && (json_first(s->services) || json_first(s->containers))))
+			snapshots_add(a, s, step->spec, &plan->snapshots);
+}
+
+struct plan release_plan(struct arena *a, const struct stack *s, const struct json *release,
+                         bool returning)
+{
+	struct strs seen = { 0 }, order = { 0 };
+	struct plan plan = { 0 };
+
+	JSON_EACH (spec, release)
+		order_visit(a, release, spec, &seen, &order);
+	for (size_t i = 0; i < order.n; i++) {
+		struct step step = step_make(a, s, json_member(release, order.v[i].p), returning);
+
+		ARENA_APPEND(a, &plan.steps, step);
+	}
+	if (plan.steps.n)
+		snapshots_plan(a, s, &plan);
+	JSON_EACH (service, s->services)
+		if (!json_member(release, service->name))
+			removal_add(a, &plan, service);
+	for (size_t i = 0; i < plan.steps.n; i++)
+		plan.changes |= plan.steps.v[i].action != ACTION_NONE;
+	return plan;
+}

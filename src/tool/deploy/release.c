@@ -1,0 +1,216 @@
+/* A whole release, and what its specs say. */
+#include "tool/deploy/translate.h"
+
+#include "base/find.h"
+#include "codec/crypto/sha256.h"
+
+static void finding_add(struct arena *a, struct strs *list, struct str text)
+{
+	if (!strs_has(list, text))
+		strs_add(a, list, text);
+}
+
+void refuse(struct findings *f, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	finding_add(f->a, &f->refusals, arena_vprintf(f->a, format, ap));
+	va_end(ap);
+}
+
+void note(struct findings *f, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	finding_add(f->a, &f->notes, arena_vprintf(f->a, format, ap));
+	va_end(ap);
+}
+
+const char *short_hash(struct arena *a, struct str bytes)
+{
+	return arena_cstr(a, str_head(sha256_hex(a, bytes), 16));
+}
+
+/* --- reading a spec --- */
+
+const char *spec_key(const struct json *spec)
+{
+	return json_text(spec, json_has(spec, SPEC_KEY) ? SPEC_KEY : "Name");
+}
+
+bool spec_is_job(const struct json *spec)
+{
+	return json_at(spec, "Mode/ReplicatedJob") || json_at(spec, "Mode/GlobalJob");
+}
+
+bool spec_runs_once(const struct json *spec)
+{
+	return spec_is_job(spec) && !json_has(spec, "Labels/triton.schedule") &&
+	       !json_has(spec, CONTAINER "Labels/triton.schedule");
+}
+
+bool spec_depends_on(const struct json *spec, const char *name)
+{
+	return str_lists(str_of(json_text(spec, SPEC_AFTER)), ',', str_of(name));
+}
+
+struct strs spec_hosts(struct arena *a, const struct json *spec)
+{
+	struct strs hosts = { 0 };
+
+	JSON_EACH (label, json_at(spec, "Labels")) {
+		if (!str_starts(str_of(label->name), STR("triton.http.")) ||
+		    !str_ends(str_of(label->name), STR(".host")))
+			continue;
+		for (const char *at = label->text; *(at += strspn(at, ", \r\n"));) {
+			size_t n = strcspn(at, ", \r\n");
+
+			strs_add(a, &hosts, arena_str(a, str_make(at, n)));
+			at += n;
+		}
+	}
+	return hosts;
+}
+
+bool mount_holds_data(const struct json *mount)
+{
+	struct str source = str_of(json_text(mount, "Source"));
+
+	return source.n && !json_has(mount, "ReadOnly") && !json_is(mount, "Type", "image") &&
+	       !str_starts(source, STR("/dev/")) && !str_ends(source, STR("/run/docker.sock")) &&
+	       !str_lists(STR("/etc/localtime /etc/timezone"), ' ', source);
+}
+
+const char *spec_writes(const struct json *spec)
+{
+	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
+		if (mount_holds_data(mount))
+			return json_text(mount, "Target");
+	return NULL;
+}
+
+bool spec_publishes(const struct json *spec, const struct json *port)
+{
+	JSON_EACH (own, json_at(spec, "EndpointSpec/Ports"))
+		if (json_has(own, "PublishedPort") &&
+		    json_is(own, "PublishedPort", json_text(port, "PublishedPort")) &&
+		    json_is(own, "Protocol", json_text(port, "Protocol")))
+			return true;
+	return false;
+}
+
+/* --- making a release --- */
+
+/* Compose allows dots, which the names of tasks need for themselves. */
+static const char *service_name(struct arena *a, const struct project *p, const char *key)
+{
+	char *name = arena_cstr(a, arena_printf(a, "%s_%s", p->name, key));
+
+	for (char *dot = name; (dot = strchr(dot, '.'));)
+		*dot = '-';
+	return name;
+}
+
+static void translate(struct translation *t)
+{
+	struct strs after = { 0 };
+
+	t->spec = json_make(t->a, "{'Name':'%s'}", t->name);
+	SPEC_PUT(t, "Labels/" STACK_LABEL, "'%s'", t->project->name);
+	SPEC_PUT(t, CONTAINER "Labels/" STACK_LABEL, "'%s'", t->project->name);
+	SPEC_PUT(t, SPEC_KEY, "'%s'", t->key);
+	JSON_EACH (on, json_at(t->from, "depends_on"))
+		strs_add(t->a, &after, str_of(service_name(t->a, t->project, on->name)));
+	if (after.n)
+		SPEC_PUT(t, SPEC_AFTER, "'%s'", arena_cstr(t->a, strs_join(t->a, &after, ',')));
+	translate_container(t);
+	translate_mode(t);
+	translate_mounts(t);
+	translate_networks(t);
+	translate_ports(t);
+	translate_policies(t);
+}
+
+/* Adds the containers of those that wait for the job, also through other jobs. */
+static void waiters_collect(struct arena *a, const struct json *release, const char *job,
+                            struct json *waiters)
+{
+	JSON_EACH (spec, release) {
+		if (!spec_depends_on(spec, job) || json_member(waiters, spec->name))
+			continue;
+		json_set(a, waiters, spec->name, json_at(spec, "TaskTemplate"));
+		if (spec_runs_once(spec))
+			waiters_collect(a, release, spec->name, waiters);
+	}
+}
+
+/* With this label a migration changes, and so runs, exactly when one of its waiters changes. The
+ * repeat of an interrupted deploy finds it done. */
+static void job_tie(struct arena *a, const struct json *release, struct json *job)
+{
+	struct json *waiters = json_make(a, "{}");
+
+	waiters_collect(a, release, job->name, waiters);
+	if (waiters->first)
+		json_put(a, job, SPEC_PREPARES,
+		         json_string(a, short_hash(a, json_print(a, waiters))));
+}
+
+static void clashes_refuse(const struct json *release, const struct translation *t)
+{
+	JSON_EACH (other, release) {
+		if (strcmp(other->name, t->name) == 0)
+			refuse(t->findings, "%s and %s would both be called %s; rename one",
+			       spec_key(other), t->key, t->name);
+		JSON_EACH (port, json_at(t->spec, "EndpointSpec/Ports"))
+			if (spec_publishes(other, port) && !json_is(port, "PublishMode", "host"))
+				refuse(t->findings, "%s and %s both publish port %s; change one",
+				       spec_key(other), t->key, json_text(port, "PublishedPort"));
+	}
+}
+
+struct json *release_make(const struct project *p, const struct stack *s, struct findings *f)
+{
+	struct json *release = json_make(f->a, "{}"), *hosts = hosts_resolve(p, s, f);
+
+	keys_review(p->compose, f);
+	JSON_EACH (service, json_at(p->compose, "services")) {
+		const char *name = service_name(f->a, p, service->name);
+		struct translation t = {
+			.a = f->a,
+			.project = p,
+			.stack = s,
+			.findings = f,
+			.key = service->name,
+			.name = name,
+			.from = service,
+			.image = json_member(p->images, service->name),
+			.present = json_at(json_member(s->services, name), "Spec"),
+			.hosts = hosts,
+		};
+
+		translate(&t);
+		clashes_refuse(release, &t);
+		json_set(f->a, release, name, t.spec);
+	}
+	if (!release->first)
+		refuse(f,
+		       "the file has no service to deploy; choose a profile with --profile, or "
+		       "remove the stack with `docker stack rm %s`",
+		       p->name);
+	JSON_EACH (spec, release)
+		if (spec_runs_once(spec))
+			job_tie(f->a, release, spec);
+	return release;
+}
+
+struct json *release_of_stack(struct arena *a, const struct stack *s)
+{
+	struct json *release = json_make(a, "{}");
+
+	JSON_EACH (service, s->services)
+		json_set(a, release, service->name, json_at(service, "Spec"));
+	return release;
+}

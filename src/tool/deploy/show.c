@@ -1,0 +1,282 @@
+/* What a deploy prints. */
+#include "tool/deploy/deploy.h"
+
+#include "base/clock.h"
+#include "model/binds.h"
+#include "model/door.h"
+
+#include <arpa/inet.h>
+#include <sys/param.h>
+
+#define LOG_MAX        (64 << 20)
+#define FRAME_HEAD     8
+#define CERTIFICATE_MS 30000
+#define POLL_MS        250
+
+void deploy_say(const struct deploy *d, const char *format, ...)
+{
+	FILE *to = d->admin.json ? stderr : stdout;
+	auto_arena a = ARENA_INIT;
+	va_list ap;
+
+	va_start(ap, format);
+	fprintf(to, "%s\n", table_clean(&a, arena_vprintf(&a, format, ap)).p);
+	va_end(ap);
+	fflush(to);
+}
+
+const char *words_join(struct arena *a, struct strs words)
+{
+	auto_buf b = BUF_INIT(SIZE_MAX);
+
+	for (size_t i = 0; i < words.n; i++)
+		buf_printf(&b, "%s%.*s", i ? ", " : "", STR_ARG(words.v[i]));
+	return arena_cstr(a, buf_as_str(&b));
+}
+
+void show_refusals(struct deploy *d)
+{
+	fprintf(stderr, "%s cannot be deployed:\n", d->project.name);
+	for (size_t i = 0; i < d->findings.refusals.n; i++)
+		fprintf(stderr, "  %s\n", table_clean(d->a, d->findings.refusals.v[i]).p);
+}
+
+/* --- the plan --- */
+
+static const char *effect_of(struct deploy *d, const struct step *step)
+{
+	const struct json *spec = step->spec;
+
+	if (step->action == ACTION_REMOVE)
+		return "its volumes stay";
+	if (!step->present &&
+	    json_find(d->stack.containers, "Labels/" COMPOSE_SERVICE, spec_key(spec)))
+		return "takes over from `docker compose`, with a pause";
+	if (step->action != ACTION_UPDATE || spec_is_job(spec))
+		return "";
+	if (step->in_the_way)
+		return "pauses, since it is created anew";
+	if (!step->replaces_tasks || json_is(spec, "UpdateConfig/Order", "start-first") ||
+	    json_int(spec, "Mode/Replicated/Replicas") >
+	            (json_int(spec, "UpdateConfig/Parallelism") ?: INT64_MAX))
+		return "no pause";
+	return spec_writes(spec)
+	               ? arena_printf(d->a, "pauses, since it writes to %s", spec_writes(spec)).p
+	               : "pauses, since it stops first";
+}
+
+static struct strs public_of(struct arena *a, const struct plan *plan)
+{
+	struct strs all = { 0 };
+
+	for (size_t i = 0; i < plan->steps.n; i++) {
+		const struct json *spec =
+			plan->steps.v[i].action == ACTION_REMOVE ? NULL : plan->steps.v[i].spec;
+		struct strs hosts = spec_hosts(a, spec);
+
+		for (size_t k = 0; k < hosts.n; k++)
+			strs_add(a, &all,
+			         arena_printf(a, "https://%s (%s)", hosts.v[k].p, spec_key(spec)));
+		JSON_EACH (port, json_at(spec, "EndpointSpec/Ports"))
+			strs_add(a, &all,
+			         arena_printf(a, "port %s/%s (%s:%s)",
+			                      json_has(port, "PublishedPort")
+			                              ? json_text(port, "PublishedPort")
+			                              : "ANY",
+			                      json_text(port, "Protocol"), spec_key(spec),
+			                      json_text(port, "TargetPort")));
+		if (json_find(json_at(spec, "TaskTemplate/Networks"), "Target", "host"))
+			strs_add(a, &all, arena_printf(a, "every port of %s", spec_key(spec)));
+	}
+	return all;
+}
+
+void show_plan(struct deploy *d, const struct plan *plan)
+{
+	struct strs reached = public_of(d->a, plan);
+	int width = 0;
+
+	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name, d->admin.as,
+	           d->rollback ? "the deploy before" : words_join(d->a, d->files_read));
+	for (size_t i = 0; i < plan->steps.n; i++)
+		width = MAX(width, (int)strlen(spec_key(plan->steps.v[i].spec)));
+	for (size_t i = 0; i < plan->steps.n; i++) {
+		const struct step *step = &plan->steps.v[i];
+		const char *effect = effect_of(d, step);
+		struct str line =
+			arena_printf(d->a, "%-*s  %-7s  %s%s%s", width, spec_key(step->spec),
+		                     action_name(step->action), words_join(d->a, step->changes),
+		                     step->changes.n && *effect ? "; " : "", effect);
+
+		deploy_say(d, "  %.*s", STR_ARG(str_trim(line)));
+	}
+	if (plan->snapshots.n)
+		deploy_say(d, "Snapshots first: %s", words_join(d->a, plan->snapshots));
+	if (reached.n)
+		deploy_say(d, "Open to the world: %s", words_join(d->a, reached));
+	for (size_t i = 0; i < d->findings.notes.n; i++)
+		deploy_say(d, "Note: %s", d->findings.notes.v[i].p);
+}
+
+/* --- logs --- */
+
+/* Without a terminal, each piece has a head that ends with its length. */
+static struct str unframed(struct arena *a, struct str stream)
+{
+	auto_buf b = BUF_INIT(LOG_MAX);
+	uint32_t length;
+
+	while (stream.n >= FRAME_HEAD && !stream.p[1]) {
+		memcpy(&length, stream.p + FRAME_HEAD - sizeof length, sizeof length);
+		stream = str_drop(stream, FRAME_HEAD);
+		buf_str(&b, str_head(stream, ntohl(length)));
+		stream = str_drop(stream, ntohl(length));
+	}
+	buf_str(&b, stream);
+	for (size_t i = 0; i < b.n; i++)
+		if (b.p[i] == '\t' || b.p[i] == '\r')
+			b.p[i] = ' ';
+	return arena_str(a, buf_as_str(&b));
+}
+
+void show_log(struct deploy *d, const char *key, const struct json *task, const char *tail,
+              size_t *shown)
+{
+	auto_arena a = ARENA_INIT;
+	struct str target = arena_printf(&a, "/tasks/%s/logs?stdout=1&stderr=1&tail=%s",
+	                                 json_text(task, "ID"), tail);
+	struct str text, line;
+	struct err e;
+
+	if (!task)
+		return;
+	if (admin_open(&d->admin, "GET", target, STR_NONE, &e) ||
+	    http_body(&d->admin.http, &a, LOG_MAX, &text, &e)) {
+		http_client_release(&d->admin.http);
+		deploy_say(d, "%s: its output cannot be read: %s", key, e.msg);
+		return;
+	}
+	text = unframed(&a, text);
+	for (size_t n = 0; text.n && str_next(&text, '\n', &line); n++) {
+		if (n < *shown)
+			continue;
+		deploy_say(d, "  %s | %.*s", key, STR_ARG(line));
+		++*shown;
+	}
+}
+
+/* --- the end --- */
+
+/* The tree holds the files of the account's other projects too, so it is not to be restored. */
+void show_snapshots(struct deploy *d)
+{
+	struct str volume, name;
+
+	if (d->snapshots.n)
+		deploy_say(d, "Data is not rolled back. To get it as it was before this deploy, "
+		              "without later writes:");
+	for (size_t i = 0; i < d->snapshots.n; i++) {
+		str_cut(d->snapshots.v[i], '@', &volume, &name);
+		if (str_is(volume, BIND_TREE))
+			deploy_say(d, "  triton volume get %s %s >files.tar", d->snapshots.v[i].p,
+			           tree_live_path(d, "."));
+		else
+			deploy_say(d, "  triton volume restore %.*s %s", STR_ARG(volume), name.p);
+	}
+}
+
+/* The address should work once it is shown. A CA that is slow or refuses fails no deploy. */
+static void certificate_await(struct deploy *d, const char *host, int64_t until_ms)
+{
+	for (bool first = true;; first = false) {
+		auto_arena a = ARENA_INIT;
+		struct err ignored;
+		const struct json *door = deploy_get(d, &a, STR("/triton/v1/door"), &ignored);
+		const struct json *route = json_find(json_at(door, "routes"), "name", host);
+		const char *problem =
+			json_is(route, "problem", DOOR_NOT_YET) ? "" : json_text(route, "problem");
+
+		if (!json_has(door, "enabled") || !route || json_has(route, "expires") ||
+		    json_has(route, "secret"))
+			return;
+		if (*problem || clock_mono_ms() > until_ms) {
+			deploy_say(d, "%s has no certificate yet; see `triton door status`%s%s",
+			           host, *problem ? ": " : "", problem);
+			return;
+		}
+		if (first)
+			deploy_say(d, "Waiting for the certificate of %s", host);
+		clock_sleep_ms(POLL_MS);
+	}
+}
+
+/* The address of a pool comes first among a service's own, and is the only one without a subnet. */
+static struct str port_address(struct deploy *d, const struct json *service,
+                               const struct json *port)
+{
+	struct str own =
+		str_of(json_text(json_first(json_at(service, "Endpoint/VirtualIPs")), "Addr"));
+	struct str host = str_ends(own, STR("/32")) ? str_head(own, own.n - strlen("/32"))
+	                                            : d->admin.http.host;
+	struct str both = url_authority(d->a, host, (uint16_t)json_int(port, "PublishedPort"), 0);
+
+	return arena_printf(d->a, "%.*s%s", STR_ARG(both),
+	                    json_is(port, "Protocol", "udp") ? "/udp" : "");
+}
+
+struct strs show_addresses(struct deploy *d)
+{
+	int64_t until_ms = clock_mono_ms() + (d->lock.token ? CERTIFICATE_MS : -1);
+	struct strs all = { 0 };
+
+	JSON_EACH (service, d->stack.services) {
+		struct strs hosts = spec_hosts(d->a, json_at(service, "Spec"));
+
+		for (size_t i = 0; i < hosts.n; i++) {
+			struct str url = arena_printf(d->a, "https://%s", hosts.v[i].p);
+
+			if (strs_has(&all, url))
+				continue;
+			certificate_await(d, hosts.v[i].p, until_ms);
+			strs_add(d->a, &all, url);
+		}
+	}
+	JSON_EACH (service, d->stack.services)
+		JSON_EACH (port, json_at(service, "Endpoint/Ports"))
+			strs_add(d->a, &all, port_address(d, service, port));
+	if (all.n)
+		deploy_say(d, "%s is at %s", d->project.name, words_join(d->a, all));
+	else
+		deploy_say(
+			d,
+			"%s is deployed, with no public address; --host NAME=SERVICE gives it one",
+			d->project.name);
+	return all;
+}
+
+void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
+               struct strs addresses, const char *error)
+{
+	struct arena *a = d->a;
+	struct json *all = json_make(
+		a,
+		"{'project':'%s','outcome':'%s','error':'%s','files':%s,'refusals':%s,'notes':%s,"
+		"'public':%s,'snapshots':%s,'addresses':%s,'services':[]}",
+		d->project.name ?: "", outcome, error, json_strings(a, d->files_read).p,
+		json_strings(a, d->findings.refusals).p, json_strings(a, d->findings.notes).p,
+		json_strings(a, public_of(a, plan)).p,
+		json_strings(a, d->dry_run ? plan->snapshots : d->snapshots).p,
+		json_strings(a, addresses).p);
+
+	for (size_t i = 0; i < plan->steps.n; i++) {
+		const struct step *step = &plan->steps.v[i];
+
+		json_append(a, all, "services",
+		            json_make(a,
+		                      "{'name':'%s','service':'%s','action':'%s','changes':%s,'"
+		                      "effect':'%s'}",
+		                      spec_key(step->spec), step->name.p, action_name(step->action),
+		                      json_strings(a, step->changes).p, effect_of(d, step)));
+	}
+	admin_puts(json_print(a, all));
+}

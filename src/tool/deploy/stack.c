@@ -1,0 +1,188 @@
+/* Requests, and what they find of the stack. */
+#include "tool/deploy/deploy.h"
+
+#include "base/clock.h"
+
+#include <errno.h>
+
+#define ANSWER_MAX (128 << 20)
+#define OUTAGE_MS  60000
+#define RETRY_MS   500
+#define CHANGE_MS  900000 /* a change may copy an image, or wait for a task to stop */
+
+static struct json *request(struct admin *c, struct arena *a, const char *method, struct str target,
+                            struct str body, struct err *e)
+{
+	struct str answer;
+
+	if (admin_open(c, method, target, body, e) ||
+	    http_body(&c->http, a, ANSWER_MAX, &answer, e))
+		return NULL;
+	return json_parse(a, answer.n ? answer : STR("null"), e);
+}
+
+struct json *deploy_get(struct deploy *d, struct arena *a, struct str target, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + OUTAGE_MS;
+	struct json *answer;
+
+	while (!(answer = request(&d->admin, a, "GET", target, STR_NONE, e))) {
+		if (e->code == EIO || !d->connected || clock_mono_ms() > until_ms)
+			return NULL;
+		http_client_release(&d->admin.http);
+		clock_sleep_ms(RETRY_MS);
+	}
+	d->connected = true;
+	return answer;
+}
+
+struct json *deploy_send(struct deploy *d, const char *method, struct str target,
+                         const struct json *body, struct err *e)
+{
+	struct json *answer;
+
+	d->admin.http.stall_ms = CHANGE_MS;
+	answer = request(&d->admin, d->a, method, target, body ? json_print(d->a, body) : STR_NONE,
+	                 e);
+	d->admin.http.stall_ms = 0;
+	return answer;
+}
+
+struct str target_filtered(struct arena *a, const char *path, struct str filters)
+{
+	auto_buf b = BUF_INIT(SIZE_MAX);
+
+	buf_printf(&b, "%s%cfilters=", path, strchr(path, '?') ? '&' : '?');
+	http_escape(&b, filters);
+	return arena_str(a, buf_as_str(&b));
+}
+
+static struct json *list_own(struct deploy *d, struct arena *a, const char *path, const char *more,
+                             struct err *e)
+{
+	struct str filters =
+		json_format(a, "{'label':['" STACK_LABEL "=%s']%s}", d->project.name, more);
+
+	return deploy_get(d, a, target_filtered(a, path, filters), e);
+}
+
+static void networks_name(struct arena *a, const struct json *networks, struct json *spec)
+{
+	JSON_EACH (on, json_at(spec, "TaskTemplate/Networks")) {
+		const struct json *network = json_find(networks, "Id", json_text(on, "Target"));
+
+		if (network)
+			json_set(a, on, "Target", json_at(network, "Name"));
+	}
+}
+
+/* The progress is read first, so the tasks are never older than the verdict on them. */
+struct json *stack_read_services(struct deploy *d, struct arena *a, struct err *e)
+{
+	struct json *services = json_make(a, "{}"), *progress, *list, *tasks;
+
+	if (!(progress = deploy_get(d, a, STR("/triton/v1/services"), e)) ||
+	    !(list = list_own(d, a, "/services?status=1", "", e)) ||
+	    !(tasks = list_own(d, a, "/tasks", json_format(a, ",'_up-to-date':['true']").p, e)))
+		return NULL;
+	JSON_EACH (listed, list) {
+		struct json *service =
+			json_set(a, services, json_text(listed, "Spec/Name"), listed);
+
+		networks_name(a, d->stack.networks, json_at(service, "Spec"));
+		json_set(a, service, "Progress", json_find(progress, "name", service->name));
+		JSON_EACH (task, tasks)
+			if (json_is(task, "ServiceID", json_text(service, "ID")) &&
+			    json_alike(json_at(task, "JobIteration"),
+			               json_at(service, "JobStatus/JobIteration")))
+				json_append(a, service, "Tasks", task);
+	}
+	return services;
+}
+
+int stack_read(struct deploy *d, struct err *e)
+{
+	struct str of_compose = json_format(
+		d->a, "{'label':['" COMPOSE_PROJECT "=%s','com.docker.compose.oneoff=False']}",
+		d->project.name);
+	struct stack *s = &d->stack;
+	struct json *volumes;
+
+	if (!(s->networks = deploy_get(d, d->a, STR("/networks"), e)) ||
+	    !(volumes = deploy_get(d, d->a, STR("/volumes"), e)) ||
+	    !(s->secrets = list_own(d, d->a, "/secrets", "", e)) ||
+	    !(s->configs = list_own(d, d->a, "/configs", "", e)) ||
+	    !(s->containers = deploy_get(
+		      d, d->a, target_filtered(d->a, "/containers/json?all=1", of_compose), e)) ||
+	    !(s->services = stack_read_services(d, d->a, e)))
+		return -1;
+	s->volumes = json_at(volumes, "Volumes");
+	return 0;
+}
+
+/* --- asking the data center what it would refuse --- */
+
+static bool port_is_ours(const struct stack *s, const struct json *port)
+{
+	JSON_EACH (service, s->services)
+		if (spec_publishes(json_at(service, "Spec"), port))
+			return true;
+	JSON_EACH (container, s->containers)
+		if (!json_is(container, "State", "running") ||
+		    json_find(json_at(container, "Ports"), "PublicPort",
+		              json_text(port, "PublishedPort")))
+			return true; /* a stopped one does not show the ports that it holds */
+	return false;
+}
+
+/* Leaves out the mounts that the deploy has yet to make, and the ports that it will free. */
+static struct json *checkable(struct deploy *d, const struct json *spec)
+{
+	struct json *copy = json_copy(d->a, spec);
+
+	json_put(d->a, copy, CONTAINER "Mounts", NULL);
+	json_put(d->a, copy, "EndpointSpec/Ports", NULL);
+	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
+		if (json_is(mount, "Type", "bind")
+		            ? d->rollback || json_has(mount, "BindOptions/CreateMountpoint")
+		            : !strchr(json_text(mount, "Source"), '{'))
+			json_append(d->a, copy, CONTAINER "Mounts", mount);
+	JSON_EACH (port, json_at(spec, "EndpointSpec/Ports"))
+		if (!port_is_ours(&d->stack, port))
+			json_append(d->a, copy, "EndpointSpec/Ports", port);
+	return copy;
+}
+
+/* The data center's remedies are for the docker command; for two refusals a deploy has its own. */
+static void refusal_add(struct deploy *d, const char *key, const char *why)
+{
+	if (strstr(why, "the door has it"))
+		refuse(&d->findings,
+		       "%s: the door has the ports 80 and 443; serve the site with --host NAME=%s",
+		       key, key);
+	else if (strstr(why, "--network=host"))
+		refuse(&d->findings,
+		       "%s: network_mode host is only for an operator's account; use `ports` "
+		       "instead",
+		       key);
+	else
+		refuse(&d->findings, "%s: %s", key, why);
+}
+
+int release_check(struct deploy *d, const struct json *release, struct err *e)
+{
+	JSON_EACH (spec, release) {
+		const struct json *verdict = deploy_send(
+			d, "POST", STR("/triton/v1/services/check"), checkable(d, spec), e);
+
+		if (!verdict && e->code != EIO)
+			return -1;
+		if (!verdict)
+			refusal_add(d, spec_key(spec), e->msg);
+		JSON_EACH (why, json_at(verdict, "refusals"))
+			refusal_add(d, spec_key(spec), why->text);
+		JSON_EACH (warning, json_at(verdict, "warnings"))
+			note(&d->findings, "%s: %s", spec_key(spec), warning->text);
+	}
+	return 0;
+}

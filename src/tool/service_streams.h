@@ -1,0 +1,19 @@
+/* `triton service exec` and `logs`. They find the tasks, and the docker command carries the
+ * streams. Both return its exit status, or -1. */
+#ifndef TOOL_SERVICE_STREAMS_H
+#define TOOL_SERVICE_STREAMS_H
+
+#include "tool/admin.h"
+
+struct stream_flags {
+	bool interactive, tty, follow;
+	const char *tail, *since;
+};
+
+/* Becomes the docker command. `word` has the service and then the command. */
+int service_exec_in_task(struct admin *c, const struct stream_flags *flags, int words, char **word,
+                         struct err *e);
+int service_show_logs(struct admin *c, const struct stream_flags *flags, const char *name,
+                      struct err *e);
+
+#endif

@@ -1,0 +1,62 @@
+# shellcheck shell=bash
+# `triton deploy`, beside `docker compose up -d --build --wait` on dockerd. Read by test/bench/run.
+
+DEPLOY_PORT=18089
+
+deploy_project() {
+	mkdir -p "$E2E/site/app"
+	printf 'FROM busybox\nCOPY index.html /www/\n' >"$E2E/site/app/Dockerfile"
+	echo first >"$E2E/site/app/index.html"
+	cat >"$E2E/site/compose.yaml" <<-END
+		services:
+		  web: {build: app, init: true, command: httpd -f -h /www, ports: ["$DEPLOY_PORT:80"], depends_on: [db]}
+		  worker: {build: app, init: true, command: sleep 10000, depends_on: [db]}
+		  db: {image: busybox, init: true, command: sleep 10000, volumes: [data:/data]}
+		volumes: {data: }
+	END
+}
+
+deploy_on() { # HOST
+	if [ "$1" = ours ]; then
+		as me "$TRITON" deploy --yes -f "$E2E/site/compose.yaml"
+	else
+		peer compose -f "$E2E/site/compose.yaml" up -d --build --wait
+	fi >"$E2E/deploy.log" 2>&1 || { tail "$E2E/deploy.log" && return 1; }
+}
+
+deploy_answer_await() { # HOST TEXT
+	local place=inside until=$((SECONDS + 60))
+	[ "$1" = ours ] || place=in_peer
+	until [ "$($place curl -s -m 1 --noproxy '*' http://127.0.0.1:$DEPLOY_PORT/)" = "$2" ]; do
+		((SECONDS < until)) || return 1
+		sleep 0.02
+	done
+}
+
+deploy_timed() { # FIGURE FUNCTION HOST [ARGUMENT]
+	local began=${EPOCHREALTIME/./}
+	"${@:2}" && echo "$1 $3 $((${EPOCHREALTIME/./} - began)) " >>"$E2E/cli"
+}
+
+# Compose 5 refuses to build with this buildx, which has no version number.
+part_deploy() {
+	local plugins=("$E2E/docker/cli-plugins" "$HOME/.docker/cli-plugins") dir host round figure
+	buildx_install || return 1
+	for dir in "${plugins[@]}"; do ln -sf "$ROOT/build/cache/compose2/bin/docker-compose" "$dir"; done
+	deploy_project
+	deploy_on ours && deploy_on peer || return 1
+	rm -f "$E2E/cli"
+	for ((round = 0; round < ${ROUNDS:-7}; round++)); do
+		echo $round >"$E2E/site/app/index.html"
+		for host in ours peer; do
+			deploy_timed deploy-answer deploy_answer_await $host $round &
+			deploy_timed deploy-end deploy_on $host
+			wait $!
+			deploy_timed deploy-same deploy_on $host
+		done
+	done
+	for figure in same answer end; do cli_put deploy-$figure "ours peer"; done
+	{ ours stack rm site && peer compose -p site down -v; } >/dev/null 2>&1
+	rm "${plugins[@]/%//docker-compose}"
+	buildx_remove
+}

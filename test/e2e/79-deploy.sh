@@ -1,0 +1,275 @@
+# shellcheck shell=bash disable=SC2154,SC2016,SC2164
+# `triton deploy`, and `triton service exec` and `logs`. The story is test/cluster/39-deploy.sh.
+. test/e2e/lib/deploy.sh
+
+versions() { docker service ls -q | xargs docker service inspect -f '{{.Spec.Name}} {{.Version.Index}}' | sort; }
+
+# limit test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop 150
+test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
+	local before look='cat /built /app.conf /run/secrets/key /static/* /state/* /shared/*; echo $WORD'
+	folder_begin site
+	compose_file <<-'END'
+		services:
+		  web:
+		    <<: *idle
+		    image: site
+		    build: image
+		    environment: [WORD]
+		    secrets: [key]
+		    volumes: [./app.conf:/app.conf, static:/static:ro, ./state:/state, ../shared:/shared:ro]
+		  other: *idle
+		volumes: {static: {driver: local, driver_opts: {type: none, o: bind, device: ./static}}}
+		secrets: {key: {environment: KEY}}
+	END
+	mkdir image static state ../shared
+	printf 'FROM busybox\nCOPY built /\nVOLUME /db\n' >image/Dockerfile
+	version_write() {
+		echo "$1" | tee image/built app.conf static/page state/{counter,page} ../shared/page >/dev/null
+		printf 'WORD=word%s\nKEY="key%s\\n"\n' "$1" "$1" >.env
+	}
+	version_write 1
+	echo old >state/removed
+	echo seed >state/app.db
+	refused "add --yes" setsid -w "$TRITON" deploy
+	exits 0 deploy
+	has "$out" "./app.conf becomes read-only"
+	is "$(in_service web "$look" | xargs)" "1 1 key1 1 seed 1 1 old 1 word1"
+	in_service web 'echo live | tee /state/counter /state/upload /db/row'
+	refused "no earlier deploy" deploy --rollback
+
+	mkdir "$TMP/colleague" && cp -r . "$TMP/colleague/site" && cp -r ../shared "$TMP/colleague"
+	cd "$TMP/colleague/site"
+	before=$(versions)
+	is "$(deploy --json | jq -r .outcome)" unchanged
+	is "$(versions)" "$before"
+
+	version_write 2
+	rm state/removed
+	echo development | tee state/app.db state/app.db-wal
+	exits 0 deploy
+	has "$out" "other  unchanged*web    update   new image, files, WORD, *pauses, since it writes to /state"
+	has "$out" "Keeping /deploy/site/files/state/counter"
+	has_not "$out" word2
+	is "$(in_service web "$look; cat /db/row" | xargs)" "2 2 key2 2 seed live 2 live 2 word2 live"
+	has "$("$TRITON" volume snapshots)" "site_web_*before-deploy."
+
+	(cd / && "$ROOT/build/client/triton-linux" deploy --yes --rollback -p site)
+	is "$(in_service site_web "$look" | xargs)" "1 1 key1 1 seed live 1 old live 1 word1"
+
+	version_write 3
+	deploy --no-snapshot
+	is "$(docker secret ls -q | wc -l) $(docker images -q site-web | wc -l)" "2 2"
+	is "$("$TRITON" bind list --json /deploy/site/versions | jq '[.[].files] | add')" 9
+	docker stack rm site
+	is "$(docker secret ls -q; docker config ls -q)" ""
+}
+
+# limit test_a_failure_takes_the_whole_stack_back 150
+test_a_failure_takes_the_whole_stack_back() {
+	folder_begin back
+	compose_file <<-'END'
+		services:
+		  db: {<<: *idle, environment: [V], volumes: [data:/data]}
+		  migrate:
+		    image: busybox
+		    command: sh -c 'echo >>/data/runs; echo migrating; exit ${MIGRATION:-0}'
+		    volumes: [data:/data]
+		    depends_on: [db]
+		  web:
+		    <<: *idle
+		    command: sh /code/start
+		    volumes: [./code:/code]
+		    deploy: {update_config: {monitor: 2s}}
+		    depends_on: {migrate: {condition: service_completed_successfully}}
+		  once: {image: busybox, command: echo prepared}
+		  extra: {<<: *idle, profiles: [extra]}
+		volumes: {data: }
+	END
+	mkdir code && echo 'sleep 1000' >code/start
+	docker volume create back_data # it has no files for a snapshot
+	V=1 MIGRATION=3 exits 1 deploy
+	has "$out" "migrate | migrating*non-zero exit (3)*A first deploy stays"
+	V=1 deploy
+	is "$(V=1 planned)" "db unchanged, migrate unchanged, once unchanged, web unchanged"
+
+	echo 'echo out of order; exit 7' >code/start
+	V=2 exits 1 deploy --profile extra
+	has "$out" "web | out of order*triton volume restore back_data before-deploy.*back is back at"
+	is "$(in_service db 'echo $V; wc -l </data/runs' | xargs)" "1 3"
+	is "$(in_service web 'cat /code/start')" "sleep 1000"
+	"$TRITON" service wait back_web
+	echo 'sleep 1000' >code/start
+	is "$(V=1 planned)" "db unchanged, migrate unchanged, once unchanged, web unchanged"
+
+	has "$("$TRITON" service logs back)" "back_once.1*prepared*back_web.1*out of order"
+	exits 5 in_service db 'exit 5'
+	is "$(echo in | "$TRITON" service exec -i db -- cat)" in
+	refused "back is a stack; name one of back_db" in_service back true
+	refused "no task of back_once runs" in_service once true
+	refused "no service or stack nobody" "$TRITON" service logs nobody
+}
+
+test_a_second_deploy_is_refused_and_a_repeat_finishes_the_first() {
+	local first logs
+	folder_begin twice compose2
+	compose_file <<-'END'
+		services:
+		  migrate:
+		    image: busybox
+		    command: sh -c 'echo >>/data/runs; echo begun; until [ -e /data/go ]; do sleep 0.1; done'
+		    volumes: [data:/data]
+		  web:
+		    <<: *idle
+		    volumes: [data:/data]
+		    depends_on: {migrate: {condition: service_completed_successfully}}
+		volumes: {data: }
+	END
+	"$TRITON" deploy --yes >"$TMP/first" 2>&1 &
+	first=$!
+	wait_for 30 grep -q 'migrate | begun' "$TMP/first"
+	"$TRITON" service logs -f twice >"$TMP/logs" &
+	logs=$!
+	refused "another deploy of twice is under way" deploy
+	wait_for 10 grep -q begun "$TMP/logs"
+	kill $logs
+	kill -KILL $first
+	docker run --rm -v twice_data:/data busybox touch /data/go
+	deploy
+	is "$(in_service web 'wc -l </data/runs')" 1
+}
+
+test_a_version_that_does_not_listen_gives_way_to_one_whose_deploy_was_interrupted() {
+	folder_begin deaf
+	compose_file <<-'END'
+		services:
+		  web:
+		    <<: *idle
+		    command: httpd -f -p ${PORT}
+		    ports: ["18083:80"]
+		    deploy: {update_config: {monitor: 2s, order: stop-first}}
+	END
+	PORT=80 "$TRITON" deploy --yes &
+	wait_for 30 docker service inspect deaf_web
+	kill $! || true
+	"$TRITON" service wait deaf
+	PORT=81 exits 1 deploy --timeout 5s
+	has "$out" "nothing listens on its port*deaf is back at the version before"
+	is "$(PORT=80 planned)" "web unchanged"
+}
+
+test_all_refusals_come_at_once_and_change_nothing() {
+	local reason
+	folder_begin bad
+	docker run -d -p 18079:80 busybox sleep 1000
+	compose_file <<-'END'
+		services:
+		  a: {<<: *idle, privileged: true, cap_add: [NET_ADMIN], ports: ["18079:80"], secrets: [lost, key]}
+		  b: {<<: *idle, network_mode: "service:a", labels: {triton.scale.mx: 2}, volumes: [old:/old]}
+		  c: {build: nowhere}
+		volumes: {old: {external: true}}
+		secrets: {lost: {file: lost.txt}, key: {external: true}}
+	END
+	exits 1 deploy --host shop.example.com=c --host x.example.com=nobody --host nonsense
+	for reason in "a.privileged*docker compose up" "triton account allow me net-admin" \
+		"port 18079/tcp is already in use" "cannot read $PWD/lost.txt" "docker secret create key" \
+		"network_mode service:a" "triton.scale.max" "docker volume create old" "nowhere/Dockerfile" \
+		"triton account domain add me" "service nobody, which the file lacks" "write NAME=SERVICE"; do
+		has "$out" "$reason"
+	done
+	is "$(docker service ls -q; docker config ls -q; docker network ls -qf name=bad)" ""
+
+	echo 'services: [' >compose.yaml
+	refused "Compose cannot read the project" deploy
+	refused "needs the docker command with Compose 2.20" env PATH=/nowhere "$TRITON" deploy
+	exits 2 deploy compose.yaml
+}
+
+# limit test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data 120
+test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
+	local before look='env | sort; id; pwd; hostname; cat /proc/1/cmdline | tr "\0" "|"; ulimit -n
+		cat /conf /inline /run/secrets/* /named/f /anonymous/f /bound/f /settings.json
+		stat -c "%a %u" /scratch; df -k /dev/shm /scratch | awk "{ print \$2 }"; grep far /etc/hosts
+		for name in db database store alias; do wget -qO- $name/name; done'
+	folder_begin taken
+	compose_file <<-'END'
+		services:
+		  app:
+		    <<: *idle
+		    entrypoint: [sh, -c, "sleep 1000; :", "{{.Task.ID}} $$0"]
+		    hostname: app
+		    working_dir: /bin
+		    group_add: [77]
+		    env_file: app.env
+		    environment: {A: "$$HOME $$$$ {{.Node.ID}} {{{ }}", B: "two\nlines \"'\\", C: "", D: }
+		    ulimits: {nofile: 777}
+		    shm_size: 100m
+		    tmpfs: ["/scratch:size=1m,uid=5,mode=750"]
+		    extra_hosts: ["far:192.0.2.7"]
+		    links: [db:database]
+		    ports: ["18080:80", "127.0.0.1:18081:81"]
+		    secrets: [file, empty]
+		    configs: [inline]
+		    healthcheck: {test: "true", interval: 200ms}
+		    volumes: [named:/named, /anonymous, ./bound:/bound, ./app.env:/conf:ro, ./settings.json:/settings.json]
+		  db:
+		    <<: *idle
+		    command: sh -c 'echo db >/name; exec httpd -f -h /'
+		    container_name: store
+		    expose: [80]
+		    networks: {default: {aliases: [alias]}}
+		volumes: {named: }
+		secrets: {file: {file: app.env}, empty: {file: empty}}
+		configs: {inline: {content: "{{ $$1 }}"}}
+	END
+	echo "E='\$2y\$10\$x {{'" >app.env
+	echo '{}' >settings.json
+	touch empty
+	"$TRITON" sync .
+	docker compose up -d --wait
+	docker compose exec -T app sh -c 'echo kept | tee /named/f /anonymous/f /bound/f /settings.json'
+	before=$(docker compose exec -T app sh -c "$look")
+
+	echo 'services: {check: {image: busybox, command: "false", restart: "no", depends_on: [app]}}' >"$TMP/check.yaml"
+	refused "taken is back at the version before" deploy --no-snapshot -f compose.yaml -f "$TMP/check.yaml"
+	is "$(docker compose ps -q | wc -l) $(docker service ls -q)" "2 "
+
+	exits 0 deploy
+	has "$out" "takes over from*Open to the world: port 18080/tcp (app:80)?Note*triton forward taken_app:81"
+	is "$(in_service app "$look")" "$before"
+	is "$(docker compose ps -aq)" ""
+	is "$(planned)" "db unchanged, app unchanged"
+}
+
+test_changes_by_hand_and_renamed_services() {
+	folder_begin names
+	compose_file <<-'END'
+		services:
+		  old: {<<: *idle, command: httpd -f, ports: ["18082:80"], volumes: [./page:/page:ro]}
+	END
+	echo page >page
+	has "$(deploy)" "names is at *:18082"
+	docker service scale -d names_old=2
+	is "$(planned)" "old unchanged"
+	docker service update -d --env-add DEBUG=1 names_old
+	has "$(deploy --dry-run)" "old  update   DEBUG; no pause"
+	sed -i s/old:/new:/ compose.yaml
+	has "$(deploy)" "new  create*old  remove"
+	is "$(docker service ls --format '{{.Name}}')" names_new
+	deploy --rollback
+	is "$(docker service ls --format '{{.Name}} {{.Replicas}}')" "names_old 2/2"
+}
+
+test_sync_names_or_spares_what_a_container_has_changed() {
+	mkdir "$TMP/state" && cd "$TMP/state"
+	echo 1 | tee changed gone plain
+	"$TRITON" sync .
+	docker run --rm -v "$PWD:/s" -w /s busybox sh -c 'echo x | tee changed gone made'
+	echo 22 | tee made plain && rm gone
+	exits 0 "$TRITON" sync --keep-changed --delete .
+	has "$out" "Keeping $PWD/changed*Keeping $PWD/made*Sent 1 file"
+	is "$(docker run --rm -v "$PWD:/s" busybox sh -c 'cat /s/*' | xargs)" "x x x 22"
+	echo 333 >plain
+	exits 0 "$TRITON" sync .
+	has "$out" "Overwriting $PWD/changed*--keep-changed*Overwriting $PWD/made"
+	has_not "$out" plain
+}
