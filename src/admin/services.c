@@ -79,6 +79,7 @@ int admin_service_run(struct req *r, struct err *e)
 	q.create.config.image = in.image.n ? in.image : q.create.config.image;
 	q.create.config.cmd = in.cmd.n ? in.cmd : q.create.config.cmd;
 	q.force += in.image.n != 0; /* It is resolved anew, also under the same name. */
+	q.one_off = true;
 	q.create.config.tty = in.tty;
 	q.create.config.open_stdin = in.open_stdin;
 	q.create.warnings.n = 0; /* The deploy has shown those. */
@@ -86,8 +87,6 @@ int admin_service_run(struct req *r, struct err *e)
 		return -1;
 	put.version = s.version;
 	make_one_off(&r->arena, &put.template.container);
-	if (service_author_keep(r, &s, &put.template.container, &q.create.warnings, e))
-		return -1;
 	if (api_command(r, CMD_SERVICE_RUN, service_put_fields, &put, container_fields, &made, e))
 		return -1;
 	return reply(r, 201, service_stored_fields,

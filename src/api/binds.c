@@ -7,6 +7,7 @@
 #include "base/budget.h"
 #include "base/version.h"
 #include "image/change.h"
+#include "model/author.h"
 #include "model/binds.h"
 #include "model/grant.h"
 #include "model/messages.h"
@@ -336,7 +337,7 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 			                                                  : m->type;
 		uses_tree |= mount_in_tree(m);
 		if (str_is(m->type, "socket")) /* also one from --volumes-from */
-			m->name = who(r)->user_id;
+			m->name = author_user_id(c->author);
 		if (str_is(m->type, "device") &&
 		    records_need(r, RECORDS_MORE_BINDS, "a bind of a device", e))
 			return -1;

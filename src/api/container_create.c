@@ -10,6 +10,8 @@
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
+#include "model/author.h"
+#include "model/cns.h"
 #include "model/door.h"
 #include "model/firewall.h"
 #include "model/grant.h"
@@ -185,6 +187,15 @@ static void image_labels_warn(struct arena *a, const struct image *image, struct
 		strs_add(a, &q->warnings, arena_printf(a, "%.*s (it comes from the image)", STR_ARG(found.v[i])));
 }
 
+/* An older leader would take AUTHOR_ACCOUNT for a removed user, who may not nest. */
+static struct str author_to_record(struct req *r, const struct create_request *q, const struct container *c)
+{
+	struct str author = q->author.n ? q->author : author_of(who(r)->user_id);
+	struct err older;
+
+	return container_asks_nesting(c) && records_need(r, RECORDS_AUTHORS, "an author", &older) ? author_user_id(author) : author;
+}
+
 int api_container_plan(struct req *r, struct str name, struct str platform, struct create_request *q, struct container_create *out, struct err *e)
 {
 	auto_view t = { 0 };
@@ -204,7 +215,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (!q->account)
 		q->account = who(r)->account;
 	q->nesting = in.c.nesting = !who(r)->operator_ && uses_nesting(q, &in.c);
-	in.c.author = container_asks_nesting(&in.c) ? who(r)->user_id : STR_NONE;
+	in.c.author = author_to_record(r, q, &in.c);
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;
 	if (in.name.n && container_name_check(in.name, e))
@@ -220,6 +231,8 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	in.c.keeps_image = platform.n || str_is(q->host.runtime, VM_RUNTIME);
 	if (image.restored_on.n && restored_image_check(&t, image.account, image.id, q->config.image, e))
 		return -1;
+	if (q->no_traffic)
+		image.config.labels = labels_without_traffic(&r->arena, &image.config.labels);
 	image_labels_warn(&r->arena, &image, q);
 	q->node_paths = who(r)->operator_;
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))

@@ -30,6 +30,8 @@ struct create_request {
 	bool        nesting;                          /* see uses_nesting() */
 	bool        privileges_withheld;              /* its user may not nest, so --privileged gives nothing */
 	bool        without_image;                    /* it is only checked, as if its image were empty */
+	struct str  author;                           /* model/author.h; empty: the caller */
+	bool        no_traffic;                       /* its image's labels give it no routes, DNS names or pool addresses */
 	struct strs warnings;                         /* added by api_container_create() */
 };
 

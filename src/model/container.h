@@ -286,7 +286,7 @@ struct container {
 	bool        is_system;                        /* a system container: it boots an init, and its writable layer is its disk */
 	bool        net_admin, nesting;               /* it relies on that grant of its account (model/grant.h); never on both */
 	bool        asked_privileged, asked_unconfined; /* by an ordinary account. In `host` they would mean what an operator's do */
-	struct str  author;                           /* id of the user who asked for one of these two or for nesting; "": the account did */
+	struct str  author;                           /* whose rights it has (model/author.h) */
 
 	/* desired: written by commands */
 	int64_t     want;                             /* enum container_want */

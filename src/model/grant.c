@@ -1,4 +1,5 @@
 #include "model/grant.h"
+#include "model/author.h"
 
 #include <errno.h>
 
@@ -37,5 +38,5 @@ struct str grant_withheld(struct arena *a, const struct container *c, struct str
 		"grant. If it needs mounts, namespaces or Docker inside, have an operator "
 		"run `triton account allow %.*s " GRANT_NESTING "`, %sand create it again",
 		c->asked_privileged ? "--privileged" : "seccomp=unconfined", STR_ARG(login),
-		c->author.n ? "give the user the action usenesting, " : "");
+		author_user_id(c->author).n ? "give the user the action usenesting, " : "");
 }

@@ -102,7 +102,7 @@ static bool rule_allows(struct rule_reader *r, bool tagged)
 		return false;
 	if (!r->q->resource.path.n)
 		return condition || r->lacking;
-	return resource && condition && !r->lacking;
+	return resource && (r->lacking ? r->q->is_past : condition);
 }
 
 bool policy_allows(const struct policy_roles *roles, const struct policy_request *q)

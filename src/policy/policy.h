@@ -38,6 +38,7 @@ struct policy_request {
 	struct policy_resource resource;
 	struct str source_ip, method, user_agent, datacenter; /* empty: not known */
 	int64_t now_ns;
+	bool is_past; /* it was allowed then, so a test of what is no longer known passes */
 };
 
 /* May a user with these active roles do this? */

@@ -77,7 +77,7 @@ static int run_through_gate(struct command_env *c, const struct account *a, cons
 	inner.nested = true;
 	if (run_within_limits(&inner, a, d, in, result, e))
 		return -1;
-	if (!c->nested && (gate_check_rights(&inner, mark, e) || gate_follow_roles(&inner, mark, e)))
+	if (!c->nested && (gate_check_rights(&inner, d, mark, e) || gate_follow_roles(&inner, mark, e)))
 		return -1;
 	return d->flags & FROM_NODE ? 0 : routes_check_limits(c->t, mark, e);
 }

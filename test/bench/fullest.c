@@ -3,6 +3,7 @@
  * leader sends no heartbeat. Usage: fullest DIRECTORY KIND; without arguments it names the kinds. */
 #include "leader.h"
 
+#include "model/author.h"
 #include "sched/rules.h"
 
 #include <errno.h>
@@ -18,7 +19,10 @@ static struct container small(void)
 
 static int create(struct batch *b, const struct container *c, struct str name, struct err *e)
 {
-	return attempt(b, CMD_CONTAINER_CREATE, container_create_fields, &(struct container_create){ .c = *c, .name = name }, e);
+	struct container_create q = { .c = *c, .name = name };
+
+	q.c.author = STR(AUTHOR_ACCOUNT);
+	return attempt(b, CMD_CONTAINER_CREATE, container_create_fields, &q, e);
 }
 
 /* Named as long as anonymous ones are, or those. */

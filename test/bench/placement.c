@@ -4,6 +4,7 @@
  * what a list of one account's 100 takes; all in time of one core. Usage: placement DIRECTORY [NODES CONTAINERS] */
 #include "leader.h"
 
+#include "model/author.h"
 #include "model/room.h"
 
 #include <sys/stat.h>
@@ -33,6 +34,7 @@ static double fill(int from, int to, int accounts)
 			struct container_create q = { .c = wish(i), .name = arena_printf(&b.a, "c%d", i) };
 
 			b.env.account = account(&b.a, i % accounts);
+			q.c.author = STR(AUTHOR_ACCOUNT);
 			run(&b, CMD_CONTAINER_CREATE, container_create_fields, &q);
 		}
 		batch_end(&b);

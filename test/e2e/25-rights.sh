@@ -8,7 +8,7 @@ DEPLOY='"CAN list* and get* everything", "CAN createservice, updateservice and c
 
 on_node() { "$TRITON" "$@" --run-dir "$RUN"; }
 ci() { docker --tlscert "$TMP/cert.pem" --tlskey "$TMP/ci" "$@"; }
-ci_get() { curl -sS --cacert "$DATA/ca/cert.pem" --cert "$TMP/cert.pem" --key "$TMP/ci" "https://$DOCKER_ADDR$1"; }
+ci_get() { curl -sS --cacert "$DATA/ca/cert.pem" --cert "$TMP/cert.pem" --key "$TMP/ci" "https://$DOCKER_ADDR$1" "${@:2}"; }
 rules_set() { signed_request POST /policies/ci '{"rules":['"$1"']}' >/dev/null; }
 task_of() { docker ps -q --filter "label=com.docker.swarm.service.name=$1"; } # SERVICE
 tasks_run() { [ "$(task_of "$1" | wc -l)" = "$2" ]; }                         # SERVICE COUNT
@@ -41,20 +41,40 @@ firm_remove() {
 	on_node account rm firm
 } >/dev/null
 
-# RIGHTS_SEED draws other roles and requests.
-# limit test_drawn_roles_allow_exactly_their_effects 240
-test_drawn_roles_allow_exactly_their_effects() {
-	local name nests=
-	for name in owner ci; do
+firm_add() {
+	local name
+	for name in owner ci peer; do
 		ssh-keygen -q -t ecdsa -m PEM -N '' -C $name -f "$TMP/$name"
 		openssl req -x509 -key "$TMP/$name" -subj /CN=firm -days 2 -out "$TMP/$name.pem"
 	done
 	on_node account add firm --key "$TMP/owner.pub"
 	trap firm_remove EXIT
 	on_node account domain add firm firm.test
-	! can_nest || nests=$(on_node account allow firm nesting)
 	busybox_tar | docker --tlscert "$TMP/owner.pem" --tlskey "$TMP/owner" import -c 'CMD ["true"]' - box
+}
+
+# RIGHTS_SEED draws other roles and requests.
+# limit test_drawn_roles_allow_exactly_their_effects 240
+test_drawn_roles_allow_exactly_their_effects() {
+	local nests=
+	firm_add
+	! can_nest || nests=$(on_node account allow firm nesting)
 	TMP=$TMP NESTS=$nests python3 test/e2e/lib/rights.py draw "${RIGHTS_SEED:-1}" "$(size_for_run 10 60)"
+}
+
+pairs_draw() { TMP=$TMP python3 -B test/e2e/lib/rights_pairs.py "${RIGHTS_SEED:-1}" "$(size_for_run 25 200)"; }
+
+# limit test_drawn_pairs_leave_code_with_its_authors_rights 240
+test_drawn_pairs_leave_code_with_its_authors_rights() {
+	firm_add
+	pairs_draw
+}
+
+# limit test_drawn_pairs_make_no_user_an_operator 240
+test_drawn_pairs_make_no_user_an_operator() {
+	firm_add
+	on_node account operator firm on
+	OPERATOR=1 pairs_draw
 }
 
 socket_may_remove() { # SERVICE: prints the statuses that its tasks get for a volume that is absent
@@ -144,7 +164,10 @@ test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
 	docker service create -d --no-resolve-image --name live --replicas 0 -l triton.http.host=www.example.test busybox
 	refused "may not usehostname" ci service scale -d live=1
 	refused "may not usehostname" ci service update -d --no-resolve-image --publish-add 9998:80 live
+	docker create --name plain "${site[@]}" busybox true
+	refused "may not usehostname" ci rm plain
 	rules_set "$DEPLOY"
+	ci rm plain
 	ci service update -d --no-resolve-image --label-add note=changed live
 	docker service rm live
 }
@@ -169,6 +192,30 @@ test_only_who_may_update_a_service_takes_its_names_on_a_network() {
 
 	docker service update -d --network-rm shop --network-add name=shop,alias=back web
 	ci service update -d --no-resolve-image --env-add A=1 own # it had the alias first
+}
+
+test_a_services_host_name_and_the_default_network_count_too() {
+	local create=(service create -d --no-resolve-image --replicas 0)
+	rights_begin '"CAN list*, get*, *machine and createservice everything"'
+	docker "${create[@]}" --name web --hostname 'db{{.Task.Slot}}' busybox
+	docker "${create[@]}" --name cache1 --network bridge --hostname store busybox
+	refused "service web answers to web" ci create --name web busybox
+	refused "service web answers to db" ci create --name db2 busybox
+	refused "service cache1 answers to store" ci create --hostname store.bridge busybox
+	refused "service web answers to web" ci "${create[@]}" --name we --hostname '{{.Service.Name}}b' busybox
+	refused "service cache1 answers" ci "${create[@]}" --name own --hostname 'cache{{.Task.Slot}}' busybox
+	ci create --name cache2 --hostname db busybox
+}
+
+test_undeleting_the_bind_tree_needs_bindfiles() {
+	undelete() { ci_get '/triton/v1/removed-volumes/triton-binds/undelete?to=copy' -X POST -w '%{http_code}'; }
+	rights_begin "$DEPLOY"
+	docker run --rm -v /project:/p busybox sh -c 'echo secret >/p/.env'
+	wait_for 10 docker volume rm triton-binds
+	wait_for 10 eval 'undelete | grep "may not bindfiles"'
+	rules_set "$DEPLOY"', "CAN bindfiles everything"'
+	has "$(undelete)" 202
+	wait_for 20 docker run --rm -v copy:/c busybox cat /c/project/.env
 }
 
 names() { seq -s, -f "$1%g.example.test" "$2"; } # PREFIX COUNT
@@ -210,6 +257,13 @@ test_nesting_needs_an_action_and_ends_with_it() {
 	rules_set "$DEPLOY"
 	wait_for 20 stopped users
 	refused "may not usenesting" docker start users
+
+	# The right can also go with a role tag, and a rule for other resources does not keep it.
+	rules_set "$DEPLOY"', "CAN usenesting WHEN sourceip = 127.0.0.0/8", "CAN * /my/images*"'
+	signed_request PUT /machines '{"role-tag":["ci"]}'
+	docker start users
+	signed_request PUT /machines '{"role-tag":[]}'
+	wait_for 20 stopped users
 	is "$(inspect owners '{{.State.Status}}')" running
 	has "$(on_node account deny me nesting)" "killed*: owners"
 	wait_for 20 stopped owners

@@ -5,6 +5,7 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/author.h"
 #include "model/command.h"
 #include "model/service_endpoint.h"
 #include "model/task_ended.h"
@@ -98,6 +99,7 @@ static void deploy(struct machine *n, const struct service *old, enum service_mo
 	};
 
 	put.spec.update.failure_action = (int64_t)roll(w, 3);
+	put.template.container.author = STR(AUTHOR_ACCOUNT);
 	put.template.container.config.image = template;
 	put.template.container.host.network_mode = STR("none");
 	send_after(n, NULL, CMD_SERVICE_PUT, service_put_fields, &put);

@@ -7,6 +7,7 @@
 #include "store/commands.h"
 #include "store/db.h"
 #include "unit/cluster/simdisk.h"
+#include "unit/store/authored.h"
 
 #include <fcntl.h>
 #include <stdarg.h>
@@ -130,7 +131,7 @@ bool year_send_payload(const struct host *from, struct str account, int cmd, str
 	};
 
 	must(txn_begin(&t, &self.db, &year.e));
-	if (command_run(&env, cmd, payload, &year.result, &year.e)) {
+	if (command_run(&env, cmd, payload_authored(&year.tick, cmd, payload), &year.result, &year.e)) {
 		txn_abort(&t);
 		if (self.trace > 1)
 			year_trace("    %s is refused: %s", command_name(cmd), year.e.msg);

@@ -101,6 +101,21 @@ struct strs job_task_env(struct arena *a, struct str input)
 	return env;
 }
 
+static int create_as_creator(struct job_worker *w, struct create_request *q, struct container *c,
+                             struct err *e)
+{
+	struct principal *own = (struct principal *)w->r->principal, creator;
+	int rc;
+
+	if (job_creator(w, &w->r->arena, &creator, e))
+		return -1;
+	creator.operator_ = false;
+	w->r->principal = &creator;
+	rc = api_container_create(w->r, w->name, STR_NONE, q, c, e);
+	w->r->principal = own;
+	return rc;
+}
+
 /* Its first process is a shell that waits for input for ever. */
 static int create(struct job_worker *w, const struct job_phase *p, struct container *c,
                   struct err *e)
@@ -109,6 +124,7 @@ static int create(struct job_worker *w, const struct job_phase *p, struct contai
 	struct create_request q = {
 		.config = { .image = p->image, .user = STR("0"), .open_stdin = true },
 		.host.init.json = STR("true"),
+		.no_traffic = true,
 	};
 	struct str package;
 
@@ -125,7 +141,7 @@ static int create(struct job_worker *w, const struct job_phase *p, struct contai
 	env_add(a, &q.config.env, "MANTA_PHASE_EXEC=", p->exec);
 	if (p->init.n)
 		env_add(a, &q.config.env, "MANTA_PHASE_INIT=", p->init);
-	return api_container_create(w->r, w->name, STR_NONE, &q, c, e);
+	return create_as_creator(w, &q, c, e);
 }
 
 static bool others_will_make_room(struct req *r)

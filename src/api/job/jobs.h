@@ -68,6 +68,9 @@ const char *job_split_installer(struct arena *a, int64_t reducers); /* a script 
 int job_split_find(struct source from, int64_t size, int64_t reducers, int64_t reducer,
                    struct job_range *out, struct err *e);
 
+/* The job's creator, with the rights that they have now (worker.c). */
+int job_creator(struct job_worker *w, struct arena *a, struct principal *out, struct err *e);
+
 /* --- a queue's container (container.c) --- */
 
 /* The smallest package for the phase; empty if it asks for no size. EINVAL. */

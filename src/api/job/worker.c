@@ -38,7 +38,7 @@ int job_worker_check(struct job_worker *w, struct err *e)
 	return 0;
 }
 
-static int caller_now(struct job_worker *w, struct arena *a, struct principal *out, struct err *e)
+int job_creator(struct job_worker *w, struct arena *a, struct principal *out, struct err *e)
 {
 	const struct job *j = &w->job;
 	struct credential c = { .account = j->account,
@@ -68,7 +68,7 @@ static int input_find(struct job_worker *w, struct objects o, struct str path, s
 		return -1;
 	if (object_path_in(&p, "public"))
 		return 0;
-	if (caller_now(w, o.a, &caller, e))
+	if (job_creator(w, o.a, &caller, e))
 		return -1;
 	q.user = caller.user;
 	q.resource.path = p.text;
@@ -267,7 +267,7 @@ static int attempt(struct job_worker *w, const struct job_item *task, struct err
 		*e = w->init_error;
 		return -1;
 	}
-	if (caller_now(w, &w->r->arena, &caller, e))
+	if (job_creator(w, &w->r->arena, &caller, e))
 		return -1;
 	if (!w->container.id.n && setup(w, &w->job.phases.v[task->phase], e)) {
 		if (!is_transient(e))

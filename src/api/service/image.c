@@ -21,8 +21,7 @@ struct known {
 	struct image running; /* of the present spec, if that has the same tag */
 };
 
-/* "app:latest" for "docker.io/library/app:latest@sha256:...". An image id stays as it is. */
-static struct str tag_of(struct arena *a, struct str name)
+struct str service_image_tag(struct arena *a, struct str name)
 {
 	struct reference ref;
 
@@ -45,7 +44,8 @@ static int tag_read(struct req *r, struct view_txn *t, struct str name, struct k
 
 	if (reference_parse(a, name, &k->ref, NULL))
 		return 0;
-	found = view_get(t, a, key_make(a, KEY_IMAGE_TAG, who(r)->login, tag_of(a, name)),
+	found = view_get(t, a,
+	                 key_make(a, KEY_IMAGE_TAG, who(r)->login, service_image_tag(a, name)),
 	                 image_tag_fields, &k->tag, e);
 	if (found <= 0)
 		return found;
@@ -70,7 +70,7 @@ static int running_read(struct req *r, struct view_txn *t, const struct service 
 	struct service_request was;
 
 	if (service_decode(a, old->spec.json.json, &was, e) ||
-	    !str_eq(tag_of(a, was.create.config.image), tag_of(a, name)))
+	    !str_eq(service_image_tag(a, was.create.config.image), service_image_tag(a, name)))
 		return 0;
 	if (view_get(t, a, task_template_key(a, old, old->spec.template), task_template_fields,
 	             &template, e) < 0)

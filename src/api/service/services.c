@@ -4,6 +4,7 @@
 #include "api/auth/resource.h"
 #include "api/create_steps.h"
 #include "api/handler.h"
+#include "api/service/author.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -442,12 +443,22 @@ static int grants_keep(struct req *r, const struct service *old, struct service_
 	return 0;
 }
 
+static int template_plan(struct req *r, struct service_request *q, struct container *out, struct err *e)
+{
+	if (container_plan(r, q, out, e) || secret_files_plan(r, q, out, e))
+		return -1;
+	out->config.image = q->image_name;
+	if (!q->one_off)
+		out->task.probe_port = probe_port(&r->arena, &q->spec, out);
+	return 0;
+}
+
 int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
                      struct pull_call *pull, struct service_put *put, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct container *c = &put->template.container;
-	struct str image = q->create.config.image, image_id;
+	struct str image_id;
 	bool by_name = false;
 
 	if (!q->spec.name.n)
@@ -461,13 +472,13 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 		return -1;
 	if (service_image_resolve(r, old, q, by_name, pull, &image_id, e))
 		return -1;
+	q->image_name = q->create.config.image;
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
 	if (scale_read(r, old, by_name, q, e) || grants_keep(r, old, q, e) ||
-	    container_plan(r, q, c, e) || secret_files_plan(r, q, c, e) ||
+	    service_plan_as_author(r, old, template_plan, q, c, e) ||
 	    older_leader_check(r, c, e))
 		return -1;
-	c->config.image = image;
 	put->id = old ? old->id : STR_NONE;
 	put->keep_revisions = old && !by_name;
 	return 0;
@@ -484,10 +495,7 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 
 	if (api_service_plan(r, old, q, pull, &put, e))
 		return -1;
-	c->task.probe_port = probe_port(a, &q->spec, c);
 	q->spec.route_timeout_s = route_labels_timeout_s(&c->config);
-	if (service_author_keep(r, old, c, &q->create.warnings, e))
-		return -1;
 	shared_volumes_warn(r, q, c);
 	for (size_t i = 0; i < c->mounts.n; i++)
 		volume_size_warn(r, &c->mounts.v[i], api_of(r)->node_id, &q->create.warnings);

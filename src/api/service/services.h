@@ -52,17 +52,10 @@ int api_service_rollback(struct req *r, const struct service *s, int64_t version
 int api_service_remove(struct req *r, const struct service *s,
                        struct err *e); /* until it is gone */
 
-/* --- author.c --- */
-
-/* What template_digest() of the hash is for a template with this container. */
-struct str template_digest_of(struct arena *a, const struct container *c);
-
-/* `c` was planned as the caller. Gives its API socket and its nesting the author that they have in
- * `old`, which may be NULL, unless the caller has changed what runs. */
-int service_author_keep(struct req *r, const struct service *old, struct container *c,
-                        struct strs *warnings, struct err *e);
-
 /* --- image.c --- */
+
+/* "app:latest" for "docker.io/library/app:latest@sha256:...". An image id stays as it is. */
+struct str service_image_tag(struct arena *a, struct str name);
 
 /* Sets `*id`, and may pull and add warnings to `q`. `old` is NULL for a new service. A spec that
  * the client has only read and returned, as `service scale` does, keeps its image even if the tag

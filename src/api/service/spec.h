@@ -32,6 +32,8 @@ struct service_request {
 	struct raw task, update, rollback, endpoint; /* as sent */
 	struct str hostname;                         /* as some task could have it */
 	const char *novelty;                         /* a part that needs RECORDS_STACKS, or NULL */
+	struct str image_name;                       /* as it was given, once `create` has the id */
+	bool one_off;                                /* it is planned for `triton service run` */
 };
 
 /* EINVAL, ENOTSUP; EFBIG beyond SERVICE_SPEC_MAX. An empty name stays empty. */

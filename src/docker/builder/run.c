@@ -3,6 +3,7 @@
 #include "api/create.h"
 #include "base/fd.h"
 #include "image/manifest.h"
+#include "model/author.h"
 #include "model/cns.h"
 #include "os/fd.h"
 #include "sched/rules.h"
@@ -16,7 +17,7 @@ static int create(struct run *run, struct err *e)
 {
 	struct build *b = run->b;
 	struct create_request q = { .host = run->host, .config.hostname = b->hostname };
-	struct container_create in = { 0 };
+	struct container_create in = { .c.author = author_of(who(b->r)->user_id) };
 	struct image image = b->image;
 
 	if (!b->image.id.n)

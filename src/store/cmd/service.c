@@ -107,7 +107,7 @@ static int create(struct command_env *c, const struct service_put *q, struct ser
 		.created = { c->now_ns },
 		.spec = q->spec,
 	};
-	s->spec.schedules_author = gate_author(c);
+	s->spec.schedules_author = gate_sender(c);
 	return 0;
 }
 

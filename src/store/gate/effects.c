@@ -35,27 +35,28 @@ static void mount_add(struct arena *a, const struct container *ct, const struct 
 	} else {
 		return;
 	}
-	it.manner = arena_printf(a, "%s %zu %.*s%.*s", m->rw ? "rw" : "ro", m->subpath.n,
-	                         STR_ARG(m->subpath), STR_ARG(m->destination));
+	it.parameters = arena_printf(a, "%s %zu %.*s%.*s", m->rw ? "rw" : "ro", m->subpath.n,
+	                             STR_ARG(m->subpath), STR_ARG(m->destination));
 	ARENA_APPEND(a, out, it);
 }
 
-static void effect_add(struct arena *a, enum effect_kind kind, struct str object, struct str manner,
-                       struct effects *out)
+static void effect_add(struct arena *a, enum effect_kind kind, struct str object,
+                       struct str parameters, struct effects *out)
 {
 	if (object.n)
 		ARENA_APPEND(a, out,
-		             (struct effect){ .kind = kind, .object = object, .manner = manner });
+		             (struct effect){
+				     .kind = kind, .object = object, .parameters = parameters });
 }
 
 static void route_add(struct arena *a, const struct route_request *route, struct effects *out)
 {
-	struct str manner =
+	struct str parameters =
 		rec_encode_arena(a, door_backend_fields, &(struct door_backend){ .route = *route });
 	struct strs hosts = route_request_hosts(a, route);
 
 	for (size_t i = 0; i < hosts.n; i++)
-		effect_add(a, EFFECT_ROUTE, hosts.v[i], manner, out);
+		effect_add(a, EFFECT_ROUTE, hosts.v[i], parameters, out);
 	effect_add(a, EFFECT_ROUTE_SECRET, route->secret, STR("certificate"), out);
 	effect_add(a, EFFECT_ROUTE_SECRET, route->options.users, STR("users"), out);
 }
@@ -101,13 +102,13 @@ struct effects effects_of(struct arena *a, const struct container *ct)
 	for (size_t i = 0; i < ct->mounts.n; i++)
 		mount_add(a, ct, &ct->mounts.v[i], &all);
 	for (const struct secret_file *f = ct->secrets.v; f < ct->secrets.v + ct->secrets.n; f++)
-		ARENA_APPEND(
-			a, &all,
-			(struct effect){ .kind = f->is_config ? EFFECT_CONFIG : EFFECT_SECRET,
-		                         .object = f->id,
-		                         .manner = arena_printf(a, "%u %u %o %.*s", f->uid, f->gid,
-		                                                f->mode, STR_ARG(f->target)),
-		                         .revision = f->revision });
+		ARENA_APPEND(a, &all,
+		             (struct effect){ .kind = f->is_config ? EFFECT_CONFIG : EFFECT_SECRET,
+		                              .object = f->id,
+		                              .parameters = arena_printf(a, "%u %u %o %.*s", f->uid,
+		                                                         f->gid, f->mode,
+		                                                         STR_ARG(f->target)),
+		                              .revision = f->revision });
 	routes_add(a, ct, &all);
 	if (ct->nesting)
 		ARENA_APPEND(a, &all,
@@ -115,11 +116,11 @@ struct effects effects_of(struct arena *a, const struct container *ct)
 	return all;
 }
 
-/* A manner may have any bytes, so it is copied and not printed. */
+/* Parameters may have any bytes, so they are copied and not printed. */
 static struct str identity(struct arena *a, const struct effect *it)
 {
 	struct str parts[] = { arena_printf(a, "%d %zu", (int)it->kind, it->object.n), it->object,
-		               it->manner };
+		               it->parameters };
 
 	return strs_join(a, &(struct strs){ parts, 3 }, ' ');
 }

@@ -24,17 +24,17 @@ enum effect_kind {                      /* `object` is: */
 struct effect {
 	enum effect_kind kind;
 	struct str object;
-	struct str manner; /* how it is used; if this differs, the effect has changed */
-	struct str author; /* of a socket or of nesting */
-	int64_t revision;  /* of a secret or a config */
-	bool anonymous;    /* a volume that was made for a container */
+	struct str parameters; /* how it is used; if they differ, the effect has changed */
+	struct str author;     /* of a socket or of nesting */
+	int64_t revision;      /* of a secret or a config */
+	bool anonymous;        /* a volume that was made for a container */
 };
 DEFINE_LIST(effects, struct effect);
 
 struct effects effects_of(struct arena *a, const struct container *ct);
 
-/* Those of `these` that `others` lacks, or has in another manner. With `or_older`, also the secrets
- * of which `others` has a later revision. */
+/* Those of `these` that `others` lacks, or has with other parameters. With `or_older`, also the
+ * secrets of which `others` has a later revision. */
 struct effects effects_missing(struct arena *a, const struct effects *these,
                                const struct effects *others, bool or_older);
 

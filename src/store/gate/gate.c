@@ -1,14 +1,17 @@
 #include "store/gate/gate.h"
 
+#include "model/author.h"
 #include "model/binds.h"
 #include "model/build.h"
 #include "model/migration.h"
 #include "model/rbac.h"
+#include "model/route_labels.h"
 #include "model/secret.h"
 #include "model/service.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
 #include "store/cmd.h"
+#include "store/gate/author.h"
 #include "store/gate/changes.h"
 #include "store/gate/judge.h"
 #include "store/gate/names.h"
@@ -32,32 +35,15 @@ struct gate {
 	bool made_container, removed_volume;
 };
 
-struct str gate_author(const struct command_env *c)
+struct str gate_sender(const struct command_env *c)
 {
 	return c->caller ? c->caller->user : STR_NONE;
-}
-
-/* Without `active`, all roles of the user count. */
-static int judge_load(struct judge *j, const struct strs *active, struct err *e)
-{
-	struct str key = key_make(j->state.a, KEY_USER, j->account, j->user_id);
-	struct rbac_entry user = { 0 };
-	int found = j->state.get(j->state.txn, j->state.a, key, rbac_entry_fields, &user, e);
-
-	if (found <= 0)
-		return found ? -1 : err_set(e, EPERM, "the user has been removed");
-	j->request.user = user.name;
-	for (size_t i = 0; i < user.roles.n; i++)
-		if ((!active || strs_has(active, user.roles.v[i])) &&
-		    role_read(j->state, j->account, user.roles.v[i], &j->roles, e))
-			return -1;
-	return 0;
 }
 
 /* Most commands have no effect that needs a right, so the roles are read on first use. */
 static const struct judge *judge_of(struct gate *g, struct err *e)
 {
-	if (!g->judge.request.user.n && judge_load(&g->judge, &g->c->caller->roles, e))
+	if (!g->judge.request.user.n && judge_roles_read(&g->judge, &g->c->caller->roles, e))
 		return NULL;
 	return &g->judge;
 }
@@ -100,23 +86,40 @@ static int names_check(struct gate *g, struct pairs had, struct pairs has, struc
 	return (j = judge_of(g, e)) ? judge_names(j, &added, service, e) : -1;
 }
 
-/* The right to remove a container or a service is that to end all its effects. */
+/* The right to remove a container or a service is that to end all its effects, except a route. */
+static int container_removal_check(struct gate *g, const struct container *ct, struct err *e)
+{
+	const struct judge *j;
+
+	if (ct->want == WANT_REMOVED || ct->task.id.n || !route_labels_present(&ct->config.labels))
+		return 0;
+	return (j = judge_of(g, e)) ? judge_site_removal(j, ct, e) : -1;
+}
+
 static int container_check(struct gate *g, const struct change *change, struct err *e)
 {
 	struct container before = { 0 }, after = { 0 };
-	int is = change_after(g->all, change, container_fields, &after, e), was;
+	int is = change_after(g->all, change, container_fields, &after, e);
+	int was = is < 0 ? -1 : change_before(g->all, change, container_fields, &before, e);
 
-	if (is <= 0)
-		return is;
-	was = change_before(g->all, change, container_fields, &before, e);
-	if (was < 0 ||
-	    (!after.task.id.n && names_check(g, names_of_container(&g->all->a, &before),
-	                                     names_of_container(&g->all->a, &after), STR_NONE, e)))
+	if (was < 0)
+		return -1;
+	if (!is || after.want == WANT_REMOVED)
+		return container_removal_check(g, &before, e);
+	if (!after.task.id.n && names_check(g, names_of_container(&g->all->a, &before),
+	                                    names_of_container(&g->all->a, &after), STR_NONE, e))
 		return -1;
 	if (was)
 		return difference_check(g, &before, &after, e);
 	g->made_container = true;
 	return after.task.id.n ? 0 : written_check(g, &after, e);
+}
+
+static void volumes_add(struct arena *a, const struct effects *all, struct effects *to)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].kind == EFFECT_VOLUME)
+			ARENA_APPEND(a, to, all->v[i]);
 }
 
 /* A template names its volumes, and a name may have come to mean somebody else's volume since its
@@ -126,9 +129,7 @@ static int volumes_check_again(struct gate *g, const struct container *ct, struc
 	struct effects all = effects_of(&g->all->a, ct), volumes = { 0 };
 	const struct judge *j;
 
-	for (size_t i = 0; i < all.n; i++)
-		if (all.v[i].kind == EFFECT_VOLUME)
-			ARENA_APPEND(&g->all->a, &volumes, all.v[i]);
+	volumes_add(&g->all->a, &all, &volumes);
 	if (!volumes.n)
 		return 0;
 	return (j = judge_of(g, e)) ? judge_added(j, &volumes, e) : -1;
@@ -157,15 +158,15 @@ static bool only_secrets_differ(const struct service *before, const struct servi
 }
 
 /* Scaling, a rollback or a published port changes a site as much as a new image does. */
-static int site_check(struct gate *g, const struct service *before, const struct container *had,
-                      struct err *e)
+static int site_check(struct gate *g, const char *action, const struct service *before,
+                      const struct container *had, struct err *e)
 {
 	struct effects all = effects_of(&g->all->a, had);
 	const struct judge *j;
 
 	if (!all.n)
 		return 0;
-	return (j = judge_of(g, e)) ? judge_site_change(j, before, &all, e) : -1;
+	return (j = judge_of(g, e)) ? judge_site_change(j, action, before, &all, e) : -1;
 }
 
 static int template_read(struct object_tree state, const struct service *s, struct container *out,
@@ -179,37 +180,114 @@ static int template_read(struct object_tree state, const struct service *s, stru
 	return found < 0 ? -1 : 0;
 }
 
-static int service_check(struct gate *g, const struct change *change, struct err *e)
+struct service_change {
+	struct service before, after;
+	struct container had, has; /* their templates; only `had` for a removal */
+	bool is_update;            /* or its creation */
+	bool is_removal;
+};
+
+static int service_change_read(struct gate *g, const struct change *change,
+                               struct service_change *s, struct err *e)
 {
 	struct object_tree present = command_state(g->c);
-	struct service before = { 0 }, after = { 0 };
-	struct container had = { 0 }, has;
-	struct str code;
 
+	*s = (struct service_change){ 0 };
 	present.a = &g->all->a;
-	if (change_before(g->all, change, service_fields, &before, e) < 0 ||
-	    change_after(g->all, change, service_fields, &after, e) < 0)
+	if (change_before(g->all, change, service_fields, &s->before, e) < 0 ||
+	    change_after(g->all, change, service_fields, &s->after, e) < 0)
 		return -1;
-	if (!after.id.n || after.version == before.version)
+	if (!s->after.id.n || s->after.removed)
+		s->is_removal = s->before.id.n && !s->before.removed;
+	else
+		s->is_update = s->after.version != s->before.version;
+	if ((s->is_update || s->is_removal) && s->before.id.n &&
+	    template_read(g->judge.state, &s->before, &s->had, e))
+		return -1;
+	return s->is_update ? template_read(present, &s->after, &s->has, e) : 0;
+}
+
+/* A template that the service has had was judged when its author wrote it. */
+static bool has_new_template(const struct service_change *s)
+{
+	struct str code = template_digest(s->after.spec.template);
+
+	return !s->before.id.n || (!str_eq(code, template_digest(s->before.spec.template)) &&
+	                           !str_eq(code, template_digest(s->before.previous.template)));
+}
+
+static int service_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct pairs had_names, has_names;
+	struct service_change s;
+
+	if (service_change_read(g, change, &s, e))
+		return -1;
+	if (!s.is_update)
+		return s.is_removal ? site_check(g, "deleteservice", &s.before, &s.had, e) : 0;
+	if (names_of_service(g->judge.state, &s.before, &s.had, &had_names, e) ||
+	    names_of_service(g->judge.state, &s.after, &s.has, &has_names, e) ||
+	    names_check(g, had_names, has_names, s.after.id, e))
+		return -1;
+	if (!s.before.id.n)
+		return written_check(g, &s.has, e);
+	if (!only_secrets_differ(&s.before, &s.after) &&
+	    site_check(g, "updateservice", &s.before, &s.had, e))
+		return -1;
+	if (has_new_template(&s) && written_check(g, &s.has, e))
+		return -1;
+	if (asks_for_tasks(&s.before, &s.after) && volumes_check_again(g, &s.has, e))
+		return -1;
+	return difference_check(g, &s.had, &s.has, e);
+}
+
+/* --- their authors, whoever the sender is --- */
+
+/* Empty if the author is the account, or the sender, who is judged anyway. */
+static struct str other_author(const struct gate *g, const struct container *ct)
+{
+	return str_eq(ct->author, gate_sender(g->c)) ? STR_NONE : author_user_id(ct->author);
+}
+
+static int template_author_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct arena *a = &g->all->a;
+	struct effects had, has, gained;
+	struct service_change s;
+
+	if (service_change_read(g, change, &s, e))
+		return -1;
+	if (!s.is_update || only_secrets_differ(&s.before, &s.after))
 		return 0;
-	if (template_read(present, &after, &has, e) ||
-	    (before.id.n && template_read(g->judge.state, &before, &had, e)) ||
-	    names_check(g, names_of_service(present.a, &before, &had),
-	                names_of_service(present.a, &after, &has), after.id, e))
+	if (has_new_template(&s) && author_check_named(g->c, &s.has, e))
 		return -1;
-	if (!before.id.n)
-		return written_check(g, &has, e);
-	if (!after.removed && !only_secrets_differ(&before, &after) &&
-	    site_check(g, &before, &had, e))
+	if (!other_author(g, &s.has).n)
+		return 0;
+	had = effects_of(a, &s.had);
+	has = effects_of(a, &s.has);
+	gained = effects_missing(a, &has, &had, false);
+	if (!str_eq(s.had.image_id, s.has.image_id)) /* new code gets all of them */
+		gained = has;
+	else if (asks_for_tasks(&s.before, &s.after))
+		volumes_add(a, &has, &gained);
+	return author_check_effects(g->c, g->judge.state, s.has.author, &gained, e);
+}
+
+/* A task has the author of its template. */
+static int container_author_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct container ct = { 0 };
+	struct effects all;
+	int is_new = change->was.p ? 0 : change_after(g->all, change, container_fields, &ct, e);
+
+	if (is_new <= 0 || ct.task.id.n)
+		return is_new < 0 ? -1 : 0;
+	if (author_check_named(g->c, &ct, e))
 		return -1;
-	/* A template that the service has had was judged when its author wrote it. */
-	code = template_digest(after.spec.template);
-	if (!str_eq(code, template_digest(before.spec.template)) &&
-	    !str_eq(code, template_digest(before.previous.template)) && written_check(g, &has, e))
-		return -1;
-	if (asks_for_tasks(&before, &after) && volumes_check_again(g, &has, e))
-		return -1;
-	return difference_check(g, &had, &has, e);
+	if (!other_author(g, &ct).n)
+		return 0;
+	all = effects_of(&g->all->a, &ct);
+	return author_check_effects(g->c, g->judge.state, ct.author, &all, e);
 }
 
 /* --- volumes --- */
@@ -273,7 +351,8 @@ static int undelete_check(struct gate *g, const struct change *change, struct er
 	               ?: judge_collection(j, "createvolume", "volumes", e);
 }
 
-/* Kept files also go to make room for those of a volume that is removed, and with their move. */
+/* Kept files are also purged to make room for those of a volume that is removed, and with their
+ * move. */
 static int purge_check(struct gate *g, const struct change *change, struct err *e)
 {
 	struct removed_volume it = { 0 };
@@ -293,94 +372,54 @@ static int purge_check(struct gate *g, const struct change *change, struct err *
 
 /* --- the whole change --- */
 
-static const struct {
+struct check {
 	const char *kind;
-	int (*check)(struct gate *g, const struct change *change, struct err *e);
-} checks[] = {
-	{ KEY_SERVICE, service_check },  { KEY_CONTAINER, container_check },
-	{ KEY_VOLUME, volume_check }, /* after the containers, which may have made some */
-	{ KEY_RESTORE, undelete_check }, { KEY_REMOVED, purge_check }, /* after the volumes */
+	int (*run)(struct gate *g, const struct change *change, struct err *e);
 };
 
-int gate_check_rights(struct command_env *c, struct txn_mark mark, struct err *e)
-{
-	auto_changes all = { 0 };
-	struct gate g = { .c = c, .all = &all };
+static const struct check sender_checks[] = {
+	{ KEY_SERVICE, service_check },
+	{ KEY_CONTAINER, container_check },
+	{ KEY_VOLUME, volume_check }, /* after the containers, which may have made some */
+	{ KEY_RESTORE, undelete_check },
+	{ KEY_REMOVED, purge_check }, /* after the volumes */
+	{ NULL, NULL },
+};
 
-	if (!gate_author(c).n)
-		return 0;
-	changes_collect(&all, c->t, mark, watched);
-	g.judge = (struct judge){
-		.state = changes_former_state(&all),
-		.account = c->account,
-		.user_id = c->caller->user,
-		.request = { .source_ip = c->caller->source_ip,
-		             .method = c->caller->method,
-		             .user_agent = c->caller->user_agent,
-		             .datacenter = c->caller->datacenter,
-		             .now_ns = c->now_ns },
-	};
-	for (size_t k = 0; k < sizeof checks / sizeof *checks; k++)
-		for (const struct change *it = all.v; it < all.v + all.n; it++)
-			if (change_of(it, checks[k].kind).p && checks[k].check(&g, it, e))
+static const struct check author_checks[] = {
+	{ KEY_SERVICE, template_author_check },
+	{ KEY_CONTAINER, container_author_check },
+	{ NULL, NULL },
+};
+
+static int checks_run(struct gate *g, const struct check *checks, struct err *e)
+{
+	for (const struct check *check = checks; check->kind; check++)
+		for (const struct change *it = g->all->v; it < g->all->v + g->all->n; it++)
+			if (change_of(it, check->kind).p && check->run(g, it, e))
 				return -1;
 	return 0;
 }
 
-/* --- authors --- */
-
-/* There is no request, so a rule that tests one does not match. */
-static int author_load(struct command_env *c, struct arena *a, struct str account,
-                       struct str author, struct judge *out, struct err *e)
+int gate_check_rights(struct command_env *c, const struct command_def *d, struct txn_mark mark,
+                      struct err *e)
 {
-	*out = (struct judge){ .state = command_state(c),
-		               .account = account,
-		               .user_id = author,
-		               .request.now_ns = c->now_ns };
-	out->state.a = a;
-	return judge_load(out, NULL, e);
-}
-
-/* The request that made the container has met the rule's conditions, so any rule for the action
- * counts now. */
-int author_check_nesting(struct command_env *c, const struct container *ct, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct judge j;
-
-	if (!ct->nesting || !ct->author.n)
-		return 0;
-	if (author_load(c, &a, ct->account, ct->author, &j, e) == 0) {
-		j.request.action = STR(ACTION_NESTING);
-		if (policy_authorize(&j.roles, &j.request, e) == 0)
-			return 0;
-	}
-	return err_wrap(e, "this container nests with the rights of the user who wrote it (to "
-	                   "take over a service, change its image or command)");
-}
-
-int author_check_schedule(struct command_env *c, struct str author, const struct volume *v,
-                          struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct judge j;
-
-	if (!author.n)
-		return 0;
-	return author_load(c, &a, v->account, author, &j, e) ?: judge_volume_loss(&j, v, e);
-}
-
-int gate_follow_roles(struct command_env *c, struct txn_mark mark, struct err *e)
-{
-	static const char *const rights[] = { KEY_USER "/", KEY_ROLE "/", KEY_POLICY "/", NULL };
-	struct account account = { 0 };
 	auto_changes all = { 0 };
-	struct strs stopped;
+	struct gate g = { .c = c, .all = &all };
 
-	changes_collect(&all, c->t, mark, rights);
-	if (!all.n)
+	if (!gate_sender(c).n && !(d->flags & MAKES))
 		return 0;
-	if (account_get(c, c->account, &account, e) < 0)
-		return -1;
-	return account.nesting ? nesting_withdraw(c, c->account, &stopped, e) : 0;
+	changes_collect(&all, c->t, mark, watched);
+	g.judge =
+		(struct judge){ changes_former_state(&all), c->account, .user_id = gate_sender(c) };
+	if (gate_sender(c).n) {
+		g.judge.request = (struct policy_request){ .source_ip = c->caller->source_ip,
+			                                   .method = c->caller->method,
+			                                   .user_agent = c->caller->user_agent,
+			                                   .datacenter = c->caller->datacenter,
+			                                   .now_ns = c->now_ns };
+		if (checks_run(&g, sender_checks, e))
+			return -1;
+	}
+	return checks_run(&g, author_checks, e);
 }

@@ -6,29 +6,32 @@
  *     effects.c       says what a container or a service's template reaches: its effects
  *     judge.c         says whether a user's roles allow an effect
  *     names.c         does both for the names that they take on a network
+ *     author.c        judges an author who is not the sender
  *     route_book.c    counts routes against the limits of the door
  *
  * The API asks only for the action of a request's route, and for the rights to read.
  *
- * Authors. Whoever writes a container or a template needs the rights to all its effects, since
- * their code gets them. The tasks that follow from a template have the rights that its author had
- * then, so removing a user stops no service. What goes on
- * to act with somebody's rights names its author, and is judged by the roles which that user has
- * at the time: the API socket, nesting, and the schedules that a rollback sets. A record without
- * an author has the account's rights. */
+ * Authors. Every new container and template must name its author (model/author.h), who needs the
+ * rights to all its effects, since their code gets them. If somebody else's command gives that code
+ * an effect, both the sender and the author need the right to it. The tasks that follow from a
+ * template are not judged again, so removing a user stops no service. What continues to act with a
+ * user's rights is judged by the roles which that user has at the time: the API socket, nesting,
+ * and the schedules that a rollback sets. */
 #ifndef STORE_GATE_GATE_H
 #define STORE_GATE_GATE_H
 
 #include "store/commands.h"
 
-/* Judges the writes since `mark` by the roles of c->caller, if there is one. EPERM. */
-int gate_check_rights(struct command_env *c, struct txn_mark mark, struct err *e);
+/* Judges the writes since `mark`, if a user has sent the command or if it MAKES something. EPERM.
+ */
+int gate_check_rights(struct command_env *c, const struct command_def *d, struct txn_mark mark,
+                      struct err *e);
 
 /* Stops the containers whose authors have lost the right to nest by the writes since `mark`. */
 int gate_follow_roles(struct command_env *c, struct txn_mark mark, struct err *e);
 
 /* The id of the user who sent the command; empty for the account and for the data center. */
-struct str gate_author(const struct command_env *c);
+struct str gate_sender(const struct command_env *c);
 
 /* These two judge an author by the roles that the user has now. They fail with EPERM, also if the
  * user has been removed. */

@@ -1,6 +1,7 @@
 #include "store/gate/judge.h"
 
 #include "codec/uuid.h"
+#include "model/binds.h"
 #include "model/keys.h"
 #include "model/node_volume.h"
 #include "model/placeholder.h"
@@ -38,6 +39,22 @@ int role_read(struct object_tree state, struct str account, struct str id,
 			strs_add(state.a, &rules, policy.rules.v[k]);
 	}
 	ARENA_APPEND(state.a, roles, (struct policy_role){ role.id, role.name, rules });
+	return 0;
+}
+
+int judge_roles_read(struct judge *j, const struct strs *active, struct err *e)
+{
+	struct str key = key_make(j->state.a, KEY_USER, j->account, j->user_id);
+	struct rbac_entry user = { 0 };
+	int found = j->state.get(j->state.txn, j->state.a, key, rbac_entry_fields, &user, e);
+
+	if (found <= 0)
+		return found ? -1 : err_set(e, EPERM, "the user has been removed");
+	j->request.user = user.name;
+	for (size_t i = 0; i < user.roles.n; i++)
+		if ((!active || strs_has(active, user.roles.v[i])) &&
+		    role_read(j->state, j->account, user.roles.v[i], &j->roles, e))
+			return -1;
 	return 0;
 }
 
@@ -131,32 +148,50 @@ static int container_read(const struct judge *j, struct str ref, struct containe
 	return found < 0 ? -1 : 0;
 }
 
+static int container_resource(const struct judge *j, const struct container *ct,
+                              struct policy_resource *out, struct err *e)
+{
+	*out = (struct policy_resource){
+		.path = path_of(j, "machines", uuid_of_id(j->state.a, ct->id)),
+		.alias = path_of(j, "machines", ct->name),
+		.tags = ct->config.labels,
+		.ip = container_resolver(ct) ? container_resolver(ct)->ip : STR_NONE,
+	};
+	return tags_read(j, "machines", ct->id, out, e);
+}
+
 static int need_container(const struct judge *j, const char *action, struct str ref, struct err *e)
 {
 	struct container ct = { 0 };
 	struct policy_resource o;
 
-	if (container_read(j, ref, &ct, e))
+	if (container_read(j, ref, &ct, e) || container_resource(j, &ct, &o, e))
 		return -1;
-	o = (struct policy_resource){
-		.path = path_of(j, "machines", uuid_of_id(j->state.a, ct.id)),
-		.alias = path_of(j, "machines", ct.name),
-		.tags = ct.config.labels,
-		.ip = container_resolver(&ct) ? container_resolver(&ct)->ip : STR_NONE,
-	};
-	return tags_read(j, "machines", ct.id, &o, e) ?: need(j, action, o, e);
+	return need(j, action, o, e);
+}
+
+static int service_resource(const struct judge *j, const struct service *s,
+                            struct policy_resource *out, struct err *e)
+{
+	*out = (struct policy_resource){ .path = path_of(j, "services", s->id),
+		                         .alias = path_of(j, "services", s->spec.name),
+		                         .tags = s->spec.labels };
+	return tags_read(j, "services", s->id, out, e);
 }
 
 int judge_service(const struct judge *j, const char *action, const struct service *s, struct err *e)
 {
-	struct policy_resource o = { .path = path_of(j, "services", s->id),
-		                     .alias = path_of(j, "services", s->spec.name),
-		                     .tags = s->spec.labels };
+	struct policy_resource o;
 
-	return tags_read(j, "services", s->id, &o, e) ?: need(j, action, o, e);
+	return service_resource(j, s, &o, e) ?: need(j, action, o, e);
 }
 
 /* --- volumes --- */
+
+static int need_tree(const struct judge *j, struct err *e)
+{
+	return need(j, "bindfiles", untaggable(j, "binds", STR("")), e);
+}
 
 static bool is_host_path(const struct volume *v)
 {
@@ -171,7 +206,7 @@ static int refuse_host_path(const struct judge *j, struct str what, struct err *
 	               SHOWN(what), STR_ARG(j->account));
 }
 
-static int need_volume(const struct judge *j, struct str name, bool anonymous, bool goes,
+static int need_volume(const struct judge *j, struct str name, bool anonymous, bool is_removal,
                        struct err *e)
 {
 	struct volume v = { 0 };
@@ -180,15 +215,17 @@ static int need_volume(const struct judge *j, struct str name, bool anonymous, b
 	if (found < 0)
 		return -1;
 	if (!found)
-		return goes || anonymous ? 0 : judge_collection(j, "createvolume", "volumes", e);
-	if (is_host_path(&v) && !goes)
+		return is_removal || anonymous ? 0
+		                               : judge_collection(j, "createvolume", "volumes", e);
+	if (is_host_path(&v) && !is_removal)
 		return refuse_host_path(j, arena_printf(j->state.a, "volume %.*s", STR_ARG(name)),
 		                        e);
 	return need_named(j, "getvolume", "volumes", name, e);
 }
 
 /* A name with placeholders needs the right to every volume that it can come to mean. */
-static int need_volumes(const struct judge *j, const struct effect *it, bool goes, struct err *e)
+static int need_volumes(const struct judge *j, const struct effect *it, bool is_removal,
+                        struct err *e)
 {
 	const struct str any = STR("*");
 	const struct placeholder_values all = { any, any, any, any, any, any, any, any, any };
@@ -197,7 +234,7 @@ static int need_volumes(const struct judge *j, const struct effect *it, bool goe
 	struct pair next;
 	int found;
 
-	if (need_volume(j, it->object, it->anonymous, goes, e))
+	if (need_volume(j, it->object, it->anonymous, is_removal, e))
 		return -1;
 	if (!str_cut(glob, '*', &start, &rest))
 		return 0;
@@ -205,7 +242,7 @@ static int need_volumes(const struct judge *j, const struct effect *it, bool goe
 	while ((found = j->state.first(j->state.txn, prefix, from, &next, e)) > 0) {
 		struct str name = str_drop(next.key, prefix.n - start.n);
 
-		if (str_glob(glob, name) && need_volume(j, name, false, goes, e))
+		if (str_glob(glob, name) && need_volume(j, name, false, is_removal, e))
 			return -1;
 		from = key_join(a, next.key, KEY_JUST_AFTER);
 	}
@@ -228,6 +265,8 @@ int judge_removed_volume(const struct judge *j, const char *action, const struct
 	struct policy_resource was = { .path = path_of(j, "volumes", name),
 		                       .role_tags = it->roles };
 
+	if (str_is(name, BIND_TREE) && need_tree(j, e))
+		return -1;
 	return need(j, action, was, e);
 }
 
@@ -250,14 +289,14 @@ static int need_secret(const struct judge *j, struct str id, struct err *e)
 }
 
 /* A route would use a secret that gets this name later, so the name counts if there is none. */
-static int need_route_secret(const struct judge *j, struct str name, bool goes, struct err *e)
+static int need_route_secret(const struct judge *j, struct str name, bool is_removal, struct err *e)
 {
 	struct secret s;
 	int found = secret_named(j->state, j->account, name, &s, e);
 
 	if (found)
 		return found < 0 ? -1 : need_secret(j, s.id, e);
-	return goes ? 0 : need_named(j, "usesecret", "secrets", name, e);
+	return is_removal ? 0 : need_named(j, "usesecret", "secrets", name, e);
 }
 
 /* --- routes --- */
@@ -278,32 +317,47 @@ static int need_host_name(const struct judge *j, struct str name, struct err *e)
 	return need(j, ACTION_HOST_NAME, untaggable(j, "hostnames", name), e);
 }
 
-static bool updates_any_site(const struct judge *j, const struct service *s)
+/* A role that allows the request, and says nothing about host names, lifts the others' limit. */
+static bool is_limited_to_hosts(const struct judge *j, const struct policy_request *q)
 {
 	bool is_limited = false;
-	struct err refusal;
 
 	for (size_t i = 0; i < j->roles.n; i++) {
-		struct judge one = *j;
-
-		one.roles = (struct policy_roles){ &j->roles.v[i], 1 };
 		if (policy_role_names(&j->roles.v[i], STR(ACTION_HOST_NAME)))
 			is_limited = true;
-		else if (judge_service(&one, "updateservice", s, &refusal) == 0)
-			return true;
+		else if (policy_allows(&(struct policy_roles){ &j->roles.v[i], 1 }, q))
+			return false;
 	}
-	return !is_limited;
+	return is_limited;
 }
 
-int judge_site_change(const struct judge *j, const struct service *s, const struct effects *has,
-                      struct err *e)
+static int need_site(const struct judge *j, const char *action, struct policy_resource site,
+                     const struct effects *has, struct err *e)
 {
-	if (updates_any_site(j, s))
+	struct policy_request q = request_of(j, action, site);
+
+	if (!is_limited_to_hosts(j, &q))
 		return 0;
 	for (const struct effect *it = has->v; it < has->v + has->n; it++)
 		if (it->kind == EFFECT_ROUTE && need_host_name(j, it->object, e))
 			return -1;
 	return 0;
+}
+
+int judge_site_change(const struct judge *j, const char *action, const struct service *s,
+                      const struct effects *has, struct err *e)
+{
+	struct policy_resource site;
+
+	return service_resource(j, s, &site, e) ?: need_site(j, action, site, has, e);
+}
+
+int judge_site_removal(const struct judge *j, const struct container *ct, struct err *e)
+{
+	struct effects has = effects_of(j->state.a, ct);
+	struct policy_resource site;
+
+	return container_resource(j, ct, &site, e) ?: need_site(j, "deletemachine", site, &has, e);
 }
 
 /* --- effects --- */
@@ -318,34 +372,35 @@ static int need_own_socket(const struct judge *j, const struct effect *it, struc
 	               STR_ARG(j->request.user));
 }
 
-/* To give up a socket, nesting or another container takes no right. */
-static int need_effect(const struct judge *j, const struct effect *it, bool goes, struct err *e)
+/* Removing a socket, nesting or the use of another container needs no right. */
+static int need_effect(const struct judge *j, const struct effect *it, bool is_removal,
+                       struct err *e)
 {
 	switch (it->kind) {
 	case EFFECT_VOLUME:
-		return need_volumes(j, it, goes, e);
+		return need_volumes(j, it, is_removal, e);
 	case EFFECT_BUILD_CACHE:
 		return judge_collection(j, "createimage", "images", e);
 	case EFFECT_TREE:
-		return need(j, "bindfiles", untaggable(j, "binds", STR("")), e);
+		return need_tree(j, e);
 	case EFFECT_HOST_PATH:
-		return goes ? 0 : refuse_host_path(j, it->object, e);
+		return is_removal ? 0 : refuse_host_path(j, it->object, e);
 	case EFFECT_SOCKET:
-		return goes ? 0 : need_own_socket(j, it, e);
+		return is_removal ? 0 : need_own_socket(j, it, e);
 	case EFFECT_NESTING:
-		return goes ? 0 : judge_collection(j, ACTION_NESTING, "machines", e);
+		return is_removal ? 0 : judge_collection(j, ACTION_NESTING, "machines", e);
 	case EFFECT_SECRET:
 	case EFFECT_CONFIG:
 		return need_secret(j, it->object, e);
 	case EFFECT_ROUTE:
 		return need_host_name(j, it->object, e);
 	case EFFECT_ROUTE_SECRET:
-		return need_route_secret(j, it->object, goes, e);
+		return need_route_secret(j, it->object, is_removal, e);
 	case EFFECT_NAMESPACE:
 	case EFFECT_VOLUMES_FROM:
-		return goes ? 0 : need_container(j, "execmachine", it->object, e);
+		return is_removal ? 0 : need_container(j, "execmachine", it->object, e);
 	case EFFECT_LINK:
-		return goes ? 0 : need_container(j, "getmachine", it->object, e);
+		return is_removal ? 0 : need_container(j, "getmachine", it->object, e);
 	}
 	return err_set(e, EPERM, "the effect %d has no action", (int)it->kind);
 }

@@ -23,14 +23,17 @@ struct judge {
 int role_read(struct object_tree state, struct str account, struct str id,
               struct policy_roles *roles, struct err *e);
 
+/* Reads the user's name, and those roles that are `active`, or all if that is NULL. */
+int judge_roles_read(struct judge *j, const struct strs *active, struct err *e);
+
 /* The user has written this container or template, so its code gets all its effects. */
 int judge_written(const struct judge *j, const struct container *ct, struct err *e);
 /* These effects appear in code that somebody else may have written. */
 int judge_added(const struct judge *j, const struct effects *added, struct err *e);
-/* These go, while their container or service stays. */
+/* These are removed, while their container or service stays. */
 int judge_removed(const struct judge *j, const struct effects *removed, struct err *e);
 
-/* The volume's files or snapshots are at stake: it goes, or its options change. */
+/* The volume's files or snapshots are at stake: it is removed, or its options change. */
 int judge_volume_loss(const struct judge *j, const struct volume *v, struct err *e);
 
 /* Rules see a removed volume as the volume that it was, with the role tags that it had. */
@@ -41,10 +44,12 @@ struct service;
 int judge_service(const struct judge *j, const char *action, const struct service *s,
                   struct err *e);
 
-/* The service, which has these effects, changes in any way. A role that is limited to host names
- * may do that only to its own sites. */
-int judge_site_change(const struct judge *j, const struct service *s, const struct effects *has,
-                      struct err *e);
+/* The service, which has these effects, is changed or removed by `action`. A role that is limited
+ * to host names may do that only to its own sites. */
+int judge_site_change(const struct judge *j, const char *action, const struct service *s,
+                      const struct effects *has, struct err *e);
+/* The same for the removal of a plain container. */
+int judge_site_removal(const struct judge *j, const struct container *ct, struct err *e);
 
 /* An action on one of the account's collections, such as "volumes". */
 int judge_collection(const struct judge *j, const char *action, const char *collection,

@@ -6,10 +6,11 @@
 #include "model/service.h"
 #include "store/gate/judge.h"
 
-/* These two give pairs of a network's id and a name in lower case. A zeroed record has none. */
+/* These two give pairs of a network's id, or "bridge", and a name in lower case. A zeroed record
+ * has none. */
 struct pairs names_of_container(struct arena *a, const struct container *ct);
-struct pairs names_of_service(struct arena *a, const struct service *s,
-                              const struct container *template);
+int names_of_service(struct object_tree state, const struct service *s,
+                     const struct container *template, struct pairs *out, struct err *e);
 
 /* Those of `has` that `had` lacks. */
 struct pairs names_added(struct arena *a, const struct pairs *had, const struct pairs *has);

@@ -130,7 +130,7 @@ struct str schedules_author(struct command_env *c, const struct service_spec *sp
 {
 	bool same = states_the_same(before, after) && states_the_same(after, before);
 
-	return same ? spec->schedules_author : gate_author(c);
+	return same ? spec->schedules_author : gate_sender(c);
 }
 
 /* A rollback sets what one spec says because the other says something else, so both authors have a

@@ -19,6 +19,7 @@
 #include "store/commands.h"
 #include "store/db.h"
 #include "store/lmdb.h"
+#include "unit/store/authored.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -82,7 +83,7 @@ static int run(struct str node, bool from_node, const struct command_call *call,
 
 int dc_command(struct str node, const char *login, int cmd, const struct field *f, const void *in, struct err *e)
 {
-	struct command_call call = { .cmd = (uint32_t)cmd, .account = str_of(login), .operator_ = true, .payload = rec_encode_arena(&dc.a, f, in) };
+	struct command_call call = { .cmd = (uint32_t)cmd, .account = str_of(login), .operator_ = true, .payload = payload_authored(&dc.a, cmd, rec_encode_arena(&dc.a, f, in)) };
 	struct str result;
 
 	return run(node, true, &call, &result, e);

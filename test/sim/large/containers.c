@@ -2,6 +2,7 @@
 #include "sim/large/large.h"
 
 #include "codec/rec.h"
+#include "model/author.h"
 #include "model/keys.h"
 #include "store/view.h"
 
@@ -135,6 +136,7 @@ static void create(struct machine *asked)
 		                    STR("MODE=production") };
 	const struct container_create q = {
 		.c = { .image_id = STR(IMAGE),
+		       .author = STR(AUTHOR_ACCOUNT),
 		       .path = STR("sh"),
 		       .args = { args, 2 },
 		       .config = { .image = STR("busybox"), .env = { env, 2 } },

@@ -1,6 +1,7 @@
 #include "unit/store/fixture.h"
 
 #include "codec/rec.h"
+#include "unit/store/authored.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +24,7 @@ int fixture_run(struct fixture *f, int cmd, const struct field *in_fields, const
 
 	f->e = (struct err){ 0 };
 	REQUIRE_OK(txn_begin(&t, &f->db, &f->e), f->e);
-	rc = command_run(&env, cmd, payload, &result, &f->e);
+	rc = command_run(&env, cmd, payload_authored(&f->a, cmd, payload), &result, &f->e);
 	if (rc)
 		CHECK_INT(txn_set(&t).n, 0);          /* a failure leaves nothing */
 	txn_compact(&t);
