@@ -132,7 +132,7 @@ int manta_authorize_name(struct req *r, const char *action, struct object_name n
 	resource.path = w.path.text;
 	resource.role_tags = w.chain[w.depth].meta.roles;
 	if (api_authorize(r, action, &resource, e) ||
-	    manta_authorize_reserved(r, &t, action, &w.path, e))
+	    manta_authorize_reserved(r, &t, action, &w.path, object_walk_end(&w), e))
 		return -1;
 	revocation_watch_object(r, &w);
 	return 0;

@@ -110,15 +110,18 @@ static int dispatch(struct manta *m, struct str path, struct err *e)
 			return -1;
 		return manta_get(m, e);
 	}
+	m->o.for_client = who(r)->user.n;
 	if (manta_is_job_request(m))
 		return manta_jobs(m, e);
 	if (object_path_in(&m->path, "uploads"))
 		return manta_uploads(m, e);
 	if (manta_is_read(m))
 		return manta_get(m, e);
-	if (manta_method_is(m, "PUT"))
-		return manta_put(m, e);
-	return manta_method_is(m, "DELETE") ? manta_delete(m, e) : manta_bad_method(m, e);
+	if (!manta_method_is(m, "PUT") && !manta_method_is(m, "DELETE"))
+		return manta_bad_method(m, e);
+	if (manta_snapshot_release(r, m->o, (struct object_name){ .path = m->path.text }, e))
+		return -1;
+	return manta_method_is(m, "PUT") ? manta_put(m, e) : manta_delete(m, e);
 }
 
 int manta_serve(struct req *r, struct str path, struct err *e)

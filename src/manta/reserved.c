@@ -3,6 +3,7 @@
 #include "manta/manta.h"
 
 #include "api/auth/resource.h"
+#include "api/transfer/volume_snapshots.h"
 #include "object/reserved.h"
 
 #include <errno.h>
@@ -18,22 +19,42 @@ static const struct reserved_right {
 	{ NULL, NULL, NULL },
 };
 
-/* Snapshots and logs outlive what they are of. Then the collection's role tags count. */
-static int owner_authorize(struct req *r, struct view_txn *t, const char *action,
-                           struct str collection, struct str owner, struct err *e)
+/* The volume may only have the name of the one that the snapshot was taken of. */
+static bool predates_volume(struct req *r, struct view_txn *t, const struct object *snapshot,
+                            struct str name)
 {
-	struct resource o, all;
+	struct str key = key_make(&r->arena, KEY_VOLUME, who(r)->login, name);
+	struct volume v = { 0 };
 
-	if (resource_find(r, t, collection, owner, &o, e) == 0)
+	return view_get(t, &r->arena, key, volume_fields, &v, NULL) != 1 ||
+	       snapshot->mtime.ns < v.created.ns;
+}
+
+/* Snapshots and logs outlive what they are of. Then the role tags count that a snapshot has kept of
+ * its volume, or else those of the collection. `snapshot` may be NULL. */
+static int owner_authorize(struct req *r, struct view_txn *t, const char *action,
+                           struct str collection, struct str owner, const struct object *snapshot,
+                           struct err *e)
+{
+	struct str kept =
+		snapshot ? pairs_value(&snapshot->meta.headers, SNAPSHOT_ROLES_HEADER) : STR_NONE;
+	struct resource o, all;
+	struct str role;
+
+	if (resource_find(r, t, collection, owner, &o, e) == 0 &&
+	    !(snapshot && predates_volume(r, t, snapshot, owner)))
 		return api_authorize(r, action, &o.policy, e);
 	if (resource_find(r, t, collection, STR(""), &all, e))
 		return -1;
-	o.policy.role_tags = all.policy.role_tags;
+	o.policy.role_tags = kept.n ? (struct strs){ 0 } : all.policy.role_tags;
+	while (kept.n && str_next(&kept, ',', &role))
+		strs_add(&r->arena, &o.policy.role_tags, role);
 	return api_authorize(r, action, &o.policy, e);
 }
 
 int manta_authorize_reserved(struct req *r, struct view_txn *t, const char *action,
-                             const struct object_path *path, struct err *e)
+                             const struct object_path *path, const struct object *existing,
+                             struct err *e)
 {
 	const struct reserved_right *right = rights;
 	struct str owner;
@@ -48,9 +69,30 @@ int manta_authorize_reserved(struct req *r, struct view_txn *t, const char *acti
 		return 0;
 	needed = is_snapshot ? right->for_snapshots : right->for_logs;
 	if (needed)
-		return owner_authorize(r, t, needed, is_snapshot ? STR("volumes") : STR("services"),
-		                       owner, e);
+		return owner_authorize(
+			r, t, needed, is_snapshot ? STR("volumes") : STR("services"), owner,
+			is_snapshot && existing && !existing->directory ? existing : NULL, e);
 	return err_set(e, EPERM, "user %.*s may not %s here: the %s are the account's own",
 	               STR_ARG(who(r)->user), action,
 	               is_snapshot ? "snapshots of volumes" : "kept logs of services");
+}
+
+int manta_snapshot_release(struct req *r, struct objects o, struct object_name name, struct err *e)
+{
+	struct volume_snapshot s = { 0 };
+	struct object_path path;
+	struct object existing;
+	struct err absent;
+
+	if (o.for_client || !str_contains(name.path, SNAPSHOTS_BUCKET) ||
+	    object_path_parse(o.a, name.path, &path, &absent) ||
+	    !path_names_a_snapshot(&path, &s.volume) ||
+	    object_stat_name(o, name, &existing, &absent))
+		return 0;
+	if (str_is(r->head.method, "PUT"))
+		reply_header(r, "Warning",
+		             STR("299 triton \"This changes a snapshot of a volume\""));
+	s.name = path.names.v[path.names.n - 1];
+	s.path = path.text;
+	return api_volume_snapshot_release(r, &s, e);
 }

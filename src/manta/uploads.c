@@ -93,6 +93,7 @@ static int create(struct manta *m, struct err *e)
 	if (!q.path.n || !http_unescape(m->o.a, q.path, false, &w.path))
 		return err_set(e, EDOM, "an upload needs an objectPath, URL-encoded");
 	if (manta_authorize(m->r, "putobject", w.path, e) ||
+	    manta_snapshot_release(m->r, m->o, (struct object_name){ .path = w.path }, e) ||
 	    headers_read(m->o.a, q.headers.json, &given.headers, e) ||
 	    manta_write_read(m, &given, &w, e) || upload_begin(m->o, &w, &upload, e))
 		return -1;

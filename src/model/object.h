@@ -211,7 +211,7 @@ struct object_change {
 	bool flat; /* as in struct object_name; also of `source` */
 	struct str version, source_version;
 	bool bypass;     /* of a lock in governance mode */
-	bool for_client; /* of Manta or S3, which cannot change a snapshot (object/reserved.h) */
+	bool for_client; /* not the account itself, so it changes no snapshot (object/reserved.h) */
 	struct object object;
 	struct object_conditions conditions;
 	bool parents;             /* make missing ones; with _REMOVE, remove those left empty */

@@ -31,12 +31,26 @@ bool path_is_of_logs(const struct object_path *p, struct str *owner)
 	return true;
 }
 
-/* The snapshot commands could not remove an object with any other path. */
-static bool names_a_snapshot(const struct object_path *p, struct str *volume)
+bool path_names_a_snapshot(const struct object_path *p, struct str *volume)
 {
 	return path_is_of_snapshots(p, volume) && p->names.n == 4 &&
 	       volume_name_check(*volume, NULL) == 0 && str_is_name(p->names.v[3], 1, 128) &&
 	       !str_is(p->names.v[3], "latest");
+}
+
+void snapshot_headers_confine(const struct object_path *p, const struct object_change *change,
+                              struct pairs *headers)
+{
+	struct str volume;
+	size_t kept = 0;
+
+	if (!change->for_client || !path_is_of_snapshots(p, &volume))
+		return;
+	for (size_t i = 0; i < headers->n; i++)
+		if (!str_is(headers->v[i].key, SNAPSHOT_SCHEDULE_HEADER) &&
+		    !str_is(headers->v[i].key, SNAPSHOT_AFTER_HEADER))
+			headers->v[kept++] = headers->v[i];
+	headers->n = kept;
 }
 
 int snapshot_check_untouched(const struct object_path *p, const struct object *existing,
@@ -45,10 +59,11 @@ int snapshot_check_untouched(const struct object_path *p, const struct object *e
 	struct str volume;
 
 	if (!change->for_client || !existing || existing->directory ||
-	    !names_a_snapshot(p, &volume))
+	    !path_names_a_snapshot(p, &volume))
 		return 0;
 	return err_set(e, EPERM,
-	               "this object is a snapshot of a volume, and cannot be changed; delete it "
+	               "this object is a snapshot of a volume, which only the account's own key "
+	               "can change; delete it "
 	               "with `triton volume remove-snapshot %.*s@%.*s`",
 	               STR_ARG(str_head(volume, 64)), STR_ARG(str_head(p->names.v[3], 64)));
 }

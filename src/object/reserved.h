@@ -9,13 +9,30 @@
 
 #define SNAPSHOTS_BUCKET "volume-snapshots"
 
+/* Headers of a snapshot. The account can change them, as well as the archive. */
+#define SNAPSHOT_QUOTA_HEADER    "m-volume-quota"
+#define SNAPSHOT_AFTER_HEADER    "m-volume-after" /* ns: it sorts behind that, whatever its date */
+#define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
+#define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
+#define SNAPSHOT_TAKING_HEADER   "m-volume-taking" /* only on the upload */
+#define SNAPSHOT_ROLES_HEADER    "m-volume-roles" /* its volume's role tags, with commas, or "none" \
+	                                           */
+
 /* Is the path that directory, or below it? If so, `owner` is the name of the volume, or the id of
  * the service; it is empty for the directory itself. */
 bool path_is_of_snapshots(const struct object_path *p, struct str *owner);
 bool path_is_of_logs(const struct object_path *p, struct str *owner);
 
-/* Only the snapshot commands replace or delete a snapshot: EPERM if a client of Manta or S3 is
- * about to do that to `existing`, the entry at the path, which may be NULL. */
+/* Is it VOLUME/NAME in the first of them, with names that the snapshot commands accept? */
+bool path_names_a_snapshot(const struct object_path *p, struct str *volume);
+
+/* If a client other than the account writes a snapshot, this drops the headers by which it
+ * would count towards `keep`, or stay the latest. */
+void snapshot_headers_confine(const struct object_path *p, const struct object_change *change,
+                              struct pairs *headers);
+
+/* Only the account itself replaces or deletes a snapshot: EPERM if another client is about to do
+ * that to `existing`, the entry at the path, which may be NULL. */
 int snapshot_check_untouched(const struct object_path *p, const struct object *existing,
                              const struct object_change *change, struct err *e);
 

@@ -85,13 +85,24 @@ test_a_snapshot_downloads_as_one_archive_and_uploads_again() {
 	restores_as other@uploaded "$listing"
 	cmp "$dir/big" <(laptop volume get other@uploaded big | tar xO)
 
-	is "$(s3_curl $object -T "$C/part")" "AccessDenied 403"
-	is "$(s3_curl $object -X DELETE)" "AccessDenied 403"
-	is "$(s3_curl $object -X PUT -H "x-amz-copy-source: /volume-snapshots/data/first")" "AccessDenied 403"
-	is "$(s3_curl '/volume-snapshots?lifecycle=' -X PUT -d '<LifecycleConfiguration/>')" "AccessDenied 403"
-	restores_as data@second "$listing"
+	is "$(s3_curl /volume-snapshots/data/first -T "$C/whole" -D "$C/head")" 200
+	has "$(cat "$C/head")" "This changes a snapshot"
+	is "$(s3_curl $object -X DELETE)" 204
+	refused "no such snapshot" laptop volume get data@second big
+	restores_as data@first "$listing"
+	is "$(s3_curl '/volume-snapshots?lifecycle=' -X PUT -D "$C/head" -d '<LifecycleConfiguration><Rule><Prefix/>
+		<Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>')" 200
+	has "$(cat "$C/head")" "last snapshot"
+	is "$(s3_curl '/volume-snapshots?lifecycle=' -X DELETE)" 204
 	is "$(s3_curl /volume-snapshots/data/no%20snapshot -T "$C/part")" 200
 	is "$(s3_curl /volume-snapshots/data/no%20snapshot -X DELETE)" 204
+
+	# As with remove-snapshot, a restored volume keeps the only snapshot of its present files.
+	laptop volume set data snapshot=1h
+	until_is 20 2 eval 'laptop volume snapshots data --json | jq length'
+	laptop volume restore data first
+	is "$(s3_curl /volume-snapshots/data/first -X DELETE)" 204
+	has "$(laptop volume snapshots data)" restored-
 }
 
 test_get_writes_a_file_or_a_directory() {

@@ -10,7 +10,6 @@
 #include "model/s3_setting.h"
 #include "object/cursor.h"
 #include "object/lifecycle.h"
-#include "object/reserved.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -123,8 +122,6 @@ static int take_turn(struct api *api, struct str name, struct pass *p, struct er
 	int rc;
 
 	str_cut(name, '/', &j.login, &bucket);
-	if (str_is(bucket, SNAPSHOTS_BUCKET)) /* an earlier release has accepted these rules */
-		return 0;
 	batch.bucket = j.path =
 		arena_printf(&a, "/%.*s/stor/%.*s", STR_ARG(j.login), STR_ARG(bucket));
 	rc = storage_get(j.o, s3_setting_key(&a, j.login, bucket, STR(S3_LIFECYCLE)),

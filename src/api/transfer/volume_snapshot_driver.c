@@ -2,6 +2,7 @@
 #include "api/transfer/volume_snapshots.h"
 
 #include "api/background.h"
+#include "api/handler.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshot_store.h"
 #include "base/agreed_time.h"
@@ -9,6 +10,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "base/version.h"
+#include "model/rbac.h"
 #include "model/shutdown.h"
 #include "os/fd.h"
 #include "store/view_records.h"
@@ -143,6 +145,18 @@ static int take_full_copy(struct taker *k, struct err *e)
 
 /* --- one snapshot --- */
 
+/* Tags that cannot be read let nobody in. */
+static struct str roles_of(struct taker *k)
+{
+	struct arena *a = &k->r->arena;
+	struct role_tags tags = { 0 };
+	struct err ignored;
+
+	api_get(k->r, role_tags_key(a, k->volume.account, STR("volumes"), k->volume.name),
+	        role_tags_fields, &tags, &ignored);
+	return tags.roles.n ? strs_join(a, &tags.roles, ',') : STR("none");
+}
+
 /* It sorts behind the latest thing that it follows: the time may have been set back since. */
 static struct object_meta meta_of(struct taker *k, const struct volume_snapshot *latest)
 {
@@ -152,6 +166,7 @@ static struct object_meta meta_of(struct taker *k, const struct volume_snapshot 
 
 	pairs_add(a, &meta.headers, STR(SNAPSHOT_AFTER_HEADER),
 	          arena_printf(a, "%lld", (long long)MAX(latest->order, files_ns)));
+	pairs_add(a, &meta.headers, STR(SNAPSHOT_ROLES_HEADER), roles_of(k));
 	pairs_add(a, &meta.headers, STR(SNAPSHOT_QUOTA_HEADER),
 	          arena_printf(a, "%lld", (long long)volume_quota(&k->volume)));
 	if (is_scheduled(k))

@@ -170,7 +170,7 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 /* Until its schedule takes the next one, a restored volume has its files in no other snapshot than
  * the one that it was restored from. A failover would find none, and `restore` an older one. An
  * account that is over its storage limit must still be able to remove a snapshot. */
-int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e)
+int api_volume_snapshot_release(struct req *r, const struct volume_snapshot *s, struct err *e)
 {
 	struct str ref = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s->volume), STR_ARG(s->name));
 	struct volume_restores all = { 0 };
@@ -182,6 +182,13 @@ int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, s
 		if (str_eq(it->origin, ref) && hand_on(r, s, it, e) && e->code != EDQUOT &&
 		    e->code != ENOENT)
 			return err_wrap(e, "volume %.*s still needs it", STR_ARG(it->volume));
+	return 0;
+}
+
+int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e)
+{
+	if (api_volume_snapshot_release(r, s, e))
+		return -1;
 	return object_command(OBJECTS_OF(r), CMD_OBJECT_REMOVE,
 	                      &(struct object_change){ .path = s->path, .parents = true }, NULL, e);
 }

@@ -4,13 +4,7 @@
 
 #include "api/object/objects.h"
 #include "model/volume_snapshot.h"
-
-/* Headers of the object. The owner can change them, as well as the archive. */
-#define SNAPSHOT_QUOTA_HEADER    "m-volume-quota"
-#define SNAPSHOT_AFTER_HEADER    "m-volume-after" /* ns: it sorts behind that, whatever its date */
-#define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
-#define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
-#define SNAPSHOT_TAKING_HEADER   "m-volume-taking" /* only on the upload */
+#include "object/reserved.h"
 
 struct str volume_snapshot_path(struct req *r, struct str volume, struct str name);
 /* Oldest first for each volume; without `volume`, of all. The volume may be gone. */
@@ -19,6 +13,8 @@ int api_volume_snapshots(struct req *r, struct str volume, struct volume_snapsho
 /* VOLUME@NAME or VOLUME@latest. ENOENT, EINVAL. */
 int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapshot *out,
                              struct err *e);
+/* Comes before a snapshot is removed or replaced: a restored volume that needs it gets a copy. */
+int api_volume_snapshot_release(struct req *r, const struct volume_snapshot *s, struct err *e);
 int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e);
 /* Records the request; the volume's node does the work. `name` may be empty. */
 int api_volume_snapshot(struct req *r, struct str volume, struct str name,

@@ -40,6 +40,8 @@ static int key_delete(struct s3 *s, struct str etag, struct object *out, struct 
 		return err_set(e, ESTALE, "the ETag does not match");
 	if (found && etag.n)
 		c.conditions.match = obj.id;
+	if (manta_snapshot_release(s->r, s->o, s3_name(s), e))
+		return -1;
 	c.parents = c.set_meta = true;
 	c.bypass = s3_bypasses(s);
 	if (object_command(s->o, CMD_OBJECT_REMOVE, &c, out, e) == 0 || e->code == ENOENT)

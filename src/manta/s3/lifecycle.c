@@ -30,10 +30,12 @@ int s3_lifecycle_put(struct s3 *s, struct err *e)
 	struct lifecycle l;
 	struct str body;
 
+	if (str_is(s->bucket, SNAPSHOTS_BUCKET) && s->o.for_client)
+		return err_set(e, EPERM, "only the account's own key can make snapshots expire");
 	if (str_is(s->bucket, SNAPSHOTS_BUCKET))
-		return err_set(e, EPERM,
-		               "snapshots do not expire by lifecycle rules; use `triton volume set "
-		               "VOLUME keep=N`");
+		reply_header(s->r, "Warning",
+		             STR("299 triton \"These rules can delete a volume's last snapshot; "
+		                 "prefer its option keep\""));
 	if (s3_document(s, "LifecycleConfiguration", &body, e))
 		return -1;
 	if (lifecycle_xml_read(s->o.a, body, &l, e)) {

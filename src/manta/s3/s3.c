@@ -175,6 +175,10 @@ static int dispatch(struct s3 *s, struct err *e)
 	route = s->route = s3_route_find(s, e);
 	if (!route || admit(s, e) || s3_encryption_apply(s, e))
 		return -1;
+	s->o.for_client = !s3_is_own(s) || who(r)->user.n;
+	if (str_is(str_of(route->permission), "PutObject") &&
+	    manta_snapshot_release(r, s->o, s3_name(s), e))
+		return -1;
 	if (route->result)
 		buf_printf(s->xml, S3_XML_HEAD "<%s xmlns=\"" XML_SPACE "\">", route->result);
 	if (route->run && route->run(s, e))

@@ -36,6 +36,8 @@ static int update(struct edit *x, struct object_walk *w, struct object_change *q
 		return -1;
 	x->objects -= object_weight(obj);
 	meta_apply(&obj->meta, q);
+	if (q->set_meta)
+		snapshot_headers_confine(&w->path, q, &obj->meta.headers);
 	x->objects += object_weight(obj);
 	if (obj->parts_etag.n && !obj->md5.n && q->object.md5.n == 16)
 		obj->md5 = q->object.md5;
@@ -67,6 +69,7 @@ static int put(struct edit *x, struct object_walk *w, struct object_change *q, s
 	    (int64_t)obj->data.n != (in_entry ? obj->size : 0) ||
 	    (in_entry && object_path_in(&w->path, "uploads")))
 		return err_set(e, EINVAL, "the object's size does not fit its content");
+	snapshot_headers_confine(&w->path, q, &obj->meta.headers);
 	obj->id = alloc_uuid(x->c);
 	obj->upload = (struct object_upload){ 0 };
 	return !in_entry && blob_create(x, q, e) ? -1 : edit_write(x, w, obj, e);
@@ -144,6 +147,7 @@ COMMAND(cmd_object_link)
 	obj->lock = q->object.lock;
 	q->set_acl = true; /* a new name is private unless it says otherwise */
 	meta_apply(&obj->meta, q);
+	snapshot_headers_confine(&w.path, q, &obj->meta.headers);
 	if (q->object.checksum.n)
 		obj->checksum = q->object.checksum;
 	q->object = *obj;

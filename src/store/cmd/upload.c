@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/snapshot_lineage.h"
+#include "object/reserved.h"
 
 #include <errno.h>
 
@@ -190,6 +191,7 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 	if (object_locate(x->tree, upload_target(upload), false, &w, e) ||
 	    object_put_check(x->tree, &w, q, e))
 		return -1;
+	snapshot_headers_confine(&w.path, q, &obj->meta.headers);
 	return edit_write(x, &w, obj, e);
 }
 
