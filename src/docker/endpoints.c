@@ -132,6 +132,6 @@ const struct endpoint docker_endpoints[] = {
 	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet partial" },
 	{ POST, "/triton/v1/vmm", vmm_load, ADMIN, "" },
 	{ POST, "/triton/binds/sync", binds_sync, 0, "create", EACH("syncfiles") },
-	{ POST, "/triton/v1/forward", forward_port, 0, "name port", EACH("execmachine") },
+	{ POST, "/triton/v1/forward", forward_port, 0, "name port kind", EACH("execmachine") },
 	{ 0 }
 };

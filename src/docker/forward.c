@@ -34,20 +34,25 @@ static int serving_container(struct req *r, struct view_txn *t, const struct ser
 	return container_find(r, t, oldest->container, c, e);
 }
 
-/* A service's name, such as db, comes before the beginning of a container's id. */
+/* A service comes before a container of the same name, unless the client asks for one kind. */
 static int target_find(struct req *r, struct str name, struct container *c, struct err *e)
 {
+	struct str kind = req_query(r, "kind");
 	auto_view t = { 0 };
 	struct service s;
 	struct err none;
 	int rc;
 
+	if (kind.n && !str_is(kind, "service") && !str_is(kind, "container"))
+		return err_set(e, EINVAL, "kind is service or container");
 	if (api_view(r, &t, e))
 		return -1;
-	rc = container_find(r, &t, name, c, e);
-	if ((rc || !str_eq(c->name, name)) && service_find(r, &t, name, &s, &none) == 0 &&
+	if (!str_is(kind, "container") && service_find(r, &t, name, &s, &none) == 0 &&
 	    str_eq(s.spec.name, name))
 		return serving_container(r, &t, &s, c, e);
+	if (str_is(kind, "service"))
+		return err_set(e, ENOENT, "No such service: %.*s", STR_ARG(str_head(name, 80)));
+	rc = container_find(r, &t, name, c, e);
 	if (rc && e->code == ENOENT)
 		return err_set(e, ENOENT, "No such container or service: %.*s",
 		               STR_ARG(str_head(name, 80)));

@@ -108,17 +108,31 @@ static int listen_on(int64_t *port, struct err *e)
 	return fd_take(&fd);
 }
 
-/* It returns only with an error. The request without a port stays open while access lasts. */
+/* Opens the request without a port, which stays open while access lasts. `*path` also says whether
+ * the name has meant a service or a container, so that one of the other kind cannot take over. */
+static int watch_open(struct admin *c, const char *name, struct str *path, struct err *e)
+{
+	const char *route = "/triton/v1/forward?name=";
+	struct err no_service;
+
+	*path = admin_path(c, route, name, "&kind=service");
+	if (admin_open(c, "POST", *path, STR_NONE, &no_service) == 0)
+		return 0;
+	*path = admin_path(c, route, name, "&kind=container");
+	/* Without the kind, a service that is not ready fails again, and says why. */
+	return admin_open(c, "POST", admin_path(c, route, name, ""), STR_NONE, e);
+}
+
+/* It returns only with an error. */
 static int serve(struct admin *c, int64_t local, const char *name, int64_t port, struct err *e)
 {
-	struct str watch = admin_path(c, "/triton/v1/forward?name=", name, "");
-	struct str target = arena_printf(&c->arena, "%.*s&port=%d", STR_ARG(watch), (int)port);
+	struct str watch, target;
 	auto_fd listener = listen_on(&local, e);
 	int alive[2];
 
-	if (listener < 0 || (!c->as && sync_choose_account(c, e)) ||
-	    admin_open(c, "POST", watch, STR_NONE, e))
+	if (listener < 0 || (!c->as && sync_choose_account(c, e)) || watch_open(c, name, &watch, e))
 		return -1;
+	target = arena_printf(&c->arena, "%.*s&port=%d", STR_ARG(watch), (int)port);
 	if (pipe(alive))
 		return err_sys(e, "make a pipe");
 	printf("Forwarding 127.0.0.1:%d to %s:%d\n", (int)local, name, (int)port);

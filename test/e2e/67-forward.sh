@@ -48,6 +48,21 @@ test_a_port_that_is_not_published_is_reached() {
 	has "$("$TRITON" audit --json --run-dir "$RUN" | grep '"port":"5432"')" "attach*$(inspect db '{{.Id}}')"
 }
 
+test_a_name_keeps_meaning_the_service_or_the_container() {
+	local serve=(--init --name db busybox sh -c 'echo "$0" >/index.html; exec httpd -f -h /') to_container
+	page_is() { [ "$(curl -s "127.0.0.1:$1")" = "$2" ]; }
+	docker run -d "${serve[@]}" container
+	forward 0:db:80
+	to_container=$PORT
+	docker service create -d --no-resolve-image "${serve[@]}" service
+	"$TRITON" service wait db
+	forward 0:db:80
+	wait_for 10 page_is "$PORT" service
+	wait_for 10 page_is "$to_container" container
+	docker service rm db
+	refused "" curl -s "127.0.0.1:$PORT"
+}
+
 # An exec passes through the node role's only thread, so it shows that this does not wait.
 test_a_server_that_accepts_nothing_holds_up_nobody() {
 	local fd
