@@ -531,3 +531,21 @@ test_a_build_with_its_context_in_the_body_needs_no_session() {
 	tar -c Dockerfile | api POST '/build?version=2&t=bk-alone&session=never' --data-binary @-
 	docker run --rm bk-alone ls /built
 }
+
+test_a_reused_login_sees_no_former_context() {
+	leaver() { DOCKER_CERT_PATH=$TMP/leaver "$@"; }
+	account() { "$TRITON" account "$@" --run-dir "$RUN"; }
+	use_buildx
+	mkdir "$TMP/leaver" && cp "$DOCKER_CERT_PATH/ca.pem" "$TMP/leaver"
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f "$TMP/leaver/key.pem"
+	openssl req -x509 -key "$TMP/leaver/key.pem" -subj /CN=leaver -days 2 -out "$TMP/leaver/cert.pem"
+	account add leaver --key "$TMP/leaver/key.pem.pub"
+	printf 'FROM scratch\nCOPY . /\n' >Dockerfile
+	leaver build .
+	has "$(leaver buildx du --verbose)" "local source for context"
+	account rm leaver
+	account add leaver --key "$TMP/leaver/key.pem.pub"
+	out=$(leaver buildx du --verbose)
+	account rm leaver
+	has_not "$out" "local source"
+}

@@ -1,5 +1,6 @@
 #include "docker/buildkit/context_cache.h"
 
+#include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/cond.h"
 #include "base/fd.h"
@@ -110,9 +111,22 @@ static struct context_cache *take_idle(const struct context_cache *like)
 	return NULL;
 }
 
-void context_caches_visit(struct str account,
-                          bool (*visit)(void *ctx, const struct context_cache *m), void *ctx)
+/* A login can be used again, but the time at which its account was created differs then. */
+static struct str account_of(struct req *r)
 {
+	struct account account = { 0 };
+	struct err ignored;
+
+	api_get(r, key_make(&r->arena, KEY_ACCOUNT, who(r)->login), account_fields, &account,
+	        &ignored);
+	return arena_printf(&r->arena, "%.*s %lld", STR_ARG(who(r)->login),
+	                    (long long)account.created.ns);
+}
+
+void context_caches_visit(struct req *r, bool (*visit)(void *ctx, const struct context_cache *m),
+                          void *ctx)
+{
+	struct str account = account_of(r);
 	struct list *pos, *next;
 
 	LOCK_GUARD(&lock);
@@ -256,7 +270,7 @@ struct context_cache *context_cache_get(struct req *r, struct session *s, struct
 
 	list_init(&m->link);
 	m->guard = -1;
-	m->account = arena_str(&m->arena, who(r)->login);
+	m->account = arena_str(&m->arena, account_of(r));
 	m->name = grpc_escape(&m->arena, str_head(name, 100));
 	m->key = arena_printf(&m->arena, "%.*s\n%.*s\n%.*s\n%.*s", STR_ARG(who(r)->key),
 	                      STR_ARG(s->shared_key), STR_ARG(name), STR_ARG(selection));

@@ -26,7 +26,7 @@ struct context_cache *context_cache_get(struct req *r, struct session *s, struct
 void context_cache_put(struct context_cache *m);
 
 /* Calls `visit`, which must not block, for the account's idle caches. True removes the cache. */
-void context_caches_visit(struct str account,
-                          bool (*visit)(void *ctx, const struct context_cache *m), void *ctx);
+void context_caches_visit(struct req *r, bool (*visit)(void *ctx, const struct context_cache *m),
+                          void *ctx);
 
 #endif

@@ -165,7 +165,7 @@ static int records_read(struct req *r, struct records *all, struct err *e)
 			                     .size = size > 0 ? size : 0,
 			                     .in_use = users_of_volume(&users, v->name) });
 	}
-	context_caches_visit(who(r)->login, add_context, all);
+	context_caches_visit(r, add_context, all);
 	qsort(all->v, all->n, sizeof(*all->v), newest_first);
 	return 0;
 }
@@ -278,7 +278,7 @@ static int record_remove(struct req *r, struct record *one, struct err *e)
 		rc = api_command(r, CMD_VOLUME_REMOVE, by_name_fields,
 		                 &(struct by_name){ one->object }, NULL, NULL, e);
 	else
-		context_caches_visit(who(r)->login, has_root, &one->object);
+		context_caches_visit(r, has_root, &one->object);
 	if (rc == 0)
 		return 1;
 	return e->code == EBUSY || e->code == ENOENT ? 0 : -1;
