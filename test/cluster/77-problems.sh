@@ -65,8 +65,9 @@ test_a_timeout_ends_a_run_that_hangs() {
 	tenant_begin
 	refused "needs triton.schedule" "${job[@]}" -l triton.schedule.timeout=1m bb:1 true
 	refused "such as 30m" "${job[@]}" -l triton.schedule=@daily -l triton.schedule.timeout=soon bb:1 true
-	refused "triton.schedule.timezone is unknown; did you mean triton.schedule.zone?" \
-		"${job[@]}" -l triton.schedule=@daily -l triton.schedule.timezone=Asia/Tokyo bb:1 true
+	has "$("${job[@]}" -l triton.schedule=@daily -l triton.schedule.timezone=Asia/Tokyo bb:1 true 2>&1)" \
+		"triton.schedule.timezone is unknown; did you mean triton.schedule.zone?"
+	ann service rm job
 	has "$("${job[@]}" -l 'triton.schedule=CRON_TZ=Asia/Tokyo 0 */24 ? * *' -l triton.team=x bb:1 true 2>&1)" \
 		"triton.team is unknown and has no effect"
 	has "$(laptop status)" "label triton.team is unknown"

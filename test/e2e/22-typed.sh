@@ -71,19 +71,21 @@ test_durations_dates_and_ports_as_people_type_them() {
 
 label_problems() { api GET /triton/v1/problems | jq -r '.problems[] | select(.type == "label") | "\(.kind) \(.name)"' | xargs; }
 
-test_a_wrong_label_is_refused_unless_it_was_accepted_before() {
+test_a_wrong_label_gets_a_warning_and_a_notice() {
 	local update=(docker service update -d --no-resolve-image) node
 	local misplaced="com.triton.firewall has no effect on a service; give it to its containers"
-	refused "$misplaced" docker service create -d --no-resolve-image -l com.triton.firewall=on busybox
+	refused "did you mean triton.http.host?" docker service create -d --no-resolve-image -l triton.http.hots=a.test busybox
 	node=$(admin node list --json | jq -r '.[0].node.name')
 	refused "did you mean triton.cns.address?" admin node label "$node" triton.cns.adress=192.0.2.1
 
-	has "$(api POST /services/create -H 'Triton-Import: 1' -d '{"Name": "old", "Labels": {"com.triton.firewall": "on"},
+	has "$(api POST /services/create -d '{"Name": "old", "Labels": {"com.triton.firewall": "on"},
 		"Mode": {"Replicated": {"Replicas": 0}},
 		"TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Labels": {"triton.cns.service": "a"}}}}')" "$misplaced"
 	exits 0 "${update[@]}" --container-label-add triton.cns.service=b old
 	has "$out" "$misplaced*did you mean triton.cns.services?"
-	refused "did you mean triton.scale.max?" "${update[@]}" --label-add triton.scale.maximum=2 old
+	exits 0 "${update[@]}" --label-add triton.shedule=@daily old
+	has "$out" "did you mean triton.schedule?"
+	"${update[@]}" --label-rm triton.shedule old
 	exits 0 "${update[@]}" --label-add triton.network.address=192.0.2.9 --label-add triton.scale.max=2 \
 		--container-label-add triton.scale.idle=1h old
 	has "$out" "triton.scale.idle has no effect*triton.network.address needs a port"

@@ -131,7 +131,8 @@ bool year_send_payload(const struct host *from, struct str account, int cmd, str
 	};
 
 	must(txn_begin(&t, &self.db, &year.e));
-	if (command_run(&env, cmd, payload_authored(&year.tick, cmd, payload), &year.result, &year.e)) {
+	if (command_run(&env, cmd, payload_authored(&year.tick, cmd, payload), &year.result,
+	                &year.e)) {
 		txn_abort(&t);
 		if (self.trace > 1)
 			year_trace("    %s is refused: %s", command_name(cmd), year.e.msg);

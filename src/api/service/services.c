@@ -443,7 +443,8 @@ static int grants_keep(struct req *r, const struct service *old, struct service_
 	return 0;
 }
 
-static int template_plan(struct req *r, struct service_request *q, struct container *out, struct err *e)
+static int template_plan(struct req *r, struct service_request *q, struct container *out,
+                         struct err *e)
 {
 	if (container_plan(r, q, out, e) || secret_files_plan(r, q, out, e))
 		return -1;
@@ -464,8 +465,8 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	if (!q->spec.name.n)
 		q->spec.name =
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
-	if (records_need(r, RECORDS_SERVICES, "a service", e) ||
-	    service_labels_review(r, old, q, e) || service_schedule_read(r, q, e) ||
+	service_labels_warn(a, q);
+	if (records_need(r, RECORDS_SERVICES, "a service", e) || service_schedule_read(r, q, e) ||
 	    (q->novelty && records_need(r, RECORDS_STACKS, q->novelty, e)) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
 	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))
@@ -476,8 +477,7 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
 	if (scale_read(r, old, by_name, q, e) || grants_keep(r, old, q, e) ||
-	    service_plan_as_author(r, old, template_plan, q, c, e) ||
-	    older_leader_check(r, c, e))
+	    service_plan_as_author(r, old, template_plan, q, c, e) || older_leader_check(r, c, e))
 		return -1;
 	put->id = old ? old->id : STR_NONE;
 	put->keep_revisions = old && !by_name;

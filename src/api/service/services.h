@@ -88,9 +88,7 @@ int schedule_label_check(struct arena *a, struct pair label, struct err *e);
 
 /* --- labels.c --- */
 
-/* Refuses a misspelt, misplaced or malformed label, unless `old` has it or the service is being
- * imported; then it adds a warning. */
-int service_labels_review(struct req *r, const struct service *old, struct service_request *q,
-                          struct err *e);
+/* Adds a warning to `q` for each label that is misspelt, misplaced or without effect. */
+void service_labels_warn(struct arena *a, struct service_request *q);
 
 #endif
