@@ -15,8 +15,7 @@
 #define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
 #define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
 #define SNAPSHOT_TAKING_HEADER   "m-volume-taking" /* only on the upload */
-#define SNAPSHOT_ROLES_HEADER    "m-volume-roles" /* its volume's role tags, with commas, or "none" \
-	                                           */
+#define SNAPSHOT_ROLES_HEADER    "m-volume-roles"  /* its volume's role tags, or "none" */
 
 /* Is the path that directory, or below it? If so, `owner` is the name of the volume, or the id of
  * the service; it is empty for the directory itself. */
