@@ -2,6 +2,7 @@
 
 #include "api/create_steps.h"
 #include "api/handler.h"
+#include "api/labels.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
@@ -20,9 +21,15 @@ static const struct field verdict_fields[] = {
 	FIELD_END,
 };
 
-static int labels_check(struct req *r, struct service_request *q, struct err *e)
+static int spec_labels_check(struct req *r, struct service_request *q, struct err *e)
 {
-	return service_labels_review(r, NULL, q, e) ?: service_schedule_read(r, q, e);
+	const struct pairs none = { 0 };
+
+	if (labels_admit(&r->arena, &q->spec.labels, ON_SERVICE, &none, e) ||
+	    labels_admit(&r->arena, &q->create.config.labels, ON_TASK, &none, e))
+		return -1;
+	service_labels_warn(&r->arena, q);
+	return service_schedule_read(r, q, e);
 }
 
 static int container_check(struct req *r, struct service_request *q, struct err *e)
@@ -79,7 +86,7 @@ static int ports_check(struct req *r, struct service_request *q, struct err *e)
 int admin_service_check(struct req *r, struct err *e)
 {
 	static int (*const checks[])(struct req *, struct service_request *, struct err *) = {
-		labels_check, container_check, files_check, routes_check, ports_check,
+		spec_labels_check, container_check, files_check, routes_check, ports_check,
 	};
 	struct verdict verdict = { 0 };
 	struct service_request q;
