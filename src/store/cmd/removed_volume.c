@@ -1,4 +1,4 @@
-/* The records of removed volumes: when they are written, and when they are given up. */
+/* The records of removed volumes: when they are written, and when they are purged. */
 #include "store/removed.h"
 
 #include "base/find.h"
@@ -90,7 +90,7 @@ struct str removed_claimant(struct command_env *c, const struct removed_volume *
 	return restore_claims(&r, it->id) ? it->undeleted_as : STR_NONE;
 }
 
-/* --- giving up --- */
+/* --- purging --- */
 
 static bool is_up(struct command_env *c, struct str node)
 {
@@ -105,14 +105,20 @@ static bool is_last_copy(struct command_env *c, const struct removed_volume *it)
 	struct str key = key_make(c->a, KEY_VOLUME, it->volume.account, it->volume.name);
 	struct volume now = { 0 };
 
-	if (!it->successor.n || is_up(c, it->successor))
+	if (!it->successor.n)
 		return false;
 	txn_get(c->t, c->a, key, volume_fields, &now, NULL);
-	return now.created.ns != it->volume.created.ns || !is_up(c, now.node);
+	return !is_up(c, now.created.ns == it->volume.created.ns ? now.node : it->successor);
 }
 
-static int give_up(struct command_env *c, const struct removed_volume *it, const char *cause,
-                   struct err *e)
+/* The one rule for every purge that nobody has asked for by the volume's name. */
+static bool may_purge(struct command_env *c, const struct removed_volume *it)
+{
+	return !removed_claimant(c, it).n && !removed_volume_is_pinned(it) && !is_last_copy(c, it);
+}
+
+static int purge(struct command_env *c, const struct removed_volume *it, const char *cause,
+                 struct err *e)
 {
 	struct pair attributes[] = { { STR("id"), it->id }, { STR("cause"), str_of(cause) } };
 	struct event purged = { .type = STR("volume"),
@@ -137,14 +143,13 @@ int removed_trim(struct command_env *c, struct str account, struct err *e)
 	if (list(c, account, &all, e))
 		return -1;
 	removed_volumes_sort_expendable(&all);
-	/* From the dearest down, so that one which does not fit takes no smaller one with it. */
+	/* Keep the most valuable copies first, and purge each one that does not fit. */
 	for (size_t i = all.n; i-- > 0;) {
-		/* One that is being brought back counts as a volume again. */
-		if (removed_claimant(c, &all.v[i]).n || removed_volume_is_pinned(&all.v[i]))
+		if (!may_purge(c, &all.v[i]))
 			continue;
 		if (bytes + all.v[i].bytes <= owner.limits.disk)
 			bytes += all.v[i].bytes;
-		else if (give_up(c, &all.v[i], "disk limit", e))
+		else if (purge(c, &all.v[i], "disk limit", e))
 			return -1;
 	}
 	return 0;
@@ -163,7 +168,7 @@ static bool has_too_many(struct command_env *c, struct str account)
 
 /* Anonymous ones go first, or a busy CI would push out the one that is missed. Several go at once,
  * so that not every removal of a large prune has to sort them all. */
-static int make_way(struct command_env *c, struct str account, struct err *e)
+static int enforce_count_limit(struct command_env *c, struct str account, struct err *e)
 {
 	struct removed_volumes all;
 	size_t excess;
@@ -176,10 +181,9 @@ static int make_way(struct command_env *c, struct str account, struct err *e)
 	excess = all.n / 64 + 1;
 	for (int anonymous = 1; anonymous >= 0; anonymous--)
 		for (const struct removed_volume *it = all.v; excess && it < all.v + all.n; it++) {
-			if (it->volume.anonymous != anonymous || removed_claimant(c, it).n ||
-			    removed_volume_is_pinned(it))
+			if (it->volume.anonymous != anonymous || !may_purge(c, it))
 				continue;
-			if (give_up(c, it, "too many", e))
+			if (purge(c, it, "too many", e))
 				return -1;
 			excess--;
 		}
@@ -193,8 +197,7 @@ int removed_forget_move(struct command_env *c, const struct migration *m, struct
 	struct removed_volume it;
 
 	while (SCAN_NEXT(&s, &it))
-		if (str_eq(it.move, m->id) && !removed_claimant(c, &it).n &&
-		    give_up(c, &it, "finalized", e))
+		if (str_eq(it.move, m->id) && may_purge(c, &it) && purge(c, &it, "finalized", e))
 			return -1;
 	return s.rc;
 }
@@ -226,7 +229,7 @@ int removed_forget_node(struct command_env *c, struct str node, struct err *e)
 	if (list_on_node(c, node, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n && i < DELETIONS_MAX; i++)
-		if (give_up(c, &all.v[i], "node removed", e))
+		if (purge(c, &all.v[i], "node removed", e))
 			return -1;
 	return all.n > DELETIONS_MAX;
 }
@@ -243,7 +246,7 @@ COMMAND(cmd_volume_purge)
 			return err_set(e, EBUSY,
 			               "%.*s is being brought back; see `triton volume list`",
 			               STR_ARG(it->volume.name));
-		if (give_up(c, it, "purged", e))
+		if (purge(c, it, "purged", e))
 			return -1;
 	}
 	return 0;
@@ -282,10 +285,9 @@ COMMAND(cmd_removed_tidy)
 		int64_t expiry_ns = removed_volume_expiry(it, keep);
 		bool expired = expiry_ns <= c->now_ns;
 
-		if (!expiry_ns || (!expired && done.bytes >= wanted->bytes) ||
-		    removed_claimant(c, it).n || is_last_copy(c, it))
+		if (!expiry_ns || (!expired && done.bytes >= wanted->bytes) || !may_purge(c, it))
 			continue;
-		if (give_up(c, it, expired ? "expired" : "disk full", e))
+		if (purge(c, it, expired ? "expired" : "disk full", e))
 			return -1;
 		done.bytes += it->bytes;
 		done.count++;
@@ -323,7 +325,7 @@ static int add(struct command_env *c, struct removed_volume it, struct str node,
 		it.id = str_head(alloc_id(c), 32);
 		it.removed.ns = c->now_ns;
 	}
-	return make_way(c, v->account, e) ?: save(c, &it, e);
+	return enforce_count_limit(c, v->account, e) ?: save(c, &it, e);
 }
 
 /* Of two copies the home's is kept. If the home is lost it may never return, so a current standby

@@ -241,6 +241,29 @@ TEST(what_a_lost_node_had_stays_while_it_may_be_the_last_copy)
 	fixture_close(&f);
 }
 
+TEST(a_disk_limit_purges_no_last_copy)
+{
+	struct account_limit limit = { .limits = { -1, -1, 7000 * MIB, -1, -1, -1 } };
+	struct volume_restore r;
+	struct str home;
+
+	open_datacenter(RECORDS_REMOVED);
+	home = create("aa", false);
+	set_node(home, "lost");
+	r = restore("aa");
+	set_node(home, "up");
+	set_node(r.target, "lost");
+	limit.login = f.account;
+	REQUIRE_OK(fixture_run(&f, CMD_ACCOUNT_LIMIT, account_limit_fields, &limit, NULL, NULL),
+	           f.e);
+	report("aa", 9000 * MIB);
+	CHECK_INT(kept("aa").n, 1);
+	set_node(r.target, "up");
+	report("aa", 9000 * MIB);
+	CHECK_INT(kept("aa").n, 0);
+	fixture_close(&f);
+}
+
 TEST(one_that_exceeds_the_disk_limit_takes_no_other_with_it)
 {
 	static const char *const names[] = { "oldest", "older", "huge", "newest" };
