@@ -24,7 +24,7 @@ static int files_find(struct ipc_req *r, struct str account, struct str id, bool
 	auto_view t = { 0 };
 	struct container c = { 0 };
 
-	if (view_begin(n->view, &t, e) || node_record_of(r, &t, account, id, &c, e) || (!looks && ended_task_check_files(&t, &c, e)))
+	if (view_begin(n->view, &t, e) || node_record_of(r, &t, account, id, &c, e) || (!looks && ended_task_check_files(n, &t, &c, e)))
 		return -1;
 	life_events(n, &t);
 	if (str_starts(c.host.network_mode, STR("container:")))

@@ -259,10 +259,14 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 	if (stream < 0 ||
 	    (t.call->kind == TRANSFER_MIGRATION && !str_eq(t.migration.source, t.n->id)))
 		return outdated(e);
-	for (size_t i = 0; i < t.count; i++)
-		if (home_ensure(&t, &t.members[i], e))
-			return -1;
 	w = worker_of(&t, t.call->kind == TRANSFER_ARCHIVE, stream);
+	for (size_t i = 0; i < t.count; i++) {
+		if (home_ensure(&t, &t.members[i], e) == 0)
+			continue;
+		if (t.members[i].kind != TREE_CHECKPOINTS || e->code != ENOSPC)
+			return -1;
+		w.paths.v[i] = STR(NO_CHECKPOINTS_DIR);
+	}
 	w.control = control;
 	return copy_worker_start(&w, e) < 0 ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
 }
