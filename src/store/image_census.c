@@ -14,6 +14,7 @@ static const struct field census_image_fields[] = {
 	FIELD(2, census_image, account, "account", 0),
 	FIELD(16, census_image, parent, "parent", 0),
 	FIELD(20, census_image, made_on, "made_on", 0),
+	FIELD(30, census_image, restored_on, "restored_on", 0),
 	FIELD_END,
 };
 
@@ -67,7 +68,8 @@ static int want_used(struct view_txn *t, const struct map *index, struct str acc
 	return all.failed ? -1 : 0;
 }
 
-/* The parent of another image needs copies of its own only if it has a tag or is in use. */
+/* The parent of another image needs copies of its own only if it has a tag or is in use. The same
+ * goes for one whose content was not in the backup, as with the build steps of a removed node. */
 static int find_wanted(struct view_txn *t, struct arena *a, const struct image_census *c,
                        const struct map *index, struct err *e)
 {
@@ -120,7 +122,7 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 	for (size_t i = 0; i < out->images.n; i++) {
 		struct census_image *image = &out->images.v[i];
 
-		image->wanted = true;
+		image->wanted = !image->restored_on.n;
 		map_put(&index, name_of(a, image->account, image->id), image);
 	}
 	rc = find_wanted(t, a, out, &index, e);

@@ -7,7 +7,7 @@
 #include "store/view.h"
 
 struct census_image {
-	struct str id, account, parent, made_on;
+	struct str id, account, parent, made_on, restored_on;
 	bool wanted;       /* false for an intermediate build step that nothing uses */
 	size_t copies;     /* on nodes that are neither lost nor drained */
 	struct str holder; /* one of those nodes */

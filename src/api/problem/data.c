@@ -80,19 +80,15 @@ int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 }
 
 /* The volume has gone on from a snapshot. Its owner has a day to fetch what was written later. */
-static void report_lost_writes(struct problem_search *s, struct arena *a,
-                               const struct removed_volume *it)
+static struct str lost_writes_text(struct problem_search *s, struct arena *a,
+                                   const struct removed_volume *it)
 {
-	struct problem p = { .account = it->volume.account,
-		             .kind = STR("volume"),
-		             .name = it->volume.name,
-		             .wait = WAIT_NONE };
 	struct str id = str_head(it->id, REMOVED_ID_SHOWN);
 	struct node n = { 0 };
 
 	view_get(s->t, a, key_make(a, KEY_NODE, it->node), node_fields, &n, NULL);
-	problem_reportf(
-		s, p,
+	return arena_printf(
+		a,
 		"it went on without the writes since its last snapshot when node %.*s was "
 		"lost. %s has them for a limited time: get them with `triton volume undelete "
 		"%.*s --to NAME`, or give them up with `triton volume purge %.*s`",
@@ -100,22 +96,40 @@ static void report_lost_writes(struct problem_search *s, struct arena *a,
 		STR_ARG(id), STR_ARG(id));
 }
 
+/* A volume has one problem, which names each of its losses. */
 int find_lost_writes(struct problem_search *s, struct err *e)
 {
 	auto_records all =
 		view_records(s->t, problem_prefix(s, KEY_REMOVED), removed_volume_fields, e);
-	auto_map seen = { 0 };
+	auto_map positions = { 0 }; /* in `found`, from 1 */
+	struct problems found = { 0 };
 	struct removed_volume it;
 
 	while (RECORDS_NEXT(&all, &it)) {
 		struct str key = key_make(&all.a, KEY_VOLUME, it.volume.account, it.volume.name);
 		struct volume now = { 0 };
+		struct problem *p;
 
 		s->work++;
-		if (it.unsaved && view_get(s->t, &all.a, key, volume_fields, &now, NULL) == 1 &&
-		    now.created.ns == it.volume.created.ns && !map_put(&seen, key, s))
-			report_lost_writes(s, &all.a, &it);
+		if (!it.unsaved || view_get(s->t, &all.a, key, volume_fields, &now, NULL) != 1 ||
+		    now.created.ns != it.volume.created.ns)
+			continue;
+		if (!found.n || !map_count(&positions, key)) {
+			ARENA_APPEND(s->a, &found,
+			             (struct problem){ .account = arena_str(s->a, now.account),
+			                               .kind = STR("volume"),
+			                               .name = arena_str(s->a, now.name),
+			                               .wait = WAIT_NONE });
+			map_count_set(&positions, key, found.n);
+		}
+		p = &found.v[map_count(&positions, key) - 1];
+		if (p->text.n < PROBLEM_TEXT_MAX)
+			p->text = arena_printf(s->a, "%.*s%s%s", STR_ARG(p->text),
+			                       p->text.n ? ". Another time, " : "",
+			                       lost_writes_text(s, &all.a, &it).p);
 	}
+	for (size_t i = 0; i < found.n; i++)
+		problem_report(s, found.v[i]);
 	return all.failed ? -1 : 0;
 }
 
