@@ -3,7 +3,7 @@
 
 #include "api/handler.h"
 #include "api/service/services.h"
-#include "base/budget.h"
+#include "api/transfer/restores.h"
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -13,20 +13,18 @@
 #include "model/binds.h"
 #include "model/messages.h"
 #include "model/system.h"
-#include "os/fd.h"
 #include "sched/cron.h"
 
 #include <errno.h>
 
-#define LABEL_DEST  "com.triton.backup.dest"
-#define LABEL_KEEP  "com.triton.backup.keep"
-#define LABEL_NODES "com.triton.backup.nodes"
-#define EVERY       "@every "
-#define ON_NODES    "node.id=="
-#define DEST_MAX    1024
-#define RETRY_NS    (15 * NS_PER_MINUTE)
-#define CHECK_S     60
-#define NODES_MAX   3 /* that take turns at a directory; each costs a check */
+#define LABEL_DEST "com.triton.backup.dest"
+#define LABEL_KEEP "com.triton.backup.keep"
+#define EVERY      "@every "
+#define ON_NODES   "node.id=="
+#define DEST_MAX   1024
+#define RETRY_NS   (15 * NS_PER_MINUTE)
+#define CHECK_S    60
+#define NODES_MAX  3 /* that take turns at a directory; each costs a check */
 
 struct setup {
 	struct backup_schedule in;
@@ -50,24 +48,24 @@ static int job_describe(struct req *r, const struct setup *s, const char *action
 
 	if (s->is_directory)
 		bind = json_format(a, ",{'Type':'bind','Source':'%s','Target':'%s'}", dest, dest);
-	spec = json_format(a,
-	                   "{'Name':'" BACKUP_JOB "','Mode':{'ReplicatedJob':{}},'Labels':{"
-	                   "'" LABEL_SCHEDULE "':'%s','" LABEL_DEST "':'%s','" LABEL_KEEP
-	                   "':'%lld',"
-	                   "'" LABEL_NODES "':'%s'},'TaskTemplate':{'Networks':[{'Target':'host'}],"
-	                   "'Placement':{'Constraints':['node.role==manager','" ON_NODES "%s']},"
-	                   "'RestartPolicy':{'Condition':'on-failure','Delay':%lld},"
-	                   "'ContainerSpec':{'Image':'" BACKUP_IMAGE "','Hostname':'{{.Task.ID}}',"
-	                   "'Command':['/triton','backup-agent','%s','%s','%lld'],'Init':true,"
-	                   "'Privileges':{'NoNewPrivileges':true},'Secrets':[{'SecretName':'%s',"
-	                   "'File':{'Name':'" BACKUP_AGENT_ACCESS "','Mode':256}}],'Mounts':["
-	                   "{'Type':'tmpfs','Target':'/run'},"
-	                   "{'Type':'bind','Source':'" BIND_PROGRAM "','Target':'/triton'},"
-	                   "{'Type':'bind','Source':'" BIND_OPERATOR_SOCKET "',"
-	                   "'Target':'" BACKUP_AGENT_API "/docker.sock'}%s]}}}",
-	                   s->schedule.p, dest, keep,
-	                   s->is_directory ? arena_cstr(a, strs_join(a, &s->names, ',')) : "",
-	                   nodes.p, (long long)RETRY_NS, action, dest, keep, s->secret.p, bind.p);
+	spec = json_format(
+		a,
+		"{'Name':'" BACKUP_JOB "','Mode':{'ReplicatedJob':{}},'Labels':{"
+		"'" LABEL_SCHEDULE "':'%s','" LABEL_DEST "':'%s','" LABEL_KEEP "':'%lld',"
+		"'" LABEL_BACKUP_NODES "':'%s'},'TaskTemplate':{'Networks':[{'Target':'host'}],"
+		"'Placement':{'Constraints':['node.role==manager','" ON_NODES "%s']},"
+		"'RestartPolicy':{'Condition':'on-failure','Delay':%lld},"
+		"'ContainerSpec':{'Image':'" BACKUP_IMAGE "','Hostname':'{{.Task.ID}}',"
+		"'Command':['/triton','backup-agent','%s','%s','%lld'],'Init':true,"
+		"'Privileges':{'NoNewPrivileges':true},'Secrets':[{'SecretName':'%s',"
+		"'File':{'Name':'" BACKUP_AGENT_ACCESS "','Mode':256}}],'Mounts':["
+		"{'Type':'tmpfs','Target':'/run'},"
+		"{'Type':'bind','Source':'" BIND_PROGRAM "','Target':'/triton'},"
+		"{'Type':'bind','Source':'" BIND_OPERATOR_SOCKET "',"
+		"'Target':'" BACKUP_AGENT_API "/docker.sock'}%s]}}}",
+		s->schedule.p, dest, keep,
+		s->is_directory ? arena_cstr(a, strs_join(a, &s->names, ',')) : "", nodes.p,
+		(long long)RETRY_NS, action, dest, keep, s->secret.p, bind.p);
 	if (service_decode(a, spec, q, e))
 		return -1;
 	if (s->is_directory) /* NFS cannot map ids. */
@@ -132,26 +130,6 @@ static void secrets_sweep(struct req *r)
 
 /* --- checking the destination --- */
 
-static int output_of(struct req *r, struct container *c, struct str *out, struct err *e)
-{
-	const struct stream_call call = { c->id, c->account, .stdout_ = true, .stderr_ = true,
-		                          .stream = true };
-	char *text = arena_alloc(&r->arena, ERR_MSG_MAX);
-	auto_fd fd =
-		api_stream(r, c->node, OP_ATTACH, stream_call_fields, &call, NODE_TIMEOUT_MS, e);
-	ssize_t n;
-
-	if (fd < 0 || api_container_start(r, c, e))
-		return -1;
-	stream_set_timeout(fd, CHECK_S);
-	budget_rest();
-	n = fd_read_full(fd, text, ERR_MSG_MAX - 1);
-	if (n <= 0)
-		return err_set(e, EIO, "the destination does not answer; check its address");
-	*out = str_make(text, strcspn(text, "\r\n"));
-	return 0;
-}
-
 /* Runs the job's container once on that node, and notes the node if it has the repository. It is
  * no error if the directory or the repository is missing there. */
 static int check_on(struct req *r, struct setup *s, const struct node *n, const char *action,
@@ -175,7 +153,7 @@ static int check_on(struct req *r, struct setup *s, const struct node *n, const 
 	                &(struct container_create){ .c = put.template.container }, container_fields,
 	                &c, e))
 		return err_wrap(e, "node %.*s", STR_ARG(n->name));
-	rc = output_of(r, &c, &said, e);
+	rc = backup_agent_run(r, &c, CHECK_S, &said, e);
 	remove_and_wait(r, &c, true, true, &(struct err){ 0 });
 	if (rc ? strstr(e->msg, MSG_NO_BIND_SOURCE) != NULL : str_is(said, BACKUP_CHECK_ABSENT))
 		return 0;
@@ -335,7 +313,7 @@ static int refresh(struct req *r, const struct service *job, struct err *e)
 	s.secret = arena_str(&r->arena, was.container.secrets.v[0].name);
 	s.is_directory = str_starts(s.in.dest, STR("/"));
 	str_to_i64(pairs_value(&job->spec.labels, LABEL_KEEP), &s.in.keep);
-	strs_add(&r->arena, &s.names, pairs_value(&job->spec.labels, LABEL_NODES));
+	strs_add(&r->arena, &s.names, pairs_value(&job->spec.labels, LABEL_BACKUP_NODES));
 	return job_describe(r, &s, "save", arena_str(&r->arena, nodes), &q, e)
 	               ?: api_service_put(r, job, job->version, &q, &(struct pull_call){ 0 }, &id,
 	                                  e);
@@ -355,7 +333,7 @@ static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 	out->dest = pairs_value(&job.spec.labels, LABEL_DEST);
 	out->every = str_drop(job.spec.schedule, strlen(EVERY));
 	str_to_i64(pairs_value(&job.spec.labels, LABEL_KEEP), &out->keep);
-	out->nodes = pairs_value(&job.spec.labels, LABEL_NODES);
+	out->nodes = pairs_value(&job.spec.labels, LABEL_BACKUP_NODES);
 	out->last_good = status.last_good;
 	out->error = status.error.n ? status.error : out->job.message;
 	out->paused = out->enabled && status.inherited;

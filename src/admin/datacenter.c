@@ -8,6 +8,7 @@
 #include "model/listeners.h"
 #include "model/messages.h"
 #include "model/removed_volume.h"
+#include "model/volume_default.h"
 #include "store/door_source.h"
 
 #include <errno.h>
@@ -26,7 +27,10 @@ int admin_datacenter_show(struct req *r, struct err *e)
 		door_source_is_private(&t) ? STR(DOOR_SOURCE_PRIVATE) : STR(DOOR_SOURCE_UPLINK);
 	view_get_raw(&t, a, STR(KEY_REBALANCE), &out.rebalance, NULL);
 	view_get_raw(&t, a, STR(KEY_KEEP_REMOVED), &out.keep_removed, NULL);
+	view_get_raw(&t, a, STR(KEY_DEFAULT_SNAPSHOT), &out.default_snapshot, NULL);
 	view_end(&t);
+	if (!out.default_snapshot.n)
+		out.default_snapshot = STR("off");
 	if (!out.keep_removed.n)
 		out.keep_removed = STR(KEEP_REMOVED_DEFAULT);
 	out.rebalance = str_is(out.rebalance, "off") ? STR("off") : STR("on");
@@ -57,6 +61,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	    (in.door_source.n && dc.records < RECORDS_DOOR_SOURCE) ||
 	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
 	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
+	    (in.default_snapshot.n && dc.records < RECORDS_DEFAULT_SNAPSHOTS) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
 		return err_set(e, EPERM, "this setting " MSG_UPGRADE_UNFINISHED);
 	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))

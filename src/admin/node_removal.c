@@ -1,23 +1,18 @@
-/* `triton node remove`. The volumes that would fail over leave the node first: from a lost node by
- * a restore, and from one that is up by a move, which loses no write. Whatever else is only on the
- * node is deleted with it, and the refusal or the answer names those volumes. */
-#include "admin/admin.h"
+/* `triton node remove` carries out its plan (node_removal_plan.h). The volumes of a lost node are
+ * restored elsewhere. From a node that is up, those that would fail over leave by a move, which
+ * loses no write. The answer says what has become of each. */
+#include "admin/node_removal_plan.h"
 
-#include "api/problems.h"
-#include "api/removed_volumes.h"
+#include "api/handler.h"
+#include "api/object/blobs.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
-#include "api/transfer/volume_snapshots.h"
-#include "base/agreed_time.h"
 #include "base/clock.h"
+#include "base/version.h"
 #include "codec/json.h"
-#include "codec/rec.h"
-#include "model/drbd_volume.h"
-#include "model/failover.h"
-#include "model/node_removal.h"
-#include "model/shutdown.h"
-#include "store/forecast.h"
-#include "store/view_records.h"
+#include "store/node_rescue.h"
+#include "store/snapshot_list.h"
+#include "store/volume_copy.h"
 
 #include <errno.h>
 
@@ -25,29 +20,16 @@
 #define ASK_MS     2000
 #define SILENCE_MS 60000 /* for which a node that does not answer may stay without a verdict */
 #define REMIND_MS  10000 /* after which the same progress is sent again, lest the client give up */
-#define COUNTS_MAX 90    /* bytes of a refusal that are left for what follows the names */
 
-struct resident {
-	struct volume volume;
-	struct str snapshot; /* the newest */
-	bool to_save;        /* it would fail over, and is still on the node */
-	bool has_second_copy;
-	struct str restore, move; /* the ids of what this request has begun */
-	struct str error;         /* why it cannot be saved */
-};
-
-struct departure_plan {
+struct progress {
 	struct req *r;
-	struct node node;
-	bool force, shows_progress;
-	LIST_OF(struct resident) residents;
-	int64_t removed_volumes;
-	struct str shown; /* the last line of progress; empty until the answer has begun */
+	bool wanted;
+	struct str shown; /* the last line; empty until the answer has begun */
 	int64_t shown_ms;
 };
 
 /* A request on behalf of the volume's account. The caller releases its arena. */
-static struct req owner_request(const struct departure_plan *p, const struct resident *it,
+static struct req owner_request(const struct removal_plan *p, const struct resident *it,
                                 struct principal *owner)
 {
 	*owner = *who(p->r);
@@ -55,179 +37,9 @@ static struct req owner_request(const struct departure_plan *p, const struct res
 	return (struct req){ .listener = p->r->listener, .principal = owner };
 }
 
-/* --- what is on the node --- */
+/* --- saving the volumes --- */
 
-static struct str newest_snapshot(struct departure_plan *p, const struct resident *it)
-{
-	struct principal owner;
-	struct req r = owner_request(p, it, &owner);
-	struct str name = STR_NONE;
-	struct volume_snapshot s;
-	struct err none;
-
-	if (api_restore_newest(&r, it->volume.name, &s, &none) == 0 ||
-	    api_volume_snapshot_find(
-		    &r, arena_printf(&r.arena, "%.*s@latest", STR_ARG(it->volume.name)), &s,
-		    &none) == 0)
-		name = arena_printf(&p->r->arena, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
-	arena_release(&r.arena);
-	return name;
-}
-
-/* As for a failover, only --force gives up writes that an orderly shutdown could not store. */
-static bool has_unstored_writes(struct departure_plan *p, struct view_txn *t,
-                                const struct volume *v)
-{
-	struct volume_handover handover = { 0 };
-	struct arena *a = &p->r->arena;
-	struct str ignored;
-
-	view_get(t, a, key_make(a, KEY_HANDOVER, v->node, v->account, v->name),
-	         volume_handover_fields, &handover, NULL);
-	return view_get_raw(t, a, key_make(a, KEY_ABSENCE, v->node), &ignored, NULL) == 1 &&
-	       !handover.snapshot_stored;
-}
-
-static int residents_read(struct departure_plan *p, struct view_txn *t, struct err *e)
-{
-	auto_records all = view_records(t, STR(KEY_VOLUME "/"), volume_fields, e);
-	struct arena *a = &p->r->arena;
-	struct volume v;
-
-	while (RECORDS_NEXT(&all, &v)) {
-		struct resident it = { .to_save = volume_fails_over(&v.options) };
-		struct drbd_volume copies = { 0 };
-
-		if (!str_eq(v.node, p->node.id))
-			continue;
-		rec_copy(a, volume_fields, &it.volume, &v);
-		view_get(t, &all.a, key_make(&all.a, KEY_DRBD_VOLUME, v.account, v.name),
-		         drbd_volume_public_fields, &copies, NULL);
-		it.has_second_copy = copies.in_sync;
-		if (it.to_save && !p->force && has_unstored_writes(p, t, &v)) {
-			it.to_save = false;
-			it.error = STR("its node was shut down with newer data than any snapshot");
-		}
-		ARENA_APPEND(a, &p->residents, it);
-	}
-	return all.failed ? -1 : 0;
-}
-
-static int plan_read(struct departure_plan *p, struct err *e)
-{
-	auto_view t = { 0 };
-
-	if (api_view(p->r, &t, e) ||
-	    admin_node_find(p->r, &t, req_var(p->r, "node"), &p->node, e) ||
-	    residents_read(p, &t, e))
-		return -1;
-	p->removed_volumes = removed_count_on(&t, p->node.id);
-	view_end(&t);
-	for (struct resident *it = p->residents.v; it < p->residents.v + p->residents.n; it++) {
-		it->snapshot = newest_snapshot(p, it);
-		if (it->to_save && !it->snapshot.n && node_is_lost(&p->node)) {
-			it->to_save = false;
-			it->error = STR("it has no snapshot");
-		}
-	}
-	return 0;
-}
-
-/* Reads what has become of a volume, and returns whether it has a home on another node. */
-static bool has_left(struct view_txn *t, struct arena *a, const struct resident *it,
-                     struct volume *now)
-{
-	*now = (struct volume){ 0 };
-	view_get(t, a, key_make(a, KEY_VOLUME, it->volume.account, it->volume.name), volume_fields,
-	         now, NULL);
-	return now->created.ns == it->volume.created.ns && !str_eq(now->node, it->volume.node);
-}
-
-/* --- refusing --- */
-
-static bool would_be_deleted(struct view_txn *t, struct arena *a, const struct resident *it)
-{
-	return !it->to_save && !it->has_second_copy && !has_left(t, a, it, &(struct volume){ 0 });
-}
-
-/* Lists as many as fit into `room`, those with a name of their own first. */
-static struct str losses_text(struct departure_plan *p, struct view_txn *t, size_t room)
-{
-	struct arena *a = &p->r->arena;
-	struct str names = STR("");
-	size_t count = 0, shown = 0;
-
-	for (int anonymous = 0; anonymous <= 1; anonymous++)
-		for (size_t i = 0; i < p->residents.n; i++) {
-			const struct volume *v = &p->residents.v[i].volume;
-			struct str name = anonymous ? str_head(v->name, 12) : v->name;
-
-			if (v->anonymous != anonymous ||
-			    !would_be_deleted(t, a, &p->residents.v[i]))
-				continue;
-			count++;
-			if (names.n + v->account.n + name.n + strlen(", /") > room)
-				continue;
-			names = arena_printf(a, "%s%s%.*s/%.*s", names.p, shown++ ? ", " : ": ",
-			                     STR_ARG(v->account), STR_ARG(name));
-		}
-	if (shown && shown < count)
-		names = arena_printf(a, "%s and %zu more", names.p, count - shown);
-	if (!count)
-		return STR("");
-	return arena_printf(a, "; --force deletes %zu volume%s%s", count, count == 1 ? "" : "s",
-	                    names.p);
-}
-
-/* Adds what is at stake to a refusal that --force would override. */
-static int refuse(struct departure_plan *p, struct err *e)
-{
-	struct arena *a = &p->r->arena;
-	struct str why = arena_str(a, str_of(e->msg)), removed = STR("");
-	size_t room = why.n + COUNTS_MAX < ERR_MSG_MAX ? ERR_MSG_MAX - COUNTS_MAX - why.n : 0;
-	auto_view t = { 0 };
-
-	if (p->force || e->code != EBUSY || !str_contains(why, "--force") ||
-	    api_view(p->r, &t, NULL))
-		return -1;
-	if (p->removed_volumes)
-		removed = arena_printf(a, "; %lld removed volume%s would go too",
-		                       (long long)p->removed_volumes,
-		                       p->removed_volumes == 1 ? "" : "s");
-	return err_set(e, EBUSY, "%.*s%s%s", STR_ARG(why), losses_text(p, &t, room).p, removed.p);
-}
-
-static int check_unforced(struct departure_plan *p, struct err *e)
-{
-	auto_view t = { 0 };
-
-	if (p->force)
-		return 0;
-	if (api_view(p->r, &t, e) || node_removal_check(&t, &p->r->arena, &p->node, e))
-		return -1;
-	for (const struct resident *it = p->residents.v; it < p->residents.v + p->residents.n; it++)
-		if (it->error.n && p->node.server && node_is_lost(&p->node))
-			return err_set(
-				e, EBUSY,
-				"volume %.*s of account %.*s cannot fail over, and giving it "
-				"up takes --force: %.*s",
-				STR_ARG(it->volume.name), STR_ARG(it->volume.account),
-				STR_ARG(it->error));
-	return 0;
-}
-
-/* No volume is touched for a removal that the leader would refuse in the end. */
-static int check_command(struct departure_plan *p, const struct node_update *q, struct err *e)
-{
-	auto_view t = { 0 };
-	auto_trial *trial = api_view(p->r, &t, e) ? NULL : trial_new(&t, agreed_now_ns(), e);
-
-	return trial ? forecast_node_removal(trial, &p->r->arena, q, api_of(p->r)->node_id, e) : -1;
-}
-
-/* --- saving the volumes that would fail over --- */
-
-static int line_send(struct departure_plan *p, const struct node_removed *line, struct err *e)
+static int line_send(struct progress *p, const struct node_removed *line, struct err *e)
 {
 	auto_buf b = BUF_INIT(64 << 20);
 	struct str text;
@@ -238,10 +50,9 @@ static int line_send(struct departure_plan *p, const struct node_removed *line, 
 	return reply_write(p->r, text.p, text.n, e);
 }
 
-static int progress_send(struct departure_plan *p, struct str text, struct err *e)
+static int progress_send(struct progress *p, struct str text, struct err *e)
 {
-	if (!p->shows_progress ||
-	    (str_eq(text, p->shown) && clock_mono_ms() - p->shown_ms < REMIND_MS))
+	if (!p->wanted || (str_eq(text, p->shown) && clock_mono_ms() - p->shown_ms < REMIND_MS))
 		return 0;
 	if (!p->shown.n && reply_begin(p->r, 200, "application/json", e))
 		return -1;
@@ -250,7 +61,7 @@ static int progress_send(struct departure_plan *p, struct str text, struct err *
 	return line_send(p, &(struct node_removed){ .progress = text }, e);
 }
 
-static void give_up(struct departure_plan *p, struct resident *it, struct str why)
+static void mark_unsaved(struct removal_plan *p, struct resident *it, struct str why)
 {
 	it->to_save = false;
 	it->error = arena_str(&p->r->arena, why);
@@ -259,7 +70,7 @@ static void give_up(struct departure_plan *p, struct resident *it, struct str wh
 /* It does not wait for the scheduler, which leaves a volume alone if no container wants it or its
  * node is drained. The restore itself waits for the lease of a container that must not run twice.
  */
-static int restore_tend(struct departure_plan *p, struct req *r, struct resident *it,
+static int restore_tend(struct removal_plan *p, struct req *r, struct resident *it,
                         struct str *doing, struct err *e)
 {
 	struct volume_restore last;
@@ -269,6 +80,8 @@ static int restore_tend(struct departure_plan *p, struct req *r, struct resident
 	if (api_restore_find(r, it->volume.name, &last, e) && e->code != ENOENT)
 		return -1;
 	if (restore_is_running(&last) && !str_eq(last.target, p->node.id)) {
+		if (!it->restore.n && !last.failover)
+			it->restore = arena_str(&p->r->arena, last.id);
 		*doing = arena_printf(&r->arena, "failing over to node %.*s, %lld of %lld MiB",
 		                      STR_ARG(last.target_name), (long long)(last.bytes_done >> 20),
 		                      (long long)(last.bytes_total >> 20));
@@ -277,18 +90,21 @@ static int restore_tend(struct departure_plan *p, struct req *r, struct resident
 	if (api_volume_find(r, it->volume.name, &now, &why) || !str_eq(now.node, p->node.id))
 		return 0; /* it has left since the last look */
 	if (it->restore.n) {
-		give_up(p, it, last.error.n ? last.error : STR("its restore was given up"));
-	} else if (api_restore_begin(r, it->volume.name, STR(""), &last, &why) == 0) {
+		mark_unsaved(p, it, last.error.n ? last.error : STR("its restore was given up"));
+	} else if (!volume_copy_is_restorable(&it->copy)) {
+		mark_unsaved(p, it, STR("it has no snapshot or backup that can be read"));
+	} else if (api_restore_copy(r, &it->volume, &it->copy, &last, &why) == 0) {
 		it->restore = arena_str(&p->r->arena, last.id);
 	} else if (why.code == EAGAIN) {
 		return err_set(e, why.code, "%s", why.msg);
 	} else if (api_restore_find(r, it->volume.name, &last, e) || !restore_is_running(&last)) {
-		give_up(p, it, str_of(why.msg)); /* and it was not the scheduler that came first */
+		mark_unsaved(p, it,
+		             str_of(why.msg)); /* and it was not the scheduler that came first */
 	}
 	return 0;
 }
 
-static int move_failed(struct departure_plan *p, const struct resident *it, struct str why,
+static int move_failed(struct removal_plan *p, const struct resident *it, struct str why,
                        struct err *e)
 {
 	return err_set(
@@ -301,8 +117,8 @@ static int move_failed(struct departure_plan *p, const struct resident *it, stru
 
 /* It may be part of a move that was begun for another volume, or by its owner. Where no node can
  * take it, a failover would not succeed either. */
-static int move_tend(struct departure_plan *p, struct req *r, struct resident *it,
-                     struct str *doing, struct err *e)
+static int move_tend(struct removal_plan *p, struct req *r, struct resident *it, struct str *doing,
+                     struct err *e)
 {
 	const struct migration_begin q = { .volume = it->volume.name, .automatic = true };
 	struct migrations all;
@@ -329,13 +145,13 @@ static int move_tend(struct departure_plan *p, struct req *r, struct resident *i
 	if (api_migration_begin(r, &q, &begun, &why) == 0)
 		it->move = arena_str(&p->r->arena, begun.id);
 	else if (why.code == ENOSPC)
-		give_up(p, it, str_of(why.msg));
+		mark_unsaved(p, it, str_of(why.msg));
 	else
 		return move_failed(p, it, str_of(why.msg), e);
 	return 0;
 }
 
-static bool node_answers(struct departure_plan *p)
+static bool node_answers(struct removal_plan *p)
 {
 	struct node_info info = { 0 };
 	struct ipc_call call = { .op = OP_NODE_INFO,
@@ -348,7 +164,7 @@ static bool node_answers(struct departure_plan *p)
 	return api_ask(p->r, &a, p->node.id, &call, &ignored) == 0;
 }
 
-/* A volume that has switched to its new home may still be waiting for its files. */
+/* A volume that has switched to its new home may still be waiting for its files or containers. */
 static bool is_settling(struct view_txn *t, struct arena *a, const struct volume *v)
 {
 	struct volume_restore last = { 0 };
@@ -357,11 +173,11 @@ static bool is_settling(struct view_txn *t, struct arena *a, const struct volume
 	view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name), volume_restore_fields, &last,
 	         NULL);
 	view_get(t, a, key_make(a, KEY_NODE, v->node), node_fields, &home, NULL);
-	return str_is(v->hold, HOLD_REPLACE) && restore_is_running(&last) && !node_is_lost(&home);
+	return restore_is_running(&last) && !node_is_lost(&home);
 }
 
 /* Reads the node again, and returns how many volumes are still to be saved, or -1. */
-static int waiting_count(struct departure_plan *p, int64_t *seen, struct err *e)
+static int waiting_count(struct removal_plan *p, int64_t *seen, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
@@ -372,19 +188,31 @@ static int waiting_count(struct departure_plan *p, int64_t *seen, struct err *e)
 	    view_get(&t, &a, key_make(&a, KEY_NODE, p->node.id), node_fields, &now, e) < 0)
 		return -1;
 	*seen = view_revision(&t);
+	if (node_is_lost(&p->node) && now.id.n && !node_is_lost(&now))
+		return err_set(e, EBUSY, "node %.*s is back, so it was not removed",
+		               STR_ARG(now.name));
 	p->node.state = node_is_lost(&now) ? STR("lost") : STR("up");
 	for (struct resident *it = p->residents.v; it < p->residents.v + p->residents.n; it++) {
 		struct volume v;
 
-		if (it->to_save && (has_left(&t, &a, it, &v) || !str_eq(v.node, p->node.id)))
+		if (it->to_save &&
+		    (resident_has_left(&t, &a, it, &v) || !str_eq(v.node, p->node.id)))
 			it->to_save = is_settling(&t, &a, &v);
 		count += it->to_save;
 	}
 	return count;
 }
 
+static bool must_wait(const struct removal_plan *p, const struct resident *it)
+{
+	for (size_t i = 0; it->waits && i < p->residents.n; i++)
+		if (p->residents.v[i].to_save && !p->residents.v[i].waits)
+			return true;
+	return false;
+}
+
 /* Moves take turns, since two of them may want to stop the same container. */
-static int volumes_tend(struct departure_plan *p, struct err *e)
+static int volumes_tend(struct removal_plan *p, struct progress *progress, struct err *e)
 {
 	bool lost = node_is_lost(&p->node), told = false;
 
@@ -394,11 +222,11 @@ static int volumes_tend(struct departure_plan *p, struct err *e)
 		struct str doing = STR_NONE;
 		int rc;
 
-		if (!it->to_save)
+		if (!it->to_save || must_wait(p, it))
 			continue;
 		rc = lost ? restore_tend(p, &r, it, &doing, e) : move_tend(p, &r, it, &doing, e);
 		if (!rc && doing.n && !told)
-			rc = progress_send(p,
+			rc = progress_send(progress,
 			                   arena_printf(&r.arena, "%.*s/%.*s: %s",
 			                                STR_ARG(owner.login),
 			                                STR_ARG(it->volume.name), doing.p),
@@ -411,28 +239,74 @@ static int volumes_tend(struct departure_plan *p, struct err *e)
 	return 0;
 }
 
-static int volumes_save(struct departure_plan *p, struct err *e)
+/* Waits until the node answers or is lost. */
+static int verdict_await(struct removal_plan *p, struct progress *progress, struct err *e)
 {
-	int64_t heard_ms = clock_mono_ms(), seen;
-	int waiting;
+	int64_t until_ms = clock_mono_ms() + SILENCE_MS, seen = 0;
 
-	while ((waiting = waiting_count(p, &seen, e)) > 0) {
-		if (node_is_lost(&p->node) || node_answers(p)) {
-			heard_ms = clock_mono_ms();
-			if (volumes_tend(p, e))
-				return -1;
-		} else if (clock_mono_ms() - heard_ms > SILENCE_MS) {
+	while (!node_is_lost(&p->node) && !node_answers(p)) {
+		if (clock_mono_ms() > until_ms)
 			return err_set(e, EBUSY,
 			               "node %.*s does not answer this one, but others hear it, so "
 			               "its volumes do not fail over; switch it off, and try again",
 			               STR_ARG(p->node.name));
-		} else if (progress_send(p, STR("waiting until the node is called lost"), e)) {
-			return -1;
-		}
-		if (api_wait(p->r, seen, e))
+		if (progress_send(progress, STR("waiting until the node is called lost"), e) ||
+		    (seen && api_wait(p->r, seen, e)) || waiting_count(p, &seen, e) < 0)
 			return -1;
 	}
+	return 0;
+}
+
+/* A machine that has only just died gets the plan of a lost node, which saves more. What only
+ * that plan would delete, no refusal has named yet. */
+static int plan_settle(struct removal_plan *p, struct progress *progress, struct err *e)
+{
+	bool has_copies = false;
+	struct strs named;
+
+	if (removal_plan_read(p, e))
+		return -1;
+	for (size_t i = 0; i < p->residents.n; i++)
+		has_copies |= volume_copy_is_restorable(&p->residents.v[i].copy);
+	if (!has_copies || node_is_lost(&p->node))
+		return 0;
+	named = removal_plan_command(p).given_up;
+	if (verdict_await(p, progress, e) || removal_plan_read(p, e))
+		return -1;
+	for (size_t i = 0; i < p->residents.n; i++) {
+		struct resident *it = &p->residents.v[i];
+
+		if (p->force && it->lasting)
+			it->to_delete &=
+				strs_has(&named, qualified_name(&p->r->arena, it->volume.account,
+			                                        it->volume.name));
+	}
+	return 0;
+}
+
+static int volumes_save(struct removal_plan *p, struct progress *progress, struct err *e)
+{
+	int64_t seen = 0;
+	int waiting;
+
+	while ((waiting = waiting_count(p, &seen, e)) > 0)
+		if (verdict_await(p, progress, e) || volumes_tend(p, progress, e) ||
+		    api_wait(p->r, seen, e))
+			return -1;
 	return waiting;
+}
+
+/* They start before the volumes' containers, which may depend on them. */
+static int containers_rescue(struct removal_plan *p, struct err *e)
+{
+	const struct node_update q = { .id = p->node.id,
+		                       .force = p->force,
+		                       .step = REMOVAL_RESCUE };
+	struct err older;
+
+	if (!node_needs_rescue(&p->node) || records_need(p->r, RECORDS_NODE_RESCUE, "this", &older))
+		return 0;
+	return api_command_steps(p->r, CMD_NODE_REMOVE, node_update_fields, &q, e);
 }
 
 /* --- the answer --- */
@@ -466,13 +340,34 @@ static int leave_wait(struct req *r, struct str id, bool *votes, struct err *e)
 	}
 }
 
+/* Its default snapshots have gone with it. One whose restore has just failed is of no use. */
+static struct str surviving_snapshot(struct object_tree state, const struct resident *it)
+{
+	struct volume_snapshots all;
+	struct err e;
+
+	if (snapshots_list(state, it->volume.account, it->volume.name, &all, &e))
+		return STR_NONE;
+	for (size_t i = all.n; i-- > 0;) {
+		const struct volume_snapshot *s = &all.v[i];
+		struct str ref =
+			arena_printf(state.a, "%.*s@%.*s", STR_ARG(s->volume), STR_ARG(s->name));
+
+		if (!(it->restore.n && str_eq(ref, it->copy.ref)) &&
+		    snapshot_is_readable(state, s, (struct copy_query){ .patient = true }, &e) > 0)
+			return ref;
+	}
+	return STR_NONE;
+}
+
 /* The commands name the snapshot, since @latest may soon be one of the empty volume. */
-static struct volume_fate fate_of_deleted(struct arena *a, const struct resident *it)
+static struct volume_fate fate_of_deleted(struct view_txn *t, struct arena *a,
+                                          const struct resident *it)
 {
 	const struct volume *v = &it->volume;
-	struct volume_fate f = { v->account, v->name, .snapshot = it->snapshot,
-		                 .error = it->error };
+	struct volume_fate f = { v->account, v->name, .error = it->error };
 
+	f.snapshot = surviving_snapshot(object_tree_of(t, a), it);
 	if (!f.snapshot.n)
 		return f;
 	f.restore = arena_printf(a, "triton volume restore %.*s %.*s --account %.*s",
@@ -482,47 +377,76 @@ static struct volume_fate fate_of_deleted(struct arena *a, const struct resident
 	return f;
 }
 
-static struct volume_fate fate_of_saved(struct view_txn *t, struct arena *a, const struct volume *v,
-                                        struct str from)
+static struct volume_copy copy_restored_by(const struct volume_restore *r)
 {
-	struct volume_restore last = { 0 };
-	struct node home = { 0 };
+	struct volume_copy copy = { VOLUME_COPY_SNAPSHOT, r->taken.ns, r->snapshot, false };
 
-	view_get(t, a, key_make(a, KEY_NODE, v->node), node_fields, &home, NULL);
-	view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name), volume_restore_fields, &last,
-	         NULL);
-	if (!last.source_lost || !last.switched || !str_eq(last.source, from))
-		last.snapshot = STR_NONE;
-	return (struct volume_fate){ v->account, v->name, home.name, .snapshot = last.snapshot };
+	if (r->removed.n)
+		copy.kind = VOLUME_COPY_FILES;
+	else if (r->from_backup)
+		copy.kind = VOLUME_COPY_BACKUP;
+	return copy;
 }
 
-static int fates_read(struct departure_plan *p, struct node_removed *out, struct err *e)
+/* An anonymous volume may have followed its container without its files. */
+static void fate_add(struct removal_plan *p, struct view_txn *t, const struct resident *it,
+                     struct node_removed *out)
+{
+	struct volume_fate f = { .account = it->volume.account, .name = it->volume.name };
+	struct arena *a = &p->r->arena;
+	struct volume_restore last = { 0 };
+	struct volume_copy copy;
+	struct node home = { 0 };
+	struct volume now;
+	bool restored;
+
+	view_get(t, a, key_make(a, KEY_RESTORE, f.account, f.name), volume_restore_fields, &last,
+	         NULL);
+	restored = last.source_lost && last.switched && str_eq(last.source, p->node.id);
+	if (!resident_has_left(t, a, it, &now) ||
+	    (it->to_delete && node_is_lost(&p->node) && !restored)) {
+		ARENA_APPEND(a, &out->deleted, fate_of_deleted(t, a, it));
+		return;
+	}
+	view_get(t, a, key_make(a, KEY_NODE, now.node), node_fields, &home, NULL);
+	f.node = home.name;
+	if (restored) {
+		copy = copy_restored_by(&last);
+		fate_set_copy(a, &f, &copy);
+		f.error = last.error;
+	}
+	ARENA_APPEND(a, &out->saved, f);
+}
+
+static int fates_read(struct removal_plan *p, struct node_removed *out, struct err *e)
 {
 	struct arena *a = &p->r->arena;
 	auto_view t = { 0 };
 
 	if (api_view(p->r, &t, e))
 		return -1;
-	for (const struct resident *it = p->residents.v; it < p->residents.v + p->residents.n;
-	     it++) {
-		struct volume now;
+	for (size_t i = 0; i < p->residents.n; i++)
+		fate_add(p, &t, &p->residents.v[i], out);
+	for (size_t i = 0; i < p->containers.n; i++) {
+		const struct container *c = &p->containers.v[i];
 
-		if (has_left(&t, a, it, &now))
-			ARENA_APPEND(a, &out->saved, fate_of_saved(&t, a, &now, p->node.id));
-		else
-			ARENA_APPEND(a, &out->deleted, fate_of_deleted(a, it));
+		if (!view_count(&t, key_make(a, KEY_CONTAINER, c->account, c->id)))
+			strs_add(a, &out->deleted_containers,
+			         qualified_name(a, c->account, c->name));
 	}
 	out->removed_volumes = p->removed_volumes;
 	return 0;
 }
 
-static int remove_node(struct departure_plan *p, struct node_removed *out, struct err *e)
+static int remove_node(struct removal_plan *p, struct progress *progress, struct node_removed *out,
+                       struct err *e)
 {
-	const struct node_update q = { .id = p->node.id, .force = p->force };
+	struct node_update q;
 
-	if (check_unforced(p, e) || check_command(p, &q, e) || volumes_save(p, e) ||
-	    check_unforced(p, e))
-		return refuse(p, e);
+	if (plan_settle(p, progress, e) || removal_plan_check(p, e) || containers_rescue(p, e) ||
+	    volumes_save(p, progress, e) || removal_plan_check(p, e))
+		return -1;
+	q = removal_plan_command(p);
 	if (api_command_steps(p->r, CMD_NODE_REMOVE, node_update_fields, &q, e) ||
 	    leave_wait(p->r, p->node.id, &out->votes, e))
 		return -1;
@@ -531,18 +455,17 @@ static int remove_node(struct departure_plan *p, struct node_removed *out, struc
 
 int admin_node_remove(struct req *r, struct err *e)
 {
-	struct departure_plan p = { .r = r,
-		                    .force = req_query_bool(r, "force"),
-		                    .shows_progress = req_query_bool(r, "progress") };
+	struct removal_plan p = { .r = r, .force = req_query_bool(r, "force") };
+	struct progress progress = { .r = r, .wanted = req_query_bool(r, "progress") };
 	struct node_removed out = { 0 };
-	int rc = plan_read(&p, e) ?: remove_node(&p, &out, e);
+	int rc = remove_node(&p, &progress, &out, e);
 
-	if (!p.shown.n)
+	if (!progress.shown.n)
 		return rc ?: reply(r, 200, node_removed_fields, &out, e);
 	if (rc) {
-		line_send(&p, &(struct node_removed){ .error = str_of(e->msg) },
+		line_send(&progress, &(struct node_removed){ .error = str_of(e->msg) },
 		          &(struct err){ 0 });
 		return -1;
 	}
-	return line_send(&p, &out, e) ?: reply_end(r, e);
+	return line_send(&progress, &out, e) ?: reply_end(r, e);
 }

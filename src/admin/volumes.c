@@ -10,8 +10,12 @@
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
+#include "base/agreed_time.h"
 #include "base/version.h"
+#include "model/volume_default.h"
+#include "store/lasting.h"
 #include "store/sites.h"
+#include "store/volume_copy.h"
 
 #include <errno.h>
 
@@ -72,13 +76,36 @@ static struct str restore_summary(struct view_txn *t, struct arena *a,
 		return arena_printf(a, "%s to %.*s under way", kind, STR_ARG(it->target_name));
 	if (!it->installed)
 		return arena_printf(a, "%s failed: %.*s", kind, STR_ARG(it->error));
-	text = it->removed.n ? str_of(kind)
-	                     : arena_printf(a, "%s from %.*s", kind, STR_ARG(it->snapshot));
+	text = it->removed.n
+	               ? str_of(kind)
+	               : arena_printf(a, "%s from %.*s", kind, STR_ARG(restore_source_text(it)));
 	for (size_t i = 0; i < it->notes.n; i++)
 		text = arena_printf(a, "%s; %.*s", text.p, STR_ARG(it->notes.v[i]));
 	if (it->error.n && start_is_missing(t, it))
 		text = arena_printf(a, "%s; %.*s", text.p, STR_ARG(it->error));
 	return text;
+}
+
+/* Fills in its newest copy, and the turns of the default schedule. */
+static int protection_summarize(struct lasting *lasting, const struct volume *v,
+                                const struct default_turn *last, struct volume_home *out,
+                                struct err *e)
+{
+	int64_t interval_ns = default_snapshot_interval(lasting->state), now_ns = agreed_now_ns();
+	struct volume_copy copy;
+
+	if (!v->node.n || pairs_get(&v->options, STR("type")))
+		return 0;
+	if (volume_newest_copy(lasting->state, v, (struct copy_query){ 0 }, &copy, e))
+		return -1;
+	out->at_risk = volume_copy_loss(lasting->state.a, &copy, now_ns);
+	out->newest_copy = volume_copy_kind_name(&copy);
+	out->newest_copy_time.ns = copy.time_ns;
+	if (interval_ns && volume_follows_default(v) && volume_is_lasting(lasting, v)) {
+		out->next_snapshot.ns = default_turn_due(last, v, interval_ns, now_ns);
+		out->snapshot_error = last->error;
+	}
+	return 0;
 }
 
 int admin_volumes(struct req *r, struct err *e)
@@ -87,6 +114,7 @@ int admin_volumes(struct req *r, struct err *e)
 	struct volume_homes homes;
 	struct volumes all = { 0 };
 	auto_view t = { 0 };
+	auto_lasting lasting = { .state = object_tree_of(&t, &r->arena) };
 	struct str prefix;
 
 	if (admin_choose_prefix(r, KEY_VOLUME, &prefix, e) || api_view(r, &t, e) ||
@@ -128,7 +156,8 @@ int admin_volumes(struct req *r, struct err *e)
 			.next_snapshot = plan.due,
 			.snapshot_error = plan.schedule_error,
 		};
-		if (standby_summarize(&t, &r->arena, &homes.v[i], e))
+		if (standby_summarize(&t, &r->arena, &homes.v[i], e) ||
+		    protection_summarize(&lasting, v, &plan.turn, &homes.v[i], e))
 			return -1;
 	}
 	view_end(&t);

@@ -438,55 +438,6 @@ int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, s
 	return volumes.failed ? -1 : 0;
 }
 
-static int check_site(const struct survey *s, struct arena *a, struct str task,
-                      const struct site *at, struct err *e)
-{
-	const struct volume *v = &at->volume;
-
-	if (!str_eq(v->node, s->d->node.id) || v->anonymous || volume_type_of(&v->options).n ||
-	    volume_has_two_copies(&v->options) || volume_fails_over(&v->options))
-		return 0;
-	return err_set(
-		e, EBUSY,
-		"task %.*s of account %.*s would start again on an empty volume, which takes "
-		"--force: %s",
-		STR_ARG(task), STR_ARG(v->account), site_explain_down(a, at).p);
-}
-
-static int check_task_data(struct survey *s, struct arena *a, struct str record, struct err *e)
-{
-	struct container c = { 0 };
-	struct sites sites;
-
-	if (rec_decode(a, record, container_fields, &c, e))
-		return -1;
-	if (!c.task.id.n)
-		return 0;
-	if (sites_read(object_tree_of(s->t, a), &c, &sites, e))
-		return -1;
-	for (const struct site *at = sites.v; at < sites.v + c.mounts.n; at++)
-		if (check_site(s, a, c.name, at, e))
-			return -1;
-	return 0;
-}
-
-/* A task that waits for a volume has no container that would name it. */
-static int check_pending_tasks(struct survey *s, struct err *e)
-{
-	auto_records all = view_records(s->t, STR(KEY_TASK "/"), task_fields, e);
-	struct task task;
-	struct site at;
-
-	while (RECORDS_NEXT(&all, &task)) {
-		if (!task.awaits.n)
-			continue;
-		if (site_read(object_tree_of(s->t, &all.a), task.account, task.awaits, &at, e) ||
-		    check_site(s, &all.a, task.id, &at, e))
-			return -1;
-	}
-	return all.failed ? -1 : 0;
-}
-
 /* A node that is known only from a backup has no files. But its volumes and instances go with it,
  * and the backup's data then has no place to go to. */
 static int check_restored(struct view_txn *t, struct arena *a, const struct node *n, struct err *e)
@@ -509,8 +460,7 @@ int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n
 
 	if (!n->server)
 		return check_restored(t, a, n, e);
-	if (containers_each(&s, node_is_lost(n) ? check_task_data : survey_container, e) ||
-	    (node_is_lost(n) && check_pending_tasks(&s, e)))
+	if (!node_is_lost(n) && containers_each(&s, survey_container, e))
 		return -1;
 	if (s.stuck.n && node_is_leaving(n))
 		return err_set(e, EBUSY, "node %.*s is not empty, so its removal takes --force: %s",

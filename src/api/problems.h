@@ -22,9 +22,8 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 /* Fills `staying` and `leaving` of a drained node. */
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e);
 
-/* Fails with EBUSY if removing the node would make a service start again on an empty volume, or if
- * a drain has left something that another drain would not move. Volumes that fail over are the
- * caller's concern. */
+/* Fails with EBUSY if the node's data has yet to come from a backup, or if a drain has left
+ * something that another drain would not move. Volumes are the caller's concern. */
 int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n, struct err *e);
 
 #endif

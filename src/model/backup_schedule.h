@@ -9,6 +9,9 @@
 #define BACKUP_JOB   "triton-backup" /* also the start of its secrets' names */
 #define BACKUP_IMAGE "triton-backup:latest"
 
+/* A label of the job: the names of the nodes that have its directory, with commas. */
+#define LABEL_BACKUP_NODES "com.triton.backup.nodes"
+
 /* Paths in the container. */
 #define BACKUP_AGENT_ACCESS "/access"
 #define BACKUP_AGENT_API    "/api"
@@ -17,6 +20,10 @@
  * is followed by what tells one repository from another. */
 #define BACKUP_CHECK_FOUND  "found "
 #define BACKUP_CHECK_ABSENT "absent"
+
+/* Given ACCOUNT/VOLUME/CREATED/SNAPSHOT, the agent stores that volume of the backup as that
+ * snapshot. It then prints BACKUP_CHECK_FOUND and the backup's time in ns. */
+#define BACKUP_AGENT_FETCH "fetch"
 
 /* The content of the secret, as JSON. */
 struct backup_access {

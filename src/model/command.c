@@ -225,6 +225,8 @@ const struct field node_update_fields[] = {
 	FIELD(4, node_update, labels,       "labels",       0),
 	FIELD(5, node_update, labels_rm,    "labels_rm",    0),
 	FIELD(6, node_update, force,        "force",        0),
+	FIELD(7, node_update, step,         "step",         FIELD_NO_JSON),
+	FIELD(8, node_update, given_up,     "given_up",     FIELD_NO_JSON),
 	FIELD_END
 };
 

@@ -103,7 +103,14 @@ struct node_join { struct str token; struct node node; bool named, system_image;
 extern const struct field node_join_fields[];
 struct node_joined { struct node node; struct cluster cluster; };
 extern const struct field node_joined_fields[];
-struct node_update { struct str id, availability, state; struct pairs labels; struct strs labels_rm; bool force; };
+struct node_update {
+	struct str id, availability, state;
+	struct pairs labels;
+	struct strs labels_rm;
+	bool force;
+	int64_t step;                                 /* of a removal: enum removal_step (model/node_removal.h) */
+	struct strs given_up;                         /* ACCOUNT/NAME of the volumes that it may delete */
+};
 extern const struct field node_update_fields[];
 
 struct node_shutdown { int64_t stage; };              /* enum shutdown_stage (model/shutdown.h) */

@@ -17,6 +17,7 @@ const struct field datacenter_settings_fields[] = {
 	FIELD(186, datacenter_settings, rebalance, "rebalance", FIELD_OMIT_EMPTY),
 	FIELD(214, datacenter_settings, cloudapi_port, "cloudapi_port", FIELD_OMIT_EMPTY),
 	FIELD(215, datacenter_settings, pending, "pending", FIELD_OMIT_EMPTY),
+	FIELD(240, datacenter_settings, default_snapshot, "default_snapshot", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -71,6 +72,11 @@ bool container_is_replaceable(const struct container *c)
 	        (has_volume(c, volume_fails_over) || has_volume(c, volume_has_two_copies)));
 }
 
+bool container_follows_failover(const struct container *c)
+{
+	return c->want == WANT_RUNNING && has_volume(c, volume_fails_over);
+}
+
 bool container_has_nfs(const struct container *c)
 {
 	return has_volume(c, volume_is_nfs);
@@ -86,6 +92,14 @@ bool container_is_fenced(const struct container *c, const struct cluster *dc)
 		return true;
 	/* A leader of an older release assumes that every container is. */
 	return dc->records < RECORDS_FAILOVER || !str_is(label ? *label : dc->on_partition, "keep");
+}
+
+bool container_needs_lease(const struct container *c, const struct cluster *dc)
+{
+	if (container_is_fenced(c, dc))
+		return true;
+	return dc->records >= RECORDS_NODE_RESCUE && container_follows_failover(c) &&
+	       !str_is(pairs_value(&c->config.labels, LABEL_ON_PARTITION), "keep");
 }
 
 /* A client's start resets restart_count, and a successful one clears the error. */

@@ -19,10 +19,17 @@ bool volume_fails_over(const struct pairs *options); /* it has failover=snapshot
  * a volume that fails over. */
 bool container_is_replaceable(const struct container *c);
 
+/* Whether it is to run, and has a volume with failover=snapshot. */
+bool container_follows_failover(const struct container *c);
 bool container_has_nfs(const struct container *c);
 
 /* Whether its node must stop it when the lease expires, so that it runs at most once. */
 bool container_is_fenced(const struct container *c, const struct cluster *dc);
+
+/* Whether a node role that runs must stop it when the lease expires. Besides the fenced ones, those
+ * are the containers whose writes a failover would discard. While serve is down these run on, and
+ * the watchdog's heartbeats hold the failover back. */
+bool container_needs_lease(const struct container *c, const struct cluster *dc);
 
 /* Whether it was rescheduled and has not run on its new node yet. */
 bool container_is_rescheduled(const struct container *c);
@@ -40,6 +47,7 @@ struct datacenter_settings {
 	struct pairs encryption_problems; /* shown, by node */
 	struct str keep_removed;          /* model/removed_volume.h; to set, "": as it is */
 	struct str rebalance;             /* "on" or "off"; to set, "": as it is */
+	struct str default_snapshot;      /* model/volume_default.h; to set, "": as it is */
 };
 extern const struct field datacenter_settings_fields[];
 

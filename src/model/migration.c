@@ -121,6 +121,9 @@ const struct field volume_home_fields[] = {
 	FIELD(82, volume_home, copies, "copies", FIELD_OMIT_EMPTY),
 	FIELD(83, volume_home, copies_error, "copies_error", FIELD_OMIT_EMPTY),
 	FIELD(84, volume_home, standby_snapshot, "standby_snapshot", FIELD_OMIT_EMPTY),
+	FIELD(85, volume_home, at_risk, "at_risk", FIELD_OMIT_EMPTY),
+	FIELD(86, volume_home, newest_copy, "newest_copy", FIELD_OMIT_EMPTY),
+	FIELD(87, volume_home, newest_copy_time, "newest_copy_time", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

@@ -106,6 +106,9 @@ struct volume_home {
 	struct str standby_snapshot;
 	struct str problem; /* while its home is down: cause and remedy */
 	bool no_content;    /* since the data center was restored */
+	/* What the loss of its node would cost, for people; and the copy that would be left. */
+	struct str at_risk, newest_copy;
+	struct field_time newest_copy_time;
 };
 extern const struct field volume_home_fields[];
 
@@ -138,5 +141,8 @@ extern const struct field transfer_call_fields[];
  * take it for a check. */
 enum { FREEZE_READY = 'r', FREEZE_APPLY = 'a', FREEZE_CHECK = 'c' };
 #define FREEZE_MAX_MS 30000
+/* As FREEZE_READY, and the node thaws them FREEZE_BRIEF_MS after the first FREEZE_APPLY. */
+enum { FREEZE_READY_BRIEF = 'b' };
+#define FREEZE_BRIEF_MS 4800
 
 #endif

@@ -8,6 +8,9 @@ static const struct field volume_fate_fields[] = {
 	FIELD(5, volume_fate, error, "error", FIELD_OMIT_EMPTY),
 	FIELD(6, volume_fate, restore, "restore_command", FIELD_OMIT_EMPTY),
 	FIELD(7, volume_fate, create, "create_command", FIELD_OMIT_EMPTY),
+	FIELD(8, volume_fate, copy, "copy", FIELD_OMIT_EMPTY),
+	FIELD(9, volume_fate, copy_time, "copy_time", FIELD_OMIT_EMPTY),
+	FIELD(10, volume_fate, age, "age", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -20,5 +23,7 @@ const struct field node_removed_fields[] = {
 	FIELD(4, node_removed, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
 	FIELD(5, node_removed, progress, "progress", FIELD_OMIT_EMPTY),
 	FIELD(6, node_removed, error, "error", FIELD_OMIT_EMPTY),
+	FIELD(7, node_removed, deleted_containers, "deleted_containers", FIELD_OMIT_EMPTY),
+	FIELD(8, node_removed, refusal, "refusal", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -1,8 +1,15 @@
-/* The answer to the removal of a node. Plain data. */
+/* The answer to the removal of a node, and to the question of what that would do. Plain data. */
 #ifndef MODEL_NODE_REMOVAL_H
 #define MODEL_NODE_REMOVAL_H
 
 #include "codec/field.h"
+
+/* node_update.step of CMD_NODE_REMOVE. These numbers cross nodes. */
+enum removal_step {
+	REMOVAL_UNCHECKED, /* as earlier releases ask: it deletes whatever a lost node has */
+	REMOVAL_RESCUE,    /* only reschedules the containers that depend on nothing */
+	REMOVAL_FINISH, /* reschedules the others, and deletes no lasting volume but `given_up` */
+};
 
 /* A volume that was on the node. */
 struct volume_fate {
@@ -10,7 +17,10 @@ struct volume_fate {
 	struct str node; /* the name of its new home */
 	/* VOLUME@NAME: what it has failed over with, or what is left of it if it was deleted. */
 	struct str snapshot;
-	struct str error; /* why it could not fail over */
+	struct str error; /* why it could not be saved, or what has failed on its new node */
+	/* If it is restored: the kind of the copy, its time, and for people how old that is. */
+	struct str copy, age;
+	struct field_time copy_time;
 	/* The commands that bring that snapshot back: into the empty volume that a service has made
 	 * in its place, or into a new one. */
 	struct str restore, create;
@@ -20,7 +30,9 @@ DEFINE_LIST(volume_fates, struct volume_fate);
 struct node_removed {
 	bool votes; /* still: the others need it for the change that takes it out */
 	struct volume_fates saved, deleted;
-	int64_t removed_volumes; /* that can no longer be undeleted */
+	struct strs deleted_containers; /* ACCOUNT/NAME; no tasks */
+	struct str refusal;             /* of a plan: why the removal would be refused */
+	int64_t removed_volumes;        /* that can no longer be undeleted */
 	/* With ?progress=1, lines with only `progress` may come first. After one of those, a
 	 * failure is a line with only `error`. */
 	struct str progress, error;

@@ -67,6 +67,7 @@ const struct field blob_copies_fields[] = {
 	FIELD(1, blob_copies, wanted, "wanted", 0),
 	FIELD(2, blob_copies, holders, "holders", 0),
 	FIELD(3, blob_copies, suspects, "suspects", 0),
+	FIELD(4, blob_copies, expendable, "expendable", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -120,6 +121,7 @@ const struct field blob_disk_fields[] = {
 	FIELD(3, blob_disk, scrubbed, "scrubbed", 0),
 	FIELD(4, blob_disk, scrubs, "scrubs", 0),
 	FIELD(160, blob_disk, unchecked, "unchecked", 0),
+	FIELD(161, blob_disk, pressure, "pressure", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -174,6 +176,7 @@ const struct field object_change_fields[] = {
 	FIELD(135, object_change, set_tags, "set_tags", 0),
 	FIELD(136, object_change, set_acl, "set_acl", 0),
 	FIELD(120, object_change, for_client, "for_client", 0),
+	FIELD(161, object_change, at_once, "at_once", 0),
 	FIELD_END,
 };
 

@@ -28,6 +28,10 @@
 #define KEY_DISK    "obj/disk"    /* /<node id>: struct blob_disk */
 #define KEY_STORAGE "obj/store"   /* struct storage */
 
+/* The owner of what the data center stores unasked (model/volume_default.h). No account can have
+ * this login, so its objects are on nobody's bill or limit, and its blobs are expendable. */
+#define EXPENDABLE_LOGIN "_snapshots"
+
 #define OBJECT_NAME_MAX       255
 #define OBJECT_PATH_MAX       1024
 #define OBJECT_KEY_MAX        1024 /* of S3, within its bucket */
@@ -118,6 +122,8 @@ struct object {
 struct blob_copies {
 	int64_t wanted;
 	struct strs holders, suspects; /* node ids */
+	/* It gives way to a full disk, is in no backup, and its loss is no fault of the store. */
+	bool expendable;
 };
 
 struct blob_part {
@@ -163,12 +169,16 @@ struct object_usage {
 	struct str unknown;
 };
 
+/* These numbers are stored. */
+enum disk_pressure { PRESSURE_NONE, PRESSURE_LOW, PRESSURE_HIGH };
+
 struct blob_disk {
 	int64_t free;  /* bytes above the reserve */
 	int64_t shard; /* the next one to scrub */
 	struct field_time scrubbed;
 	int64_t scrubs;    /* storage.scrubs, when the last requested scrub began */
 	int64_t unchecked; /* blobs in buckets which that scrub could not reach */
+	int64_t pressure;  /* how urgently expendable blobs have to go */
 };
 
 struct storage {
@@ -212,6 +222,7 @@ struct object_change {
 	struct str version, source_version;
 	bool bypass;     /* of a lock in governance mode */
 	bool for_client; /* not the account itself, so it changes no snapshot (object/reserved.h) */
+	bool at_once;    /* _REMOVE: the room is needed, so readers get no time to finish */
 	struct object object;
 	struct object_conditions conditions;
 	bool parents;             /* make missing ones; with _REMOVE, remove those left empty */

@@ -125,7 +125,7 @@ extern const struct field command_done_fields[];
  * no member. */
 struct revision { int64_t n; bool alone, current; int64_t booted_ns; }; /* booted_ns: see base/agreed_time.h */
 extern const struct field revision_fields[];
-#define NODE_REMOVED "this node was removed from the data center; to use the machine again, delete its data directory and join it with a new token"
+#define NODE_REMOVED "this node was removed from the data center; to use the machine again, first save what you need from fs/volumes in its data directory, which may be the newest or only copy; then delete its data directory and join it with a new token"
 struct state_status { int64_t revision, term, last_index, snapshot_index, log_bytes; bool leader, outside, removed; struct str node; int64_t server, leader_server, members, voters; };
 extern const struct field state_status_fields[];
 struct peer_heard { int64_t server, silent_ms; };     /* silent_ms: INT64_MAX when nothing ever came from it */

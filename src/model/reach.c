@@ -136,10 +136,17 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 	const char *state = !s->home.shutdown ? "lost" : lost ? "shut down" : "shutting down";
 	struct str cause = arena_printf(a, "volume %.*s is on node %.*s, which is %s",
 	                                STR_ARG(s->volume.name), STR_ARG(s->home.name), state);
+	struct str copy = volume_copy_describe(a, &s->copy);
 
-	if (!s->has_snapshot)
+	if (s->copy.manual)
+		return arena_printf(
+			a, "%s; bring that node back, or have an operator restore %s with %s",
+			cause.p, copy.p,
+			volume_copy_manual_remedy(a, s->volume.account, s->volume.name).p);
+	if (!volume_copy_is_restorable(&s->copy))
 		return arena_printf(a, "%s; bring that node back%s", cause.p,
-		                    lost ? ", since the volume has no snapshot to restore" : "");
+		                    lost ? ", since the volume has no snapshot or backup to restore"
+		                         : "");
 	if (lost && !s->home.shutdown && volume_fails_over(&s->volume.options))
 		return arena_printf(
 			a,
@@ -147,11 +154,10 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 			"snapshot. If it does not, bring that node back or start triton there, "
 			"or run `triton volume restore %.*s`",
 			cause.p, STR_ARG(s->volume.name));
-	return arena_printf(
-		a,
-		"%s; bring that node back or start triton there, or give up the writes since the "
-		"last snapshot with `triton volume restore %.*s`",
-		cause.p, STR_ARG(s->volume.name));
+	return arena_printf(a,
+	                    "%s; bring that node back or start triton there, or give up the writes "
+	                    "since %s with `triton volume restore %.*s`",
+	                    cause.p, copy.p, STR_ARG(s->volume.name));
 }
 
 struct str reach_explain(struct arena *a, const struct reach *r)

@@ -9,6 +9,7 @@
 
 #include "model/container.h"
 #include "model/image.h"
+#include "model/volume_copy.h"
 
 enum reach_cost {
 	REACH_FREE,   /* it can simply start there */
@@ -22,7 +23,7 @@ enum reach_cost {
 struct site {
 	struct volume volume;
 	struct node home;
-	bool has_snapshot; /* known only if the home is lost */
+	struct volume_copy copy; /* its newest; known only if the home is lost */
 };
 
 struct sites {

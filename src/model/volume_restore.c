@@ -30,6 +30,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(27, volume_restore, staging, "staging", FIELD_NO_JSON),
 	FIELD(108, volume_restore, removed, "removed", FIELD_OMIT_EMPTY),
 	FIELD(109, volume_restore, recorded, "recorded", FIELD_OMIT_EMPTY),
+	FIELD(110, volume_restore, from_backup, "from_backup", FIELD_OMIT_EMPTY),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,
@@ -52,6 +53,13 @@ const struct field restore_step_fields[] = {
 	FIELD(8, restore_step, bytes_done, "bytes_done", 0),
 	FIELD_END,
 };
+
+struct str restore_source_text(const struct volume_restore *r)
+{
+	if (r->removed.n)
+		return STR("the files that were kept there");
+	return r->from_backup ? STR("the backup") : r->snapshot;
+}
 
 bool restore_is_running(const struct volume_restore *r)
 {

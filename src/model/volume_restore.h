@@ -26,7 +26,8 @@ struct volume_restore {
 	struct str source_name, target_name;
 	struct str snapshot; /* VOLUME@NAME. A failover has none until its driver has chosen */
 	struct field_time taken;
-	bool failover; /* begun by the scheduler */
+	bool failover;    /* begun by the scheduler */
+	bool from_backup; /* its driver first fetches the snapshot from the scheduled backup */
 	bool source_lost, switched, installed;
 	struct str state; /* running, successful, failed */
 	struct str error;
@@ -54,6 +55,8 @@ struct undeleted {
 };
 extern const struct field undeleted_fields[];
 
+/* VOLUME@NAME, or what else it takes the files from. */
+struct str restore_source_text(const struct volume_restore *r);
 bool restore_is_running(const struct volume_restore *r);
 /* Whether it is an undelete of this removed volume, and may still need its files. */
 bool restore_claims(const struct volume_restore *r, struct str removed);

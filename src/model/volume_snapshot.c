@@ -4,6 +4,15 @@
 
 #include <errno.h>
 
+static const struct field default_turn_fields[] = {
+	FIELD(1, default_turn, ended, "ended", 0),
+	FIELD(2, default_turn, rest_ns, "rest_ns", 0),
+	FIELD(3, default_turn, error, "error", 0),
+	FIELD(4, default_turn, snapshot, "snapshot", 0),
+	FIELD(5, default_turn, current, "current", 0),
+	FIELD_END,
+};
+
 const struct field snapshot_plan_fields[] = {
 	FIELD(1, snapshot_plan, account, "account", 0),
 	FIELD(2, snapshot_plan, volume, "volume", 0),
@@ -16,6 +25,7 @@ const struct field snapshot_plan_fields[] = {
 	FIELD(9, snapshot_plan, bytes_total, "bytes_total", 0),
 	FIELD(10, snapshot_plan, bytes_done, "bytes_done", 0),
 	FIELD(11, snapshot_plan, frozen_ms, "frozen_ms", 0),
+	FIELD_OBJ(12, snapshot_plan, turn, "default", FIELD_OMIT_EMPTY, default_turn_fields),
 	FIELD_KEEP_UNKNOWN(snapshot_plan, unknown),
 	FIELD_END,
 };
@@ -28,6 +38,7 @@ const struct field volume_snapshot_fields[] = {
 	FIELD(5, volume_snapshot, size, "size", 0),
 	FIELD(6, volume_snapshot, schedule, "schedule", FIELD_NO_JSON),
 	FIELD(7, volume_snapshot, added, "added", 0),
+	FIELD(8, volume_snapshot, by_default, "default", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -96,7 +107,7 @@ int snapshot_schedule_parse(const struct pairs *given, struct snapshot_schedule 
 
 	if (failover && str_is(*failover, "off"))
 		failover = NULL;
-	*out = (struct snapshot_schedule){ .failover = failover };
+	*out = (struct snapshot_schedule){ .failover = failover, .off = off };
 	if (failover && (!text || off || !str_is(*failover, "snapshot")))
 		return err_set(e, EINVAL,
 		               "invalid option failover=%.*s: write -o failover=snapshot, with a "
@@ -123,7 +134,7 @@ int snapshot_schedule_parse(const struct pairs *given, struct snapshot_schedule 
 bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b)
 {
 	return snapshot_schedule_keeps_eq(a, b) && a->interval_ns == b->interval_ns &&
-	       a->failover == b->failover;
+	       a->failover == b->failover && a->off == b->off;
 }
 
 bool snapshot_schedule_keeps_eq(const struct snapshot_schedule *a,
@@ -135,16 +146,26 @@ bool snapshot_schedule_keeps_eq(const struct snapshot_schedule *a,
 struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
                                    const struct pairs *changes)
 {
+	struct str wanted = pairs_value(changes, "snapshot");
 	struct pairs all = { 0 }, out = { 0 };
+	bool has_schedule = false;
 
-	if (str_is(pairs_value(changes, "snapshot"), "off"))
+	if (str_is(wanted, "off") || str_is(wanted, "default"))
 		all = snapshot_options_replace(a, options, &out);
 	else
 		options_merge(a, &all, options);
 	options_merge(a, &all, changes);
-	for (size_t i = 0; i < all.n; i++)
-		if (!str_is(all.v[i].val, "off") || str_is(all.v[i].key, "keep"))
-			pairs_add(a, &out, all.v[i].key, all.v[i].val);
+	for (size_t i = 0; i < all.n; i++) {
+		struct pair p = all.v[i];
+
+		if ((str_is(p.val, "off") && !str_is(p.key, "keep")) ||
+		    (str_is(p.val, "default") && str_is(p.key, "snapshot")))
+			continue;
+		has_schedule |= snapshot_is_option(p.key);
+		pairs_add(a, &out, p.key, p.val);
+	}
+	if (!has_schedule && str_is(pairs_value(&all, "snapshot"), "off"))
+		pairs_add(a, &out, STR("snapshot"), STR("off"));
 	return out;
 }
 
@@ -168,7 +189,7 @@ struct str snapshot_schedule_text(struct arena *a, const struct pairs *options)
 	struct str interval, rest;
 
 	if (snapshot_schedule_parse(options, &s, NULL) || !s.interval_ns)
-		return STR("snapshot=off");
+		return s.off ? STR("snapshot=off") : STR("snapshot=default");
 	str_cut(*pairs_get(options, STR("snapshot")), ',', &interval, &rest);
 	return arena_printf(
 		a, "snapshot=%.*s keep=%lld%s%s failover=%s", STR_ARG(str_head(interval, 40)),

@@ -16,6 +16,7 @@ struct snapshot_schedule {
 	int64_t interval_ns, keep; /* 0: none */
 	int64_t hourly, daily;     /* how many hours and days it reaches back; 0: not said */
 	bool failover;
+	bool off; /* it has opted out of the default snapshots too */
 };
 
 /* Of a volume's options: snapshot=INTERVAL, keep=N, keep-hourly=N, keep-daily=N and
@@ -29,17 +30,28 @@ bool snapshot_schedule_keeps_eq(const struct snapshot_schedule *a,
                                 const struct snapshot_schedule *b);
 bool snapshot_is_option(struct str key); /* one of those */
 
-/* `options` with the parts of the schedule that `changes` names, and without what is off. */
+/* `options` with the parts of the schedule that `changes` names, and without what is off. Only
+ * snapshot=off stays, until snapshot=default or a schedule replaces it. */
 struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
                                    const struct pairs *changes);
 /* `options` with the whole schedule of `other`, which may have none. */
 struct pairs snapshot_options_replace(struct arena *a, const struct pairs *options,
                                       const struct pairs *other);
-/* "snapshot=1h keep=24 failover=off" or "snapshot=off", of valid options. */
+/* "snapshot=1h keep=24 failover=off", "snapshot=off" or "snapshot=default", of valid options. */
 struct str snapshot_schedule_text(struct arena *a, const struct pairs *options);
 
 /* What a volume with failover=snapshot may lose, as a sentence. */
 struct str snapshot_failover_risk(struct arena *a, const struct pairs *options);
+
+/* The last turn of the default schedule (model/volume_default.h). */
+struct default_turn {
+	struct field_time ended;
+	int64_t rest_ns; /* the next turn waits so long, if that is longer than the interval */
+	struct str error;
+	/* From the last turn that succeeded: the volume was equal to this snapshot at that time. */
+	struct str snapshot;
+	struct field_time current;
+};
 
 struct snapshot_plan {
 	struct str account, volume;
@@ -52,6 +64,7 @@ struct snapshot_plan {
 	/* Progress. */
 	bool storing;
 	int64_t bytes_total, bytes_done, frozen_ms;
+	struct default_turn turn;
 	struct str unknown;
 };
 extern const struct field snapshot_plan_fields[];
@@ -62,6 +75,8 @@ struct volume_snapshot {
 	int64_t size, added; /* of the archive; what it did not share when it was taken */
 	struct str schedule; /* the creation time of the volume whose schedule took it */
 	int64_t order;       /* `created`, or later if the time had been set back */
+	bool by_default;
+	struct str blob;
 };
 extern const struct field volume_snapshot_fields[];
 

@@ -1,6 +1,6 @@
-/* The containers that the node's shutdown stops. Their exits are no failures, and they start again
- * after the boot. The list is also a file in the data directory, because without a leader the exits
- * are reported only then. */
+/* The containers that the node's shutdown stops, or the end of its lease for the sake of their
+ * volumes. Their exits are no failures, and they start again afterwards. The list is also a file in
+ * the data directory, because without a leader the exits are reported only then. */
 #include "node/interrupted.h"
 
 #include "base/log.h"
@@ -25,21 +25,31 @@ void interrupted_load(struct node_role *n)
 		map_put(&ids, id, &ids);
 }
 
-void interrupted_record(struct node_role *n)
+void interrupted_add(struct str id)
+{
+	map_put(&ids, id, &ids);
+}
+
+void interrupted_save(struct node_role *n)
 {
 	auto_buf text = BUF_INIT(LIST_MAX_BYTES);
 	struct err e;
 
+	for (struct map_entry it = { 0 }; map_next_entry(&ids, &it);)
+		buf_printf(&text, "%.*s\n", STR_ARG(it.key));
+	if (ids.n && path_write(n->rt.data, LIST_FILE, buf_as_str(&text), 0600, true, &e))
+		log_failed("the containers that the node stops cannot be recorded", &e);
+}
+
+void interrupted_record(struct node_role *n)
+{
 	for (struct map_entry it = { 0 }; map_next_entry(&n->locals, &it);) {
 		const struct local *l = it.val;
 
 		if (l->phase == STARTING || l->phase == RUNNING)
-			map_put(&ids, it.key, &ids);
+			interrupted_add(it.key);
 	}
-	for (struct map_entry it = { 0 }; map_next_entry(&ids, &it);)
-		buf_printf(&text, "%.*s\n", STR_ARG(it.key));
-	if (ids.n && path_write(n->rt.data, LIST_FILE, buf_as_str(&text), 0600, true, &e))
-		log_failed("the containers that the shutdown stops cannot be recorded", &e);
+	interrupted_save(n);
 }
 
 bool interrupted_has(struct str id)
@@ -52,9 +62,20 @@ void interrupted_forget(struct str id)
 	map_del(&ids, id);
 }
 
+static bool any_is_stopping(struct node_role *n)
+{
+	for (struct map_entry it = { 0 }; map_next_entry(&ids, &it);) {
+		const struct local *l = map_get(&n->locals, it.key);
+
+		if (l && l->phase == RUNNING && l->stop_sent)
+			return true;
+	}
+	return false;
+}
+
 void interrupted_sweep(struct node_role *n)
 {
-	if (!n->settled || n->stopping || !list_empty(&n->reports))
+	if (!n->settled || n->stopping || !list_empty(&n->reports) || any_is_stopping(n))
 		return;
 	unlinkat(n->rt.data, LIST_FILE, 0);
 	map_release(&ids);

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "model/failover.h"
 #include "node/stop.h"
 #include "node/watchdog.h"
 #include "os/fd.h"
@@ -18,9 +19,19 @@
 
 #define ASK_TIMEOUT_MS 10000
 
+static int64_t opened_ms;
+
 bool lease_over(const struct node_role *n)
 {
 	return !n->alone && clock_boot_ms() >= n->lease.until_ms; /* alone: nobody could start anything elsewhere */
+}
+
+/* A node role that has just started has had no chance to renew it, and a restart must stop nothing that the watchdog has let run. */
+bool lease_forbids(const struct node_role *n, const struct container *c)
+{
+	if (!lease_over(n))
+		return false;
+	return clock_boot_ms() - opened_ms < LEASE_MS ? container_is_fenced(c, &n->policy) : container_needs_lease(c, &n->policy);
 }
 
 /* Fixed width: one write replaces the other. */
@@ -95,6 +106,7 @@ static void look(struct loop_timer *t)
 /* A file of another boot, or damaged, gives no lease: then nothing of before runs, or must not. */
 void lease_open(struct node_role *n)
 {
+	opened_ms = clock_boot_ms();
 	n->watchdog.pidfd = -1;
 	n->lease.timer.fire = look;
 	n->lease.fd = openat(n->rt.run, LEASE_FILE, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);

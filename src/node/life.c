@@ -486,7 +486,7 @@ static void step(struct local *l, struct view_txn *t)
 			pause_wanted(l);
 		return;
 	}
-	if (c->want != WANT_RUNNING || l->n->stopping || (lease_over(l->n) && container_is_fenced(c, &l->n->policy)))
+	if (c->want != WANT_RUNNING || l->n->stopping || (lease_over(l->n) && container_needs_lease(c, &l->n->policy)))
 		return;
 	if (c->held || freeze_covers(l))
 		return;

@@ -7,6 +7,8 @@
 #include "model/failover.h"
 #include "model/vm.h"
 #include "node/child.h"
+#include "node/interrupted.h"
+#include "node/lease.h"
 #include "node/net/door.h"
 #include "node/net/deferred_netns.h"
 #include "node/life.h"
@@ -220,15 +222,22 @@ void stop_moving(struct node_role *n)
 {
 	size_t at = 0;
 	struct str key;
+	bool interrupts = false;
 	void *val;
 
 	recover(n);
 	while (map_next(&n->locals, &at, &key, &val)) {
 		struct local *l = val;
 
-		if (l->phase != RUNNING || l->stop_sent || !container_is_fenced(&l->rec, &n->policy))
+		if (l->phase != RUNNING || l->stop_sent || !lease_forbids(n, &l->rec))
 			continue;
 		log_warn("the leader does not answer: a container that may start elsewhere is stopped", L("id", l->id));
+		if (container_follows_failover(&l->rec)) {
+			interrupted_add(l->id);
+			interrupts = true;
+		}
 		stop_begin(l, LEASE_GRACE_S);
 	}
+	if (interrupts)
+		interrupted_save(n);
 }

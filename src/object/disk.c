@@ -5,6 +5,8 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "ipc/msg.h"
+#include "model/room.h"
+#include "model/tidy.h"
 #include "object/frame.h"
 
 #include <fcntl.h>
@@ -70,9 +72,31 @@ static int64_t free_bytes(int dir)
 	return available < 0 || fs.f_favail < fs.f_files / 20 ? 0 : available;
 }
 
+/* Old expendable blobs go before the disk is short, so that new ones still find room. */
+static enum disk_pressure pressure_of(int dir)
+{
+	struct statvfs fs = { 0 };
+
+	fstatvfs(dir, &fs);
+	if (fs.f_bavail < fs.f_blocks / 10 && fs.f_bavail * fs.f_frsize < DISK_PLENTY)
+		return PRESSURE_HIGH;
+	return fs.f_bavail < fs.f_blocks / 5 ? PRESSURE_LOW : PRESSURE_NONE;
+}
+
+static bool would_be_short(int dir, int64_t bytes)
+{
+	struct statvfs fs = { 0 };
+
+	fstatvfs(dir, &fs);
+	return disk_is_short((int64_t)(fs.f_blocks * fs.f_frsize),
+	                     (int64_t)(fs.f_bavail * fs.f_frsize) - bytes);
+}
+
 static int need_space(struct session *s, int64_t bytes, struct err *e)
 {
-	return free_bytes(s->dir) > bytes ? 0 : err_set(e, ENOSPC, "its disk is too full");
+	if (free_bytes(s->dir) <= bytes || (s->q.expendable && would_be_short(s->dir, bytes)))
+		return err_set(e, ENOSPC, "its disk is too full");
+	return 0;
 }
 
 /* Opens the shard's directory, whose own name is durable by then. */
@@ -291,7 +315,9 @@ static int serve_request(struct session *s, struct err *e)
 		return serve_list(s, e);
 	if (type == FRAME_SPACE)
 		return respond(s, blob_disk_fields,
-		               &(struct blob_disk){ .free = free_bytes(s->dir) }, e);
+		               &(struct blob_disk){ .free = free_bytes(s->dir),
+		                                    .pressure = pressure_of(s->dir) },
+		               e);
 	if (!str_is_hex(s->q.id, BLOB_ID_DIGITS))
 		return err_set(e, EPROTO, "invalid id of a blob");
 	s->shard = arena_cstr(&s->a, str_head(s->q.id, 2));

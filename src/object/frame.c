@@ -13,6 +13,7 @@ const struct field blob_request_fields[] = {
 	FIELD(1, blob_request, id, "id", 0),
 	FIELD(2, blob_request, offset, "offset", 0),
 	FIELD(3, blob_request, length, "length", 0),
+	FIELD(4, blob_request, expendable, "expendable", 0),
 	FIELD_END,
 };
 
@@ -134,5 +135,5 @@ struct blob_request frame_range(struct str id, int64_t size, int64_t from, int64
 	int64_t blocks = (to + BLOB_BLOCK - 1) / BLOB_BLOCK, offset = from / BLOB_BLOCK * FRAME_MAX;
 	int64_t end = blocks * BLOB_BLOCK < size ? blocks * BLOB_BLOCK : size;
 
-	return (struct blob_request){ id, offset, end + blocks * FRAME_HEAD - offset };
+	return (struct blob_request){ id, offset, end + blocks * FRAME_HEAD - offset, false };
 }

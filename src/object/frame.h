@@ -48,6 +48,7 @@ enum frame_type {
 struct blob_request {
 	struct str id;
 	int64_t offset, length;
+	bool expendable; /* FRAME_PUT: it must not make the disk short of room */
 };
 
 struct blob_file {

@@ -9,6 +9,7 @@
 struct holder {
 	struct str id, name, rack;
 	int64_t free; /* bytes */
+	enum disk_pressure pressure;
 	bool up, draining;
 	bool worker;  /* it keeps copies, but looks after none */
 	bool overdue; /* down for so long that its copies are replaced */

@@ -36,7 +36,9 @@ static int account_get(struct object_tree t, struct str login, struct account *o
 	struct str key = key_make(t.a, KEY_ACCOUNT, login);
 	int found = t.get(t.txn, t.a, key, account_fields, out, e);
 
-	if (!found)
+	if (!found && str_is(login, EXPENDABLE_LOGIN))
+		out->login = login;
+	else if (!found)
 		return err_set(e, ENOENT, "/%.*s does not exist", STR_ARG(login));
 	return found < 0 ? -1 : 0;
 }

@@ -114,7 +114,8 @@ static int scan_stored(struct reader *r, struct err *e)
 		struct object_usage u = { 0 };
 		struct stored_charges due;
 
-		if (r->q->login.n && !str_eq(all.name, r->q->login))
+		if (str_is(all.name, EXPENDABLE_LOGIN) ||
+		    (r->q->login.n && !str_eq(all.name, r->q->login)))
 			continue;
 		rc = rec_decode(&r->scratch, all.val, object_usage_fields, &u, e);
 		due = stored_accrue(&u, all.name, r->q->now_ns, true);

@@ -4,6 +4,7 @@
 
 #include "model/encryption.h"
 #include "model/package.h"
+#include "model/volume_default.h"
 #include "store/door_source.h"
 
 #include "codec/rec.h"
@@ -52,6 +53,8 @@ COMMAND(cmd_cluster_init)
 		n->id = c->node;
 	n->joined.ns = n->seen.ns = c->now_ns;
 	n->server = c->server;
+	if (cl->records >= RECORDS_DEFAULT_SNAPSHOTS && txn_put_raw(c->t, STR(KEY_DEFAULT_SNAPSHOT), STR(DEFAULT_SNAPSHOT_INITIAL), e))
+		return -1;
 	if (cluster_save(c, cl, e) || put_packages(c, e))
 		return -1;
 	if (cl->records >= RECORDS_DOOR_SOURCE && door_source_set(c, STR(DOOR_SOURCE_PRIVATE), e))

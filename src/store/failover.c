@@ -5,6 +5,7 @@
 #include "store/sites.h"
 
 #include "model/listeners.h"
+#include "model/volume_default.h"
 #include "store/door_source.h"
 
 #include <errno.h>
@@ -39,6 +40,14 @@ static int cloudapi_port_check(struct command_env *c, int64_t port, struct err *
 	return port_check_nodes(c, port, e);
 }
 
+static int default_snapshot_set(struct command_env *c, struct str value, struct err *e)
+{
+	if (default_snapshot_parse(value, &(int64_t){ 0 }, e) ||
+	    records_require(c, RECORDS_DEFAULT_SNAPSHOTS, "default-snapshot", e))
+		return -1;
+	return txn_put_raw(c->t, STR(KEY_DEFAULT_SNAPSHOT), value, e);
+}
+
 COMMAND(cmd_datacenter_set)
 {
 	const struct datacenter_settings *q = in;
@@ -47,10 +56,12 @@ COMMAND(cmd_datacenter_set)
 	if (operators_only(c, e) || (q->encryption.n && encryption_set(c, q->encryption, e)) ||
 	    (q->door_source.n && door_source_set(c, q->door_source, e)) ||
 	    (q->keep_removed.n && keep_removed_set(c, q->keep_removed, e)) ||
+	    (q->default_snapshot.n && default_snapshot_set(c, q->default_snapshot, e)) ||
 	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
 		return -1;
-	if ((q->on_partition.n || !(q->cloudapi_port || q->door_source.n || q->encryption.n ||
-	                            q->rebalance.n || q->keep_removed.n)) &&
+	if ((q->on_partition.n ||
+	     !(q->cloudapi_port || q->door_source.n || q->encryption.n || q->rebalance.n ||
+	       q->keep_removed.n || q->default_snapshot.n)) &&
 	    on_partition_check("on-partition", q->on_partition, e))
 		return -1;
 	if (q->cloudapi_port && q->cloudapi_port != dc.cloudapi_port) {
@@ -227,6 +238,21 @@ static int replace(struct command_env *c, struct str id, const struct cluster *d
 		return -1;
 	ct.move = false;
 	return container_relocate(c, &ct, e) || container_save(c, &ct, e) ? -1 : 0;
+}
+
+int failover_reschedule(struct command_env *c, const struct container *ct, struct err *e)
+{
+	struct cluster dc = { 0 };
+
+	if (cluster_load(c, &dc, e))
+		return -1;
+	if (container_is_fenced(ct, &dc))
+		return err_set(e, EAGAIN, "%s",
+		               ct->error.n
+		                       ? arena_cstr(c->a, ct->error)
+		                       : "it fails over when its node's lease has expired, so try "
+		                         "again in 20 s");
+	return replace(c, ct->id, &dc, e);
 }
 
 int failover_replace(struct command_env *c, const struct container *ct, bool lease_over,

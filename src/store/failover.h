@@ -18,6 +18,10 @@ int failover_check_reach(struct command_env *c, const struct container *ct, bool
 int failover_replace(struct command_env *c, const struct container *ct, bool lease_over,
                      struct err *e);
 
+/* The same at an operator's request, for one that is no task. After a failure, the caller undoes
+ * what was written. */
+int failover_reschedule(struct command_env *c, const struct container *ct, struct err *e);
+
 /* Whether it has a static address that its instance on a lost node may go on using. */
 bool failover_address_is_stuck(const struct container *ct, const struct cluster *dc);
 /* Records the end of that instance, and gives `ct` other addresses if it may in fact run on. */

@@ -116,6 +116,14 @@ int forecast_node_removal(struct trial *t, struct arena *a, const struct node_up
 	               ?: command_nest(&c, CMD_NODE_REMOVE, node_update_fields, q, NULL, e);
 }
 
+int forecast_command(struct trial *t, struct arena *a, struct str account, int cmd,
+                     const struct field *f, const void *in, struct err *e)
+{
+	struct command_env c = trial_env(t, a, account);
+
+	return trial_rewind(t, e) ?: command_nest(&c, cmd, f, in, NULL, e);
+}
+
 /* --- failovers --- */
 
 /* These two return 0 if the volume has failed over, and otherwise -1 with the refusal. */

@@ -17,6 +17,10 @@ int forecast_restart(struct trial *t, struct arena *a, const struct service *s,
 int forecast_node_removal(struct trial *t, struct arena *a, const struct node_update *q,
                           struct str asked, struct err *e);
 
+/* Fails as that command of the account would. */
+int forecast_command(struct trial *t, struct arena *a, struct str account, int cmd,
+                     const struct field *f, const void *in, struct err *e);
+
 struct failover_forecast {
 	struct volume volume; /* with failover=snapshot, or with two copies */
 	bool unwanted;        /* no container would wait for it, so it would stay where it is */

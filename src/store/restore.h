@@ -30,6 +30,8 @@ int restore_foresee(struct command_env *c, const struct volume_standby *s, struc
 /* For a failover to r->target. EBUSY: it would bring none of them back. EAGAIN: one is fenced. */
 int restore_check_failover(struct command_env *c, struct volume_restore *r, bool lease_over,
                            struct err *e);
+/* Begins to restore their anonymous volumes on the lost node, which nobody knows by name. */
+int restore_anonymous_volumes(struct command_env *c, struct volume_restore *r, struct err *e);
 /* Holds them all, and takes to the target what can leave a lost node; r->notes names the rest.
  * EINPROGRESS: one that must not run twice may still be running there. */
 int restore_hold_users(struct command_env *c, struct volume_restore *r, struct err *e);

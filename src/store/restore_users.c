@@ -7,8 +7,11 @@
 #include "store/drbd_volume.h"
 #include "store/failover.h"
 #include "store/migration.h"
+#include "store/node_rescue.h"
 #include "store/service/task.h"
 #include "store/service/volumes.h"
+#include "store/sites.h"
+#include "store/volume_copy.h"
 
 #include <errno.h>
 
@@ -124,12 +127,28 @@ static struct str own_obstacle(const struct users *all, const struct container *
 	return STR_NONE;
 }
 
+/* Whether an anonymous volume on a lost node is restored rather than emptied, and from what. */
+static bool is_brought_back(const struct users *all, const struct container *ct,
+                            const struct volume *v, struct volume_copy *copy)
+{
+	struct site at;
+	struct err e;
+
+	if (!v->anonymous || ct->task.id.n || all->r->failover ||
+	    site_read(command_state(all->c), v->account, v->name, &at, &e))
+		return false;
+	*copy = at.copy;
+	return node_needs_rescue(&at.home) && volume_copy_is_restorable(copy);
+}
+
 /* Its files go with the container, as the writable layer does. An anonymous volume may hold what
  * matters most, so only a person decides that, and not while its backup is being restored. A task
  * gets a new one with each restart anyway. */
 static bool starts_empty(const struct users *all, const struct container *ct,
                          const struct volume *v)
 {
+	if (is_brought_back(all, ct, v, &(struct volume_copy){ 0 }))
+		return false;
 	return str_is(volume_type_of(&v->options), "tmpfs") ||
 	       (v->anonymous && (ct->task.id.n || !all->r->failover) && !all->backup.restoring.n);
 }
@@ -160,7 +179,7 @@ static bool is_replaced(const struct users *all, const struct user *u)
 
 static bool would_leave(const struct users *all, const struct user *u)
 {
-	if (container_runs_once(&u->ct) && u->ct.want == WANT_RUNNING)
+	if (container_runs_once(&u->ct) && (u->ct.want == WANT_RUNNING || u->ct.held))
 		return false; /* it may have begun, so it ends where it is */
 	return u->lost && !is_replaced(all, u) && u->ct.want != WANT_REMOVED &&
 	       (!all->r->failover || container_is_wanted(&u->ct));
@@ -258,7 +277,7 @@ int restore_check_failover(struct command_env *c, struct volume_restore *r, bool
 		return -1;
 	find_obstacles(&all, true);
 	for (const struct user *u = all.v; !lease_over && u < all.v + all.n; u++)
-		if (u->lost && container_is_fenced(&u->ct, &all.dc))
+		if (u->lost && container_needs_lease(&u->ct, &all.dc))
 			return err_set(e, EAGAIN, "container %.*s may still run on its lost node",
 			               STR_ARG(u->ct.name));
 	return all.n ? check_benefit(&all, e) : 0;
@@ -334,6 +353,31 @@ int restore_choose_target(struct command_env *c, struct volume_restore *r, struc
 	return 0;
 }
 
+/* One that cannot begin, or has begun already, does not hold up the volume that was asked for. */
+int restore_anonymous_volumes(struct command_env *c, struct volume_restore *r, struct err *e)
+{
+	struct volume_copy copy;
+	struct users all;
+	struct volume v = { 0 };
+	struct err ignored;
+
+	if (volume_load(c, r->volume, &v, e) || collect(c, r, &all, e))
+		return -1;
+	if (v.anonymous)
+		return 0;
+	for (const struct user *u = all.v; u < all.v + all.n; u++)
+		for (size_t i = 0; would_leave(&all, u) && i < u->ct.mounts.n; i++) {
+			struct copy_restore q;
+
+			if (!other_volume(&all, &u->ct.mounts.v[i], &v) ||
+			    !is_brought_back(&all, &u->ct, &v, &copy))
+				continue;
+			q = volume_copy_restore(c->a, &v, &copy);
+			command_nest(c, q.cmd, q.fields, q.payload, NULL, &ignored);
+		}
+	return 0;
+}
+
 /* --- holding --- */
 
 static void note(struct users *all, struct str text)
@@ -362,11 +406,20 @@ static int take_empty_volumes(struct users *all, const struct container *ct, str
 	return 0;
 }
 
+static bool may_hold_lease(const struct users *all, const struct container *ct)
+{
+	struct node n = { 0 };
+
+	node_get(all->c, ct->node, &n, NULL);
+	return container_is_fenced(ct, &all->dc) ||
+	       (container_needs_lease(ct, &all->dc) && n.server && container_is_running(ct));
+}
+
 static int abandon(struct users *all, struct container *ct, struct err *e)
 {
 	struct command_env *c = all->c;
 
-	if (!all->r->failover && container_is_fenced(ct, &all->dc) &&
+	if (!all->r->failover && may_hold_lease(all, ct) &&
 	    c->now_ns < all->r->created.ns + LEASE_LEFT_NS)
 		return err_set(e, EINPROGRESS, "container %.*s may still run on its lost node",
 		               STR_ARG(ct->name));
@@ -383,13 +436,28 @@ static int abandon(struct users *all, struct container *ct, struct err *e)
 	return take_empty_volumes(all, ct, e);
 }
 
+/* Then the restore of its other volume takes it along, or says why not. */
+static bool awaits_restore(const struct users *all, const struct container *ct)
+{
+	for (size_t i = 0; i < ct->mounts.n; i++) {
+		struct volume_restore other = { 0 };
+		struct volume v;
+
+		if (other_volume(all, &ct->mounts.v[i], &v) &&
+		    restore_load(all->c, v.name, &other, NULL) == 1 && restore_is_running(&other) &&
+		    !other.switched)
+			return true;
+	}
+	return false;
+}
+
 /* One that stays on a lost node is restarted too: it may be running there on the old files. */
 static int hold(struct users *all, struct user *u, struct err *e)
 {
 	struct volume_restore *r = all->r;
 	bool stays = u->lost && !leaves(all, u);
 
-	if (u->obstacle.n)
+	if (u->obstacle.n && !awaits_restore(all, &u->ct))
 		note(all, arena_printf(all->c->a, "container %.*s stays on its lost node: %.*s",
 		                       STR_ARG(u->ct.name), STR_ARG(u->obstacle)));
 	if (leaves(all, u) && abandon(all, &u->ct, e))

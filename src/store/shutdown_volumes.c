@@ -4,6 +4,7 @@
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/share.h"
+#include "model/volume_default.h"
 #include "model/volume_snapshot.h"
 #include "store/migration.h"
 #include "store/service/task.h"
@@ -145,7 +146,7 @@ static int snapshot(struct handover *h, struct err *e)
 	struct snapshot_plan plan = { 0 };
 
 	abandon_move(h);
-	if (h->record.snapshot_ended || !pairs_get(&v->options, STR("snapshot")))
+	if (h->record.snapshot_ended || volume_follows_default(v) || volume_has_opted_out(v))
 		return 0;
 	if (txn_get(h->c.t, h->c.a, key, snapshot_plan_fields, &plan, e) < 0)
 		return -1;

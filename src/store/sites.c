@@ -2,19 +2,7 @@
 
 #include "model/keys.h"
 #include "store/cmd/object.h"
-
-static bool has_snapshot(struct object_tree state, const struct volume *v)
-{
-	struct str path = arena_printf(state.a, "/%.*s/stor/volume-snapshots/%.*s",
-	                               STR_ARG(v->account), STR_ARG(v->name));
-	struct object first = { 0 };
-	struct object_walk walk;
-	struct err ignored;
-	const struct object *dir = object_find(state, path, &walk, &ignored);
-
-	return dir && entry_first(state, object_key(state.a, v->account, dir->id, STR("")), STR(""),
-	                          &first, &ignored) == 1;
-}
+#include "store/volume_copy.h"
 
 int site_read(struct object_tree state, struct str account, struct str volume, struct site *out,
               struct err *e)
@@ -29,8 +17,10 @@ int site_read(struct object_tree state, struct str account, struct str volume, s
 	key = key_make(state.a, KEY_NODE, out->volume.node);
 	if (state.get(state.txn, state.a, key, node_fields, &out->home, e) < 0)
 		return -1;
-	out->has_snapshot = str_is(out->home.state, "lost") && has_snapshot(state, &out->volume);
-	return 0;
+	if (!str_is(out->home.state, "lost"))
+		return 0;
+	return volume_newest_copy(state, &out->volume, (struct copy_query){ .restorable = true },
+	                          &out->copy, e);
 }
 
 int sites_read(struct object_tree state, const struct container *c, struct sites *out,

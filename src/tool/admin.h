@@ -20,7 +20,7 @@ struct admin {                                        /* zeroed */
 	bool        log;                              /* --log of `triton fwrule add` */
 	bool        move_data;                        /* --move-data, likewise */
 	struct { bool listed, replace; const char *to; } removed; /* of `volume list` and `undelete` */
-	bool        dry_run;                          /* of `system update` */
+	bool        dry_run;                          /* of `system update` and `node remove` */
 	bool        keep_old;                         /* of `datacenter rotate` */
 	bool        worker, manager;                  /* of `node accept` */
 	bool        old;                              /* what the instance says may be; the user was told */
@@ -57,6 +57,7 @@ enum admin_flag {
 	ADMIN_OPTIONAL_WORD = 4,                      /* one word more may follow; NULL when absent */
 	ADMIN_MORE_WORDS = 1 << 8,                    /* any number may follow; NULL ends them */
 	ADMIN_TAKES_ALL = 64,
+	ADMIN_TAKES_DRY_RUN = 1 << 29,
 	ADMIN_TAKES_MOVE_DATA = 1 << 19,
 	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,
 	ADMIN_TAKES_PRICE = 128,

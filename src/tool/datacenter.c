@@ -4,6 +4,7 @@
 #include "model/encryption.h"
 #include "model/failover.h"
 #include "model/removed_volume.h"
+#include "model/volume_default.h"
 #include "tool/commands.h"
 #include "tool/request.h"
 #include "tool/verbs.h"
@@ -19,6 +20,7 @@ const char datacenter_usage[] =
 	"       triton datacenter set on-partition keep|stop\n"
 	"       triton datacenter set encryption on|off\n"
 	"       triton datacenter set rebalance on|off\n"
+	"       triton datacenter set default-snapshot 5m|off\n"
 	"       triton datacenter set keep-removed 24h|off\n"
 	"       triton datacenter set cloudapi-port PORT\n"
 	"       triton datacenter set audit-syslog tcp://HOST[:PORT]|udp://HOST[:PORT]|none\n"
@@ -37,6 +39,9 @@ const char datacenter_usage[] =
 	"\n"
 	"rebalance: when a node returns or joins, crowded services spread to it, one task at a\n"
 	"time and by the steps of an update. It is on by default.\n"
+	"\n"
+	"default-snapshot: how often volumes without a schedule of their own get a snapshot, if\n"
+	"they have changed. These are not billed. A volume opts out with snapshot=off.\n"
 	"\n"
 	"keep-removed: how long the files of a removed volume stay for `triton volume undelete`.\n"
 	"A shorter time, or off, also deletes those that are kept now.\n"
@@ -107,6 +112,8 @@ static void print(struct admin *c, const struct datacenter_settings *now)
 		printf("rebalance     %.*s\n", STR_ARG(now->rebalance));
 	if (now->keep_removed.n)
 		printf("keep-removed  %.*s\n", STR_ARG(now->keep_removed));
+	if (now->default_snapshot.n)
+		printf("default-snapshot %.*s\n", STR_ARG(now->default_snapshot));
 	if (now->cloudapi_port)
 		printf("cloudapi-port %d\n", (int)now->cloudapi_port);
 	if (now->pending.n)
@@ -145,6 +152,10 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		in->rebalance = str_of(word[1]);
 		return in->rebalance.n ? 0 : err_set(e, EINVAL, "rebalance is on or off");
 	}
+	if (strcmp(word[0], "default-snapshot") == 0) {
+		in->default_snapshot = str_of(word[1]);
+		return default_snapshot_parse(in->default_snapshot, &(int64_t){ 0 }, e);
+	}
 	if (strcmp(word[0], "keep-removed") == 0) {
 		in->keep_removed = str_of(word[1]);
 		if (!in->keep_removed.n)
@@ -155,7 +166,8 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		return err_set(
 			e, EINVAL,
 			"there is no setting \"%.40s\"; use on-partition, encryption, door-source, "
-			"rebalance, keep-removed, cloudapi-port, audit-syslog or certificate",
+			"rebalance, keep-removed, "
+			"default-snapshot, cloudapi-port, audit-syslog or certificate",
 			word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||
 	    in->cloudapi_port > UINT16_MAX)

@@ -28,7 +28,7 @@ const char node_usage[] =
 	"       triton node activate NODE\n"
 	"       triton node label NODE KEY=VALUE    for constraints: docker run -e constraint:KEY==VALUE\n"
 	"       triton node label NODE KEY          takes the label away\n"
-	"       triton node remove NODE [--force]   it is gone for good, with what is only there and does not fail over\n"
+	"       triton node remove NODE [--force]   it is gone for good; the volumes of a lost node are restored on others\n"
 	"       triton node reboot NODE             from here on: nodes that run triton's system image\n"
 	"       triton node poweroff NODE\n"
 	"       triton node upgrade NODE|--all FILE boots FILE (triton-system.img); falls back if that fails\n"
@@ -39,7 +39,8 @@ const char node_usage[] =
 	"NODE is a name, an id, or how an id begins.\n";
 
 const struct option node_options[] = {
-	OPTION_SWITCH(admin, force, "force", 0, "remove: although it has containers or volumes, which are lost; disk replace: erase what is on DISK"),
+	OPTION_SWITCH(admin, force, "force", 0, "remove: delete what the refusal has named; disk replace: erase what is on DISK"),
+	OPTION_SWITCH(admin, dry_run, "dry-run", 0, "remove: only print what would be saved and what would be lost"),
 	OPTION_SWITCH(admin, all, "all", 0, "upgrade: one node after the other, the leader last"),
 	OPTION_SWITCH(admin, move_data, "move-data", 0, "drain: move volumes and containers with their files, and wait"),
 	OPTION_SWITCH(admin, worker, "worker", 0, "accept: as a worker (the default once there are three managers)"),
@@ -290,7 +291,7 @@ int tool_node(int argc, char **argv)
 		{ "poweroff", 1, node_poweroff, 0 },
 		{ "upgrade",  1, node_upgrade,  ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALL },
 		{ "disk",     2, node_disk,     ADMIN_OPTIONAL_WORD | ADMIN_TAKES_FORCE },
-		{ "remove",   1, node_remove,   ADMIN_TAKES_FORCE },
+		{ "remove",   1, node_remove,   ADMIN_TAKES_FORCE | ADMIN_TAKES_DRY_RUN },
 		{ 0 }
 	};
 

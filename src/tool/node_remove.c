@@ -3,8 +3,11 @@
 
 #include "codec/json.h"
 #include "model/node_removal.h"
+#include "tool/profile.h"
+#include "tool/tty.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #define ANSWER_MS 600000
 
@@ -48,20 +51,26 @@ static int answer_read(struct admin *c, struct node_removed *out, struct err *e)
 	return rc;
 }
 
-static void print_saved(const struct volume_fate *f)
+static void print_saved(struct arena *a, const struct volume_fate *f)
 {
 	printf("Volume %.*s/%.*s is now on node %.*s", STR_ARG(f->account), STR_ARG(f->name),
 	       STR_ARG(f->node));
 	if (f->snapshot.n)
 		printf(", with the files of %.*s", STR_ARG(f->snapshot));
+	else if (f->copy.n)
+		printf(", with the files of its last %.*s", STR_ARG(f->copy));
+	if (f->age.n)
+		printf(", which are %.*s old", STR_ARG(f->age));
 	puts(".");
+	if (f->error.n)
+		printf("  But: %.*s\n", STR_ARG(table_clean(a, f->error)));
 }
 
 static void print_deleted(struct arena *a, const struct volume_fate *f)
 {
 	printf("Volume %.*s/%.*s is deleted", STR_ARG(f->account), STR_ARG(f->name));
 	if (f->error.n)
-		printf(", since it could not fail over: %.*s", STR_ARG(table_clean(a, f->error)));
+		printf(", since it could not be saved: %.*s", STR_ARG(table_clean(a, f->error)));
 	puts(f->snapshot.n || f->error.n ? "." : ", and has no snapshot.");
 	if (f->snapshot.n)
 		printf("  If a service has made it again, empty:  %.*s\n"
@@ -69,16 +78,141 @@ static void print_deleted(struct arena *a, const struct volume_fate *f)
 		       STR_ARG(table_clean(a, f->restore)), STR_ARG(table_clean(a, f->create)));
 }
 
+/* --- the plan --- */
+
+static int plan_get(struct admin *c, const char *node, struct node_removed *plan, struct err *e)
+{
+	const char *rest = c->force ? "/removal?force=1" : "/removal";
+
+	*plan = (struct node_removed){ 0 };
+	return volume_request(c, "GET", admin_path(c, "/triton/v1/nodes/", node, rest),
+	                      node_removed_fields, plan, e);
+}
+
+static void plan_print(struct arena *a, const struct node_removed *plan, FILE *to)
+{
+	for (size_t i = 0; i < plan->saved.n; i++) {
+		const struct volume_fate *f = &plan->saved.v[i];
+
+		fprintf(to, "Volume %.*s/%.*s would ", STR_ARG(f->account), STR_ARG(f->name));
+		if (f->copy.n)
+			fprintf(to, "be restored from its last %.*s, which is %.*s old.\n",
+			        STR_ARG(f->copy), STR_ARG(f->age));
+		else
+			fputs("go to another node with all its writes.\n", to);
+	}
+	for (size_t i = 0; i < plan->deleted.n; i++) {
+		const struct volume_fate *f = &plan->deleted.v[i];
+
+		fprintf(to, "Volume %.*s/%.*s would be deleted%s%.*s.\n", STR_ARG(f->account),
+		        STR_ARG(f->name), f->error.n ? ": " : "",
+		        STR_ARG(table_clean(a, f->error)));
+	}
+	for (size_t i = 0; i < plan->deleted_containers.n; i++)
+		fprintf(to, "Container %.*s would be deleted.\n",
+		        STR_ARG(plan->deleted_containers.v[i]));
+}
+
+static int dry_run(struct admin *c, const char *node, struct err *e)
+{
+	struct node_removed plan;
+
+	if (plan_get(c, node, &plan, e))
+		return -1;
+	if (c->json) {
+		admin_print_json(node_removed_fields, &plan);
+		return 0;
+	}
+	plan_print(&c->arena, &plan, stdout);
+	if (plan.refusal.n)
+		printf("The removal would be refused: %.*s\n",
+		       STR_ARG(table_clean(&c->arena, plan.refusal)));
+	else
+		printf("Node %s would be removed.\n", node);
+	return 0;
+}
+
+/* A machine that only reboots may count as lost, so a person is asked before writes are given up.
+ * An older node has no plan to show. */
+static int confirm(struct admin *c, const char *node, struct err *e)
+{
+	struct node_removed plan;
+	struct err ignored;
+
+	if (c->json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !isatty(STDERR_FILENO) ||
+	    plan_get(c, node, &plan, &ignored) || plan.refusal.n ||
+	    !(plan.saved.n + plan.deleted.n))
+		return 0;
+	plan_print(&c->arena, &plan, stderr);
+	if (tty_confirm(arena_printf(&c->arena, "Is node %s gone for good?", node).p, &ignored) ==
+	    0)
+		return err_set(e, ECANCELED, "nothing was changed");
+	http_client_release(&c->http); /* the answer may have taken long */
+	return 0;
+}
+
+/* The message has room for only a few names. */
+static int explain_refusal(struct admin *c, const char *node)
+{
+	struct node_removed plan;
+	struct err ignored;
+
+	http_client_release(&c->http);
+	if (!c->json && plan_get(c, node, &plan, &ignored) == 0 && plan.deleted.n) {
+		fputs("With --force:\n", stderr);
+		plan_print(&c->arena, &plan, stderr);
+	}
+	return -1;
+}
+
+/* --- the account --- */
+
+static bool is_operator(const char *login)
+{
+	struct admin c = { .as = login };
+	struct err e;
+	int rc = admin_do(&c, "GET", STR("/triton/v1/nodes"), &e);
+
+	admin_finish(&c, "node", 0, &e);
+	return rc == 0;
+}
+
+/* An alert cannot know the accounts of the laptop on which its command is pasted. So if the default
+ * account is no operator, one of the same data center takes its place. */
+static void operator_choose(struct admin *c)
+{
+	struct strs logins = profile_list(&c->arena);
+	struct admin usual = ADMIN_INIT;
+	struct err e;
+
+	if (c->as || c->run_dir || logins.n < 2)
+		return;
+	if (admin_choose(&usual, &e) == 0 && usual.as && !is_operator(usual.as))
+		for (size_t i = 0; !c->as && i < logins.n; i++)
+			if (str_eq(profile_ca(&c->arena, logins.v[i]),
+			           profile_ca(&c->arena, str_of(usual.as))) &&
+			    is_operator(logins.v[i].p))
+				c->as = logins.v[i].p;
+	admin_finish(&usual, "node", 0, &e);
+	if (c->as)
+		fprintf(stderr, "Using the operator's account %s.\n", c->as);
+}
+
 int node_remove(struct admin *c, char **word, struct err *e)
 {
 	const char *query = c->force ? "?progress=1&force=1" : "?progress=1";
 	struct node_removed out;
 
+	operator_choose(c);
+	if (c->dry_run)
+		return dry_run(c, word[0], e);
+	if (confirm(c, word[0], e))
+		return -1;
 	c->http.answer_ms = ANSWER_MS;
 	if (admin_open(c, "DELETE", admin_path(c, "/triton/v1/nodes/", word[0], query), STR_NONE,
 	               e) ||
 	    answer_read(c, &out, e))
-		return -1;
+		return e->code == EIO || e->code == EBUSY ? explain_refusal(c, word[0]) : -1;
 	if (c->json) {
 		admin_print_json(node_removed_fields, &out);
 		return 0;
@@ -92,9 +226,11 @@ int node_remove(struct admin *c, char **word, struct err *e)
 	else
 		printf("Node %s is gone.\n", word[0]);
 	for (size_t i = 0; i < out.saved.n; i++)
-		print_saved(&out.saved.v[i]);
+		print_saved(&c->arena, &out.saved.v[i]);
 	for (size_t i = 0; i < out.deleted.n; i++)
 		print_deleted(&c->arena, &out.deleted.v[i]);
+	for (size_t i = 0; i < out.deleted_containers.n; i++)
+		printf("Container %.*s is deleted.\n", STR_ARG(out.deleted_containers.v[i]));
 	if (out.removed_volumes)
 		printf("%lld removed volume%s went with it, and cannot be undeleted.\n",
 		       (long long)out.removed_volumes, out.removed_volumes == 1 ? "" : "s");

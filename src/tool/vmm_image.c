@@ -100,8 +100,6 @@ static int add(struct admin *c, char **word, struct err *e)
 {
 	const struct system_image *loaded = images;
 
-	if (c->dry_run)
-		return err_set(e, EINVAL, "--dry-run is for `triton system update`");
 	if (load(c, word[0], &loaded, e))
 		return -1;
 	if (c->json)
@@ -115,7 +113,7 @@ int tool_system(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "add", 1, add, 0 },
-		{ "update", 0, system_update, ADMIN_TAKES_FORCE },
+		{ "update", 0, system_update, ADMIN_TAKES_FORCE | ADMIN_TAKES_DRY_RUN },
 		{ 0 },
 	};
 

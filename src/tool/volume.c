@@ -52,7 +52,9 @@ const char volume_usage[] =
 	"  docker volume create -o from=NAME@latest NEW\n"
 	"  docker volume create -o copies=2,size=20g NAME\n"
 	"\n"
-	"Set snapshot=off to end a schedule, and failover=snapshot or failover=off.\n";
+	"Without a schedule, a volume gets the data center's default snapshots. Set snapshot=off\n"
+	"for none, snapshot=default to get them again, and failover=snapshot or failover=off.\n"
+	"In the list, AT RISK is the writes that the loss of the volume's node would cost.\n";
 
 const struct option volume_options[] = {
 	ACCOUNT_TARGET_AT(admin, run_dir, as),
@@ -123,7 +125,7 @@ struct table volume_table(struct admin *c, const char *columns)
 
 static int list(struct admin *c, char **word, struct err *e)
 {
-	const char *columns = "NAME|NODE|STATE|NEXT SNAPSHOT|SNAPSHOT ERROR|LAST RESTORE";
+	const char *columns = "NAME|NODE|STATE|AT RISK|NEXT SNAPSHOT|SNAPSHOT ERROR|LAST RESTORE";
 	bool mirrors = false;
 	struct table t;
 	struct volume_homes all = { 0 };
@@ -142,7 +144,7 @@ static int list(struct admin *c, char **word, struct err *e)
 	for (size_t i = 0; i < all.n; i++) {
 		if (c->all)
 			table_cell(&t, all.v[i].account);
-		table_row(&t, all.v[i].name, all.v[i].node, all.v[i].state,
+		table_row(&t, all.v[i].name, all.v[i].node, all.v[i].state, all.v[i].at_risk,
 		          table_time(&c->arena, all.v[i].next_snapshot.ns), all.v[i].snapshot_error,
 		          all.v[i].last_restore);
 		if (!mirrors)
@@ -518,11 +520,12 @@ static int options_add(struct admin *c, struct str word, struct str *path, struc
 	do {
 		more = str_cut(word, ',', &option, &word);
 		if (!str_cut(option, '=', &key, &val) || !val.n || !snapshot_is_option(key))
-			return err_set(e, EINVAL,
-			               "cannot set \"%.*s\": only snapshot=INTERVAL|off, keep=N, "
-			               "keep-hourly=N|off, keep-daily=N|off "
-			               "and failover=snapshot|off can change",
-			               STR_ARG(str_head(option, 60)));
+			return err_set(
+				e, EINVAL,
+				"cannot set \"%.*s\": only snapshot=INTERVAL|off|default, keep=N, "
+				"keep-hourly=N|off, keep-daily=N|off "
+				"and failover=snapshot|off can change",
+				STR_ARG(str_head(option, 60)));
 		*path = admin_query(c, *path, arena_cstr(a, key), arena_cstr(a, val));
 	} while (more);
 	return 0;
@@ -647,7 +650,7 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 	int64_t age_s = (r->finished.ns - r->taken.ns) / NS_PER_SECOND;
 
 	printf("Restored %.*s on node %.*s from %.*s.\n", STR_ARG(r->volume),
-	       STR_ARG(r->target_name), STR_ARG(table_clean(a, r->snapshot)));
+	       STR_ARG(r->target_name), STR_ARG(table_clean(a, restore_source_text(r))));
 	printf("Its data is %.*s old: as of %.*s.\n", STR_ARG(table_span(a, age_s)),
 	       STR_ARG(table_time(a, r->taken.ns)));
 	if (r->restarted && !r->error.n)

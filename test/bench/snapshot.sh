@@ -5,6 +5,9 @@
 #   SNAPSHOT_MIB="1024 10240"   the sizes of the volume
 #   SNAPSHOT_THOUSANDS=500      small files in a further volume
 #   SNAPSHOT_FS=xfs             or btrfs or ext4
+#
+# The parts "default_idle" and "default_pgbench" compare default snapshots with none. Each runs only
+# by itself, and takes twice DEFAULT_SECONDS (900) at DEFAULT_INTERVAL (300). Their disk is ext4.
 
 snapshot_files() { echo "$C/4/data/fs/volumes/operator/$1/_data"; }
 snapshot_cli() { "$TRITON" volume "$@" --run-dir "$RUN/4"; }
@@ -113,21 +116,27 @@ snapshot_many() { # THOUSANDS of files of 100 bytes
 	snapshot_drop many
 }
 
-snapshot_freeze() { # MIB: this machine's PostgreSQL through bind mounts, and the restore recovers
-	local pg dir mounts=() i
+database() { # SCRIPT: this machine's PostgreSQL through bind mounts
+	local pg dir mounts=()
 	pg=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
 	for dir in /usr /lib /lib64 /etc/passwd; do [ ! -e $dir ] || mounts+=(-v "$dir:$dir:ro"); done
-	database() { # SCRIPT
-		docker_at 4 run -d --name db -e constraint:node==n4 -v pg:/data "${mounts[@]}" -u 65534 -m 2g \
-			--tmpfs /var/run/postgresql:mode=1777 -e "PATH=/bin:$pg/bin" -e PGDATA=/data \
-			-e PGDATABASE=postgres -e TZ=UTC bb:1 sh -ec "$1; exec postgres" >/dev/null
-		until_ok 600 docker_at 4 exec db pg_isready
-	}
-	in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec db "$@"; }
+	docker_at 4 run -d --name db -e constraint:node==n4 -v pg:/data "${mounts[@]}" -u 65534 -m 2g \
+		--tmpfs /var/run/postgresql:mode=1777 -e "PATH=/bin:$pg/bin" -e PGDATA=/data \
+		-e PGDATABASE=postgres -e TZ=UTC bb:1 sh -ec "$1; exec postgres" >/dev/null
+	until_ok 600 docker_at 4 exec db pg_isready
+}
+in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec db "$@"; }
+
+database_fill() { # MIB
 	docker_at 4 run --rm -e constraint:node==n4 -v pg:/d bb:1 busybox chown 65534 /d
 	database initdb
 	in_db pgbench -i -I dtGp -s $(($1 / 15)) 2>/dev/null
 	in_db psql -qc checkpoint
+}
+
+snapshot_freeze() { # MIB; and the restore recovers
+	local i
+	database_fill "$1"
 	snapshot_once pg >/dev/null
 	docker_at 4 exec -d db pgbench -c 4 -T 100000
 	for ((i = 0; i < ${ROUNDS:-5}; i++)); do
@@ -145,12 +154,13 @@ snapshot_freeze() { # MIB: this machine's PostgreSQL through bind mounts, and th
 	snapshot_drop pg
 }
 
-part_snapshot() {
-	local mib
-	command -v restic >/dev/null || fail "there is no restic (packaging/deps installs it)"
+default_snapshot() { "$TRITON" datacenter set default-snapshot "$1" --run-dir "$RUN/1" >/dev/null; }
+
+snapshot_node_add() { # FILE_SYSTEM
+	local loop
 	mkdir -p "$C/4/data"
 	truncate -s 256G "$C/disk"
-	"mkfs.${SNAPSHOT_FS:-xfs}" -q "$C/disk"
+	"mkfs.$1" -q "$C/disk"
 	# Direct I/O keeps each page from being cached twice.
 	loop=$(losetup --find --show --direct-io=on "$C/disk")
 	mount "$loop" "$C/4/data"
@@ -160,9 +170,64 @@ part_snapshot() {
 	place_create 4
 	join 4
 	"$TRITON" storage set grace 1s --run-dir "$RUN/1" >/dev/null
+	default_snapshot off
+}
+
+part_snapshot() {
+	local mib
+	command -v restic >/dev/null || fail "there is no restic (packaging/deps installs it)"
+	snapshot_node_add "${SNAPSHOT_FS:-xfs}"
 	snapshot_many "${SNAPSHOT_THOUSANDS:-500}"
 	for mib in ${SNAPSHOT_MIB-1024 10240}; do
 		snapshot_costs "$mib"
 		snapshot_freeze "$mib"
 	done
+}
+
+roles_cpu_ms() { # of all nodes, with the children that have ended
+	awk '$2 { print "/proc/" $2 "/stat" }' "$RUN"/*/roles | xargs cat |
+		awk -v tick="$(getconf CLK_TCK)" '{ sum += $14 + $15 + $16 + $17 } END { print int(sum * 1000 / tick) }'
+}
+
+idle_cpu_percent() {
+	local before seconds=${DEFAULT_SECONDS:-900}
+	before=$(roles_cpu_ms)
+	sleep "$seconds"
+	awk "BEGIN { printf \"%.2f\", ($(roles_cpu_ms) - $before) / $seconds / 10 }"
+}
+volumes_with_copy() { snapshot_cli list --json | jq 'map(select(.newest_copy == "snapshot")) | length'; }
+
+part_default_idle() {
+	local i with mounts=()
+	snapshot_node_add "${SNAPSHOT_FS:-ext4}"
+	for i in {1..100}; do mounts+=(-v "idle$i:/d$i"); done
+	docker_at 4 run -d -e constraint:node==n4 "${mounts[@]}" bb:1 sleep 100000 >/dev/null
+	for i in {1..100}; do head -c 100000 /dev/urandom | split -b 1000 - "$(snapshot_files "idle$i")/"; done
+	sleep 2
+	default_snapshot 1s
+	until_is 300 100 volumes_with_copy
+	default_snapshot "${DEFAULT_INTERVAL:-300}s"
+	with=$(idle_cpu_percent)
+	default_snapshot off
+	figure "100 idle volumes of 100 files: % of a CPU on all nodes, goal 1 more (without)" \
+		"$with ($(idle_cpu_percent))"
+}
+
+pgbench_rate() {
+	in_db psql -qc checkpoint
+	in_db pgbench -c 4 -T "${DEFAULT_SECONDS:-900}" 2>/dev/null | awk '$1 == "tps" { print int($3) }'
+}
+
+part_default_pgbench() {
+	local with without mib=${SNAPSHOT_MIB:-1024}
+	snapshot_node_add "${SNAPSHOT_FS:-ext4}"
+	database_fill "$mib"
+	without=$(pgbench_rate)
+	default_snapshot "${DEFAULT_INTERVAL:-300}s"
+	with=$(pgbench_rate)
+	figure "pgbench on $mib MiB: % of its rate with default snapshots, goal 95; tps (without)" \
+		"$(percent "$with" "$without"); $with ($without)"
+	figure ". at risk in the end; the last error" \
+		"$(snapshot_cli list --json | jq -r '.[] | select(.name == "pg") | "\(.at_risk); \(.snapshot_error // "none")"')"
+	docker_at 4 rm -f db >/dev/null
 }

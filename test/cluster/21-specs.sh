@@ -59,12 +59,13 @@ test_a_schedule_follows_the_stack_file_and_volume_set() {
 	deploy "snapshot: 3h" false
 	until_is 30 rollback_completed update_state
 	is "$(options data-1)" snapshot=2h
-	has "$(deploy "")" "now has snapshot=off"
+	has "$(deploy "")" "now has snapshot=default"
 	ann service rollback -d app_db
 	is "$(options data-1)" snapshot=2h
 	has "$(deploy "snapshot: 'off'")" "now has snapshot=off"
 	volume set data-1 snapshot=1d
-	is "$(volume set data-1 snapshot=off)$(options data-1)" "Volume data-1 has snapshot=off."
+	is "$(volume set data-1 snapshot=off) $(options data-1)" "Volume data-1 has snapshot=off. snapshot=off"
+	is "$(volume set data-1 snapshot=default)$(options data-1)" "Volume data-1 has snapshot=default."
 	(($(snapshots data-1) >= 2)) || fail "snapshots went with their schedule"
 	ann stack rm app
 }

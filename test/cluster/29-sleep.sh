@@ -118,7 +118,7 @@ test_a_drain_and_the_loss_of_a_node_treat_them_as_tasks() {
 	laptop volume snapshot pages
 	link_down 3
 	until_ok 60 says '^n[12]$' listed pages .node
-	refused "volume notes is on node n3" operator node remove n3
+	refused "ann/notes" operator node remove n3
 	until_is 20 n2 place_of plain
 	is "$(starts wiki pages)" 2
 }

@@ -25,22 +25,17 @@ test_a_forced_removal_lets_volumes_fail_over_and_names_those_that_it_deletes() {
 	until_is 30 "n4 n4 n4" eval 'echo $(nodes_of rows) $(nodes_of notes) $(nodes_of scratch)'
 
 	power_off 4
-	refused "deletes 2 volumes: ann/notes, ann/scratch" operator node remove n4
-	until_ok 30 says "n4 .* lost" operator node list
-	refused "empty volume" operator node remove n4
-	has "$out" "deletes 2 volumes: ann/notes, ann/scratch; 1 removed volume would go too"
+	refused "volume scratch of account ann cannot be saved" operator node remove n4
+	has "$out" "deletes 1 volume: ann/scratch; 1 removed volume would go too"
 
 	said=$(operator node remove n4 --force 2>&1)
 	until_is 60 rows in_task rows cat /d/file
 	is "$(file_of idle)" idle
 	has "$said" "failing over to node"
 	has "$said" "with the files of rows@"
-	has "$said" "Volume ann/scratch is deleted, and has no snapshot"
+	has "$said" "Volume ann/scratch is deleted, since it could not be saved: it has no snapshot"
 	has "$said" "1 removed volume went with it"
 	refused "because their node was removed" laptop volume undelete old
-	until_ok 60 in_task notes true
-	# shellcheck disable=SC2046
-	operator $(grep -o 'volume restore notes .*' <<<"$said")
 	until_is 30 notes in_task notes cat /d/file
 }
 

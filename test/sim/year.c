@@ -420,6 +420,7 @@ static void run(const void *argument)
 	*r->outcome = data_outcome();
 	if (r->without_sleep)
 		return;
+	check_compose_project();
 	check_promises();
 	if (self.seed % 4 == 0)
 		check_rebalancing();

@@ -15,6 +15,7 @@
  *
  *   year_check.c      limits always hold, services spread, and removed ones leave nothing
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
+ *   year_losses.c     the removal of a node loses no more than it has announced
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
  *   year_scale.c      a service follows its load, and does not oscillate
@@ -108,6 +109,7 @@ extern struct year {
 	struct arena lasting, tick; /* what is read lives until the next tick */
 	struct err e;               /* of the last command */
 	struct str result;
+	struct str reply; /* of the last handler, as a record */
 } year;
 
 /* An event may concern the service and the machine that were drawn with it. */
@@ -273,6 +275,9 @@ struct outcome {
 
 void data_request(struct app *app, int step);
 void data_write(struct app *app, const struct container *c);
+uint64_t data_of(struct str volume);
+uint64_t data_saved(struct str volume);
+void data_write_beside(struct str volume); /* a write that is no service's */
 uint64_t data_snapshot(struct str volume);
 void data_moved(struct str volume, const struct host *to);
 void data_restored(const struct volume_restore *r, uint64_t snapshot);
@@ -290,6 +295,11 @@ void check_volumes(void); /* none with wanted data has gone since the last call 
 void check_data_of_sleepers(void);
 struct outcome data_outcome(void);
 void check_same_data(struct outcome with_sleep, struct outcome without);
+
+/* --- year_losses.c --- */
+
+bool removal_keeps_its_word(struct host *h, bool force); /* returns whether it was accepted */
+void check_compose_project(void);                        /* in a copy */
 
 /* --- year_promises.c --- */
 

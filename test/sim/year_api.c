@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define PATIENCE_MS 30000 /* of a client */
+#define PATIENCE_MS 60000 /* of a client; a removal may wait for a verdict and then for a lease */
 
 static struct api api = { .node_id = { "leader", 6 } };
 static struct listener listener = { .ctx = &api };
@@ -119,9 +119,8 @@ int __wrap_api_wait(struct req *r, int64_t seen, struct err *e)
 
 int __wrap_reply(struct req *r, int status, const struct field *f, const void *body, struct err *e)
 {
-	(void)f;
-	(void)body;
 	(void)e;
+	year.reply = f ? rec_encode_arena(&year.lasting, f, body) : STR_NONE;
 	r->status = status;
 	return 0;
 }

@@ -42,7 +42,8 @@ void chores_begin(void)
 		host_join();
 	OPERATOR_SENDS(CMD_ACCOUNT_PUT, account_put, { .account.login = STR(OWNER) });
 	OPERATOR_SENDS(CMD_DATACENTER_SET, datacenter_settings,
-	               { .on_partition = year_roll(3) ? STR("keep") : STR("stop") });
+	               { .on_partition = year_roll(3) ? STR("keep") : STR("stop"),
+	                 .default_snapshot = year.host_count % 2 ? STR("40s") : STR("") });
 	OWNER_SENDS(CMD_SWARM_SET, swarm_set, { true });
 	year.network = network_create("backend");
 	year.config = config_create("settings");

@@ -151,6 +151,23 @@ void data_write(struct app *app, const struct container *c)
 		outcome.given_up |= bit;
 }
 
+void data_write_beside(struct str volume)
+{
+	files_at_home(volume)->writes |= UINT64_C(1) << 62;
+}
+
+uint64_t data_of(struct str volume)
+{
+	const struct files *f = files_of(volume);
+
+	return f->host == home_of(volume) ? f->writes : 0;
+}
+
+uint64_t data_saved(struct str volume)
+{
+	return files_of(volume)->saved & data_of(volume);
+}
+
 uint64_t data_snapshot(struct str volume)
 {
 	struct files *f = files_at_home(volume);

@@ -423,10 +423,7 @@ bool operator_removes(struct host *h, bool force)
 	data_disturb(h);
 	if (force)
 		data_give_up_host(h);
-	h->removed = true; /* it does nothing more while the request waits */
-	h->removed = told(api_handle(OPERATOR_ACCOUNT, admin_node_remove, h->id,
-	                             (struct pair){ STR("force"), force ? STR("1") : STR("0") }));
-	return h->removed;
+	return removal_keeps_its_word(h, force);
 }
 
 static bool can_spare_node(void)

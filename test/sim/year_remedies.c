@@ -73,7 +73,8 @@ static bool remove_for_good(struct str name)
 	struct host *h = host_named(name);
 
 	return operator_removes(h, false) ||
-	       (says(str_of(year.e.msg), "--force") && operator_removes(h, true));
+	       (says(str_of(year.e.msg), "--force") && operator_removes(h, true)) ||
+	       (says(str_of(year.e.msg), "repeat the command") && operator_removes(h, true));
 }
 
 static bool follow_for_node(const struct problem *p)

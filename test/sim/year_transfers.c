@@ -2,19 +2,23 @@
  * with the program's own functions. */
 #include "sim/year.h"
 
+#include "api/object/blobs.h"
+#include "api/transfer/default_snapshots.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
 #include "model/migration.h"
 #include "model/removed_volume.h"
 #include "model/volume_standby.h"
+#include "store/lasting.h"
 
 #include <errno.h>
 #include <sys/param.h>
 
-#define MOVE_ATTEMPTS 8
-#define SET_ASIDE_MS  5000
-#define WRITES_HEADER "m-writes" /* stands for the files of a snapshot */
+#define MOVE_ATTEMPTS   8
+#define SET_ASIDE_MS    5000
+#define DEFAULT_SCAN_MS 5000
+#define WRITES_HEADER   "m-writes" /* stands for the files of a snapshot */
 
 static bool have_stopped(struct pairs containers)
 {
@@ -77,7 +81,8 @@ static void header_add(struct object *o, const char *name, int64_t value)
 	          arena_printf(&year.tick, "%lld", (long long)value));
 }
 
-static void snapshot_store(const struct host *h, struct str volume, struct str name)
+static void snapshot_store(const struct host *h, struct str volume, struct str name,
+                           bool by_default)
 {
 	struct object_change archive = {
 		.parents = true, .object = { .md5 = STR("0123456789abcdef"), .copies = 1 }
@@ -92,9 +97,15 @@ static void snapshot_store(const struct host *h, struct str volume, struct str n
 	                         &latest, &year.e);
 	files_ns = MAX(volume_named(volume).created.ns, last.origin_installed.ns);
 	archive.path = volume_snapshot_path(r, volume, name);
+	if (by_default) {
+		archive.path = default_snapshot_path(&year.tick, STR(OWNER), volume, name);
+		header_add(&archive.object, SNAPSHOT_SCHEDULE_HEADER,
+		           volume_named(volume).created.ns);
+	}
 	header_add(&archive.object, SNAPSHOT_AFTER_HEADER, MAX(latest.order, files_ns));
 	header_add(&archive.object, WRITES_HEADER, (int64_t)data_snapshot(volume));
-	if (!year_send(h, OWNER, CMD_OBJECT_PUT, object_change_fields, &archive))
+	if (!year_send(h, by_default ? EXPENDABLE_LOGIN : OWNER, CMD_OBJECT_PUT,
+	               object_change_fields, &archive))
 		year_fail("a snapshot cannot be stored: %s", year.e.msg);
 }
 
@@ -126,8 +137,56 @@ static void take_snapshot(const struct snapshot_plan *plan)
 	if (h->disk_full)
 		done.error = STR(DISK_FULL);
 	else
-		snapshot_store(h, plan->volume, done.name);
+		snapshot_store(h, plan->volume, done.name, false);
 	year_send(h, OWNER, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &done);
+}
+
+static struct strs default_turns_due(void)
+{
+	auto_request r = request_begin(OWNER);
+	auto_view t = { 0 };
+	auto_lasting lasting = { .state = object_tree_of(&t, &r->arena) };
+	int64_t now_ns = clock_wall_ns(), interval_ns;
+	struct strs due = { 0 };
+	struct volumes all;
+
+	READ_ALL(KEY_VOLUME "/" OWNER, volume, all);
+	view_begin(year.view, &t, &year.e);
+	interval_ns = default_snapshot_interval(lasting.state);
+	EACH_IN (v, all) {
+		struct snapshot_plan plan;
+
+		if (interval_ns && !v->hold.n && volume_follows_default(v) &&
+		    api_snapshot_plan(r, v->name, &plan, &year.e) == 0 &&
+		    default_turn_due(&plan.turn, v, interval_ns, now_ns) <= now_ns &&
+		    volume_is_lasting(&lasting, v))
+			strs_add(&year.tick, &due, v->name);
+	}
+	return due;
+}
+
+static void take_default_snapshots(void)
+{
+	struct strs due = default_turns_due();
+
+	EACH_IN (volume, due) {
+		struct snapshot_plan done = { .volume = *volume,
+			                      .turn.current.ns = clock_wall_ns() };
+		const struct host *h = home_of(*volume);
+		auto_request r = request_begin(OWNER);
+
+		if (!host_is_working(h))
+			continue;
+		done.turn.snapshot =
+			arena_printf(&year.tick, "default-%lld", (long long)year.now_ms);
+		if (h->disk_full)
+			done.turn.error = STR(DISK_FULL);
+		else
+			snapshot_store(h, *volume, done.turn.snapshot, true);
+		year_send(h, OWNER, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &done);
+		if (default_snapshots_prune(api_of(r), STR(OWNER), *volume, &year.e))
+			year_fail("default snapshots cannot be pruned: %s", year.e.msg);
+	}
 }
 
 static struct str name_of(const struct volume_snapshot *s)
@@ -262,6 +321,8 @@ void transfers_work(void)
 	EACH_IN (plan, plans) {
 		take_snapshot(plan);
 	}
+	if (year.now_ms % DEFAULT_SCAN_MS == 0)
+		take_default_snapshots();
 	READ_ALL(KEY_STANDBY, volume_standby, standbys);
 	EACH_IN (s, standbys) {
 		update_standby(s);

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import time
+from datetime import datetime
 from pathlib import Path
 
 import alerts
@@ -90,6 +91,10 @@ def runs_or_says_why(world, service):
 
 def allow_return_to_snapshot(world, service):
     past = [taken for taken in world.snapshot_times(service).values() if taken < time.time()]
+    if not past:  # the files that a move has left, or a backup
+        past = [datetime.fromisoformat(volume["newest_copy_time"]).timestamp()
+                for volume in ask_triton("triton volume list")
+                if volume["name"] == service.volume and "newest_copy_time" in volume]
     if past:
         world.allow_loss(service, max(past) - SNAPSHOT_SECONDS)
 

@@ -78,7 +78,7 @@ static int add_copy(struct objects o, const struct storage_view *s, struct str i
 {
 	struct object whole = { .blob = id, .size = b->size };
 	auto_reader *from = object_open(o, STR_NONE, &whole, 0, b->size, e);
-	auto_writer to = { .o = o, .id = id };
+	auto_writer to = { .o = o, .id = id, .expendable = b->copies.expendable };
 	struct str preferred = b->copies.suspects.n ? b->copies.suspects.v[0] : STR_NONE;
 	struct strs skip = { 0 };
 	struct blob_label label;

@@ -14,7 +14,7 @@
 
 #define TICK_MS       1000
 #define FAILED_MS     10000
-#define SPACE_MS      60000
+#define SPACE_MS      10000
 #define INVENTORY_MS  3600000
 #define SHARD_NS      (14 * NS_PER_DAY / BLOB_SHARDS)
 #define VERIFY_STEP   (128 * BLOB_BLOCK)
@@ -117,7 +117,8 @@ static int check_orphan(struct scrubber *s, struct objects o, const struct blob_
 
 	if (blob_label_read(o, self, file->id, &label, e) && e->code != EUCLEAN)
 		return -1;
-	if (label.md5.n && !str_eq(label.generation, s->storage.generation))
+	if (label.md5.n && !str_eq(label.generation, s->storage.generation) &&
+	    !str_starts(label.path, STR("/" EXPENDABLE_LOGIN "/")))
 		return adopt(o, &label, file->id, e);
 	if (wait_ms <= 0)
 		return blob_record(o, BLOB_DISCARD, self, file->id, e);
@@ -257,9 +258,11 @@ static int report(struct scrubber *s, struct objects o, struct blob_disk *disk, 
 	    blob_decode(o.a, &session, blob_disk_fields, &now, e))
 		return -1;
 	s->space_ms = clock_mono_ms() + SPACE_MS;
-	if (!changed && llabs(now.free - disk->free) <= disk->free / 50)
+	if (!changed && now.pressure == disk->pressure &&
+	    llabs(now.free - disk->free) <= disk->free / 50)
 		return 0;
 	disk->free = now.free;
+	disk->pressure = now.pressure;
 	return storage_command(o, STR_NONE, CMD_BLOB_DISK, blob_disk_fields, disk, NULL, NULL, e);
 }
 

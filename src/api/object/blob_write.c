@@ -19,7 +19,9 @@ static int holder_failed(struct str name, struct err *e)
 int blob_writer_add(struct blob_writer *w, const struct holders *all, const struct strs *have,
                     struct strs *skip, struct str preferred, int64_t size, struct err *e)
 {
-	struct blob_request q = { .id = w->id, .length = size > 0 ? size : 0 };
+	struct blob_request q = { .id = w->id,
+		                  .length = size > 0 ? size : 0,
+		                  .expendable = w->expendable };
 	struct blob_session *s = &w->sessions[w->holders.n];
 	const struct holder *h;
 

@@ -43,6 +43,7 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
 		return -1;
 	if (reported)
 		h->free = disk.free;
+	h->pressure = (enum disk_pressure)disk.pressure;
 	h->overdue = !h->up && (agreed_known_ns() - room.lost_since.ns) / NS_PER_SECOND >=
 	                               settings->repair_after_s;
 	h->failing |= holder_is_failing(h->id);
@@ -94,6 +95,8 @@ int storage_health_read(struct view_txn *t, struct storage_health *out, struct e
 		struct verdict v = placement_judge(&s.holders, &g->copies);
 
 		out->bytes += g->bytes * v.readable;
+		if (g->copies.expendable)
+			continue;
 		out->degraded += v.health == BLOB_DEGRADED ? g->blobs : 0;
 		out->unavailable += v.health == BLOB_UNAVAILABLE ? g->blobs : 0;
 		out->lost += v.health == BLOB_LOST ? g->blobs : 0;

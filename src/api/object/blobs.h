@@ -37,6 +37,7 @@ int bucket_probe(struct objects o, struct bucket *b, struct err *e);
 struct blob_writer {
 	struct objects o;
 	struct str id;
+	bool expendable;
 	struct strs holders; /* one for each session */
 	struct blob_session sessions[OBJECT_COPIES_MAX];
 	int64_t blocks;

@@ -85,7 +85,7 @@ static int prepare(struct put *p, struct err *e)
 	    view_get(&t, a, key_make(a, KEY_ACCOUNT, w.path.login), account_fields, &p->owner, e) <
 	            0)
 		return -1;
-	p->transfer->account = p->owner.login;
+	p->transfer->account = p->owner.login = w.path.login;
 	p->path = w.path.text;
 	p->part = object_path_in(&w.path, "uploads");
 	if (p->part)
@@ -185,6 +185,7 @@ static int write_blob(struct put *p, struct str ahead, struct err *e)
 		.copies = obj->copies,
 	};
 
+	w.expendable = str_is(p->owner.login, EXPENDABLE_LOGIN);
 	if (p->storage.settings.bucket.n && bucket_add(p, &w, e))
 		return -1;
 	while ((int64_t)w.holders.n < p->copies)

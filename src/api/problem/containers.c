@@ -35,7 +35,12 @@ static int lost_report(struct problem_search *s, struct problem p, const struct 
 	if (reach_read(object_tree_of(s->t, s->a), c, REACH_ELSEWHERE, &reach, e))
 		return -1;
 	p.wait = n->shutdown ? WAIT_LONG : WAIT_USUAL;
-	if (reach.home_is_down)
+	if (reach.home_is_down && reach.site->volume.anonymous)
+		problem_reportf(s, p,
+		                "%s. That volume is anonymous; to start with an empty one, run "
+		                "`docker rm -f %.*s`, and create the container again",
+		                reach_explain(s->a, &reach).p, STR_ARG(c->name));
+	else if (reach.home_is_down)
 		problem_reportf(s, p, "%s", reach_explain(s->a, &reach).p);
 	else if (c->error.n)
 		problem_reportf(s, p, "%.*s; bring node %.*s back", STR_ARG(c->error),

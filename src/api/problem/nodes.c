@@ -30,11 +30,11 @@ void check_node_down(struct arena *a, const struct node_status *n, struct proble
 		                     STR_ARG(n->name));
 	} else if (str_is(n->state, "lost")) {
 		p->level = PROBLEM_CRITICAL;
-		p->text =
-			arena_printf(a,
-		                     "%.*s%sit is lost; bring it back, or run `triton node remove "
-		                     "%.*s` if it is gone for good",
-		                     STR_ARG(why), why.n ? "; " : "", STR_ARG(n->name));
+		p->text = arena_printf(
+			a,
+			"%.*s%sit is lost; bring it back, or run `triton node remove "
+			"%.*s` if it is gone for good, which restores its volumes on other nodes",
+			STR_ARG(why), why.n ? "; " : "", STR_ARG(n->name));
 	} else {
 		p->text = arena_printf(a, "%.*s; check its network, and `triton log` on that node",
 		                       STR_ARG(why));

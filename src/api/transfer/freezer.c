@@ -126,7 +126,7 @@ static int freezer_apply(struct freezer *f, struct req *r, const struct volume *
 	struct arena *a = &r->arena;
 	struct err ignored;
 
-	*f = (struct freezer){ .began_ms = clock_mono_ms() };
+	*f = (struct freezer){ .brief = f->brief };
 	if (nodes_find(f, r, v, e))
 		return -1;
 	for (size_t i = 1; i < f->count; i++)
@@ -138,7 +138,7 @@ static int freezer_apply(struct freezer *f, struct req *r, const struct volume *
 	if (!f->nodes->agreed)
 		return err_set(e, EAGAIN,
 		               "a container that uses the volume cannot be frozen; stop it first");
-	order_all(a, f->nodes, f->count, FREEZE_READY, READY_MS);
+	order_all(a, f->nodes, f->count, f->brief ? FREEZE_READY_BRIEF : FREEZE_READY, READY_MS);
 	f->began_ms = clock_mono_ms();
 	order_all(a, f->nodes, f->count, FREEZE_APPLY, FREEZING_MS);
 	for (const struct frozen_node *n = f->nodes; n < f->nodes + f->count; n++)
@@ -193,13 +193,19 @@ int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, vo
 		                  .node = t->source };
 	int rc = freezer_apply(f, t->r, &v, e) || last_pass(f, t, pass, ctx, e) ? -1 : 0;
 
-	*frozen_ms = clock_mono_ms() - f->began_ms;
-	if (!freezer_end(f, &t->r->arena) && !rc)
-		rc = *frozen_ms < FREEZE_MAX_MS
-		             ? err_set(e, EAGAIN, "a container was thawed during the snapshot")
-		             : err_set(e, EBUSY,
-		                       "the last changes took more than %d s to copy; stop the "
-		                       "volume's containers first",
-		                       FREEZE_MAX_MS / 1000);
-	return rc;
+	*frozen_ms = f->began_ms ? clock_mono_ms() - f->began_ms : 0;
+	if (freezer_end(f, &t->r->arena) || rc)
+		return rc;
+	if (*frozen_ms < (f->brief ? FREEZE_BRIEF_MS : FREEZE_MAX_MS))
+		return err_set(e, EAGAIN, "a container was thawed during the snapshot");
+	if (f->brief)
+		return err_set(
+			e, EBUSY,
+			"it would pause the containers for more than 5 s; move the volume to a "
+			"node with XFS, or allow %d s by giving it a schedule of its own",
+			FREEZE_MAX_MS / 1000);
+	return err_set(e, EBUSY,
+	               "the last changes took more than %d s to copy; stop the volume's containers "
+	               "first",
+	               FREEZE_MAX_MS / 1000);
 }

@@ -130,10 +130,13 @@ static int previous_send(struct packing *p, struct err *e)
 /* Returns whether the last pass has found changes, or -1. */
 static int converge(struct run *run, struct err *e)
 {
-	int changed = 1;
+	struct convergence c = { 0 };
+	int changed = 1, passes = 0;
 
-	for (struct convergence c = { 0 }; changed > 0 && transfer_goes_on(&c);)
+	/* If the files are at rest, a second pass shows that, and nothing has to be frozen. */
+	for (; changed > 0 && (transfer_goes_on(&c) || (run->p->gentle && passes < 2)); passes++)
 		changed = order(run, PACK_LIVE, e);
+	run->p->unchanged = !changed && passes == 1;
 	return changed;
 }
 
@@ -153,13 +156,16 @@ int packing_run(struct packing *p, struct err *e)
 
 	run.stream.from = (struct source){ stream_read, t };
 	t->source = t->source.n ? t->source : api_of(t->r)->node_id;
+	p->freezer.brief = p->gentle;
 	p->used = (struct packs){ 0 };
 	p->archive_size = p->frozen_ms = 0;
 	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1
 	                                                                     : converge(&run, e);
 	if (rc > 0)
 		rc = freezer_run(&p->freezer, t, frozen_pass, &run, &p->frozen_ms, e);
-	if (rc == 0)
+	if (rc == 0 && p->unchanged && p->skip_unchanged)
+		rc = check_still_there(t, e);
+	else if (rc == 0)
 		rc = order(&run, PACK_FINISH, e);
 	copy_stream_release(&run.stream);
 	transfer_close(t);

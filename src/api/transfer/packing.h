@@ -18,6 +18,8 @@ struct packing {
 	/* Gets each new pack, and must read all of it. The manifest comes last, with the id 0.
 	 * Nothing is frozen meanwhile. */
 	int (*store)(struct packing *p, struct pack pack, struct source bytes, struct err *e);
+	bool gentle;         /* it avoids the freeze if it can, and keeps it brief */
+	bool skip_unchanged; /* if no file has changed, it only sets `unchanged` */
 
 	/* Set before the manifest is stored. */
 	struct packs used;    /* by the manifest; a new pack may be missing here */

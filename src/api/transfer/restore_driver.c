@@ -86,6 +86,9 @@ static int unpack(struct driver *d, struct err *e)
 	d->transfer.tick = report;
 	if (it->removed.n) /* the target has the files */
 		return 0;
+	if (it->from_backup && api_volume_snapshot_find(d->r, it->snapshot, &s, e) &&
+	    backup_fetch(d->r, &d->restore, e))
+		return -1;
 	if ((!it->snapshot.n && choose_snapshot(d, e)) ||
 	    api_volume_snapshot_find(d->r, it->snapshot, &s, e) ||
 	    object_stat(OBJECTS_OF(d->r), s.path, &archive, e))
@@ -155,6 +158,17 @@ static int attempt(struct driver *d, struct err *e)
 	return rc ? -1 : finish(d, e);
 }
 
+static void discard_fetched(struct driver *d)
+{
+	struct volume_snapshot s;
+	struct err e;
+
+	if (d->restore.from_backup &&
+	    api_volume_snapshot_find(d->r, d->restore.snapshot, &s, &e) == 0 &&
+	    api_volume_snapshot_remove(d->r, &s, &e))
+		log_failed("a snapshot from the backup cannot be removed", &e, L("path", s.path));
+}
+
 static bool is_ours(struct req *r, struct str node)
 {
 	auto_view t = { 0 };
@@ -184,6 +198,7 @@ static void drive(struct req *r, struct str volume)
 		}
 		clock_sleep_ms(RETRY_FIRST_MS << n);
 	}
+	discard_fetched(&d);
 	arena_release(&d.record);
 }
 

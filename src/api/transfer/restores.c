@@ -1,26 +1,65 @@
 #include "api/transfer/restores.h"
 
 #include "api/handler.h"
+#include "api/object/blobs.h"
 #include "api/sizes.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
+#include "store/volume_copy.h"
 
 #include <errno.h>
+
+int api_restore_copy(struct req *r, const struct volume *v, const struct volume_copy *copy,
+                     struct volume_restore *out, struct err *e)
+{
+	struct copy_restore q = volume_copy_restore(&r->arena, v, copy);
+
+	if (copy->manual)
+		return err_set(e, ENOENT,
+		               "no such snapshot: %.*s@latest; an operator can restore %s with %s",
+		               STR_ARG(v->name), volume_copy_describe(&r->arena, copy).p,
+		               volume_copy_manual_remedy(&r->arena, v->account, v->name).p);
+	if (records_need(r, RECORDS_RESTORE, "a restore in place", e) ||
+	    api_command(r, q.cmd, q.fields, q.payload, NULL, NULL, e))
+		return -1;
+	return api_restore_find(r, v->name, out, e);
+}
+
+/* Who restores after the loss of a node wants the files that the volume had last, wherever they
+ * are. Otherwise it goes back to the latest snapshot, for which `out` stays empty. */
+static int source_choose(struct req *r, const struct volume *v, struct volume_copy *out,
+                         struct err *e)
+{
+	const struct copy_query q = { .restorable = true };
+	bool lost = api_node_is_lost(r, v->node);
+	struct volume_snapshots all;
+	auto_view t = { 0 };
+
+	if (api_volume_snapshots(r, v->name, &all, e) || api_view(r, &t, e))
+		return -1;
+	if (!lost)
+		return all.n ? 0 : volume_backup_copy(object_tree_of(&t, &r->arena), v, q, out, e);
+	if (volume_newest_copy(object_tree_of(&t, &r->arena), v, q, out, e))
+		return -1;
+	if (out->manual && all.n)
+		*out = (struct volume_copy){ 0 };
+	return 0;
+}
 
 int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
                       struct volume_restore *out, struct err *e)
 {
 	struct volume_restore q = { .volume = volume };
+	struct volume_copy copy = { 0 };
 	struct volume_snapshot s;
 	struct volume v = { 0 };
 	struct object archive;
 
-	/* Who restores after the loss of a node wants the files that the volume had last, and not
-	 * those that an earlier restore has discarded. */
-	if (!snapshot.n && api_volume_find(r, volume, &v, e) == 0 && api_node_is_lost(r, v.node) &&
-	    api_restore_newest(r, volume, &s, e) == 0)
-		snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
+	if (!snapshot.n && api_volume_find(r, volume, &v, e) == 0 && source_choose(r, &v, &copy, e))
+		return -1;
+	if (copy.kind != VOLUME_COPY_NONE)
+		return api_restore_copy(r, &v, &copy, out, e);
 	if (str_find(snapshot, '@') < 0)
 		snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(volume),
 		                        STR_ARG(snapshot.n ? snapshot : STR("latest")));

@@ -4,6 +4,7 @@
 
 #include "api/api.h"
 #include "model/migration.h"
+#include "model/volume_copy.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
 #include "model/volume_standby.h"
@@ -12,6 +13,9 @@
  */
 int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
                       struct volume_restore *out, struct err *e);
+/* The same from a copy that volume_newest_copy() has found. */
+int api_restore_copy(struct req *r, const struct volume *v, const struct volume_copy *copy,
+                     struct volume_restore *out, struct err *e);
 /* The record below `kind`, such as KEY_STANDBY, that goes with the volume. Returns as view_get().
  */
 int api_volume_record(struct req *r, const char *kind, struct str volume, const struct field *f,
@@ -22,6 +26,13 @@ int api_restore_find(struct req *r, struct str volume, struct volume_restore *ou
  * name, nor of what a restore has discarded. ENOENT. */
 int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot *out,
                        struct err *e);
+
+/* backup_fetch.c: stores the volume's files from the scheduled backup as the restore's snapshot,
+ * and sets `taken` to that backup's time. */
+int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e);
+/* Starts a container of the backup's job, which has a terminal, and returns the line it prints. */
+int backup_agent_run(struct req *r, struct container *c, int timeout_s, struct str *said,
+                     struct err *e);
 
 /* Starts the restores whose target is this node (restore_driver.c). */
 void restores_scan(struct api *api, struct view_txn *t);

@@ -58,6 +58,7 @@ bool transfer_may_retry(const struct err *e);
 /* --- freezer.c --- */
 
 struct freezer {
+	bool brief; /* set by the caller: it fails rather than exceed FREEZE_BRIEF_MS */
 	struct frozen_node *nodes;
 	size_t count;
 	int64_t began_ms;    /* to freeze */

@@ -3,6 +3,7 @@
 
 #include "api/background.h"
 #include "api/handler.h"
+#include "api/transfer/default_snapshots.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshot_store.h"
 #include "base/agreed_time.h"
@@ -25,6 +26,8 @@ struct taker {
 	struct snapshot_store store; /* first: see report() */
 	struct req *r;
 	struct volume volume;
+	bool by_default;
+	struct str previous;           /* the name of the snapshot that it builds on */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
 	/* For a full copy. */
@@ -48,14 +51,15 @@ static int report(struct transfer *t, struct err *e)
 		k->status.bytes_total = t->status.progress.total;
 		k->status.bytes_done = t->status.progress.done;
 	}
-	if (k->status.due.ns || k->store.packing.freezer.count)
+	if (k->by_default || k->status.due.ns || k->store.packing.freezer.count)
 		return 0;
 	return status_send(k, e) && e->code != EAGAIN ? -1 : 0;
 }
 
 static bool is_scheduled(const struct taker *k)
 {
-	return k->status.due.ns || str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX));
+	return k->by_default || k->status.due.ns ||
+	       str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX));
 }
 
 static int last_restore(struct taker *k, struct volume_restore *out, struct err *e)
@@ -175,13 +179,42 @@ static struct object_meta meta_of(struct taker *k, const struct volume_snapshot 
 	return meta;
 }
 
+/* Default snapshots share packs only with each other, since nobody pays for them. */
+static void predecessors_find(struct taker *k, struct volume_snapshot *latest,
+                              struct volume_snapshot *alike)
+{
+	struct volume_snapshots all;
+	struct err ignored;
+
+	*latest = *alike = (struct volume_snapshot){ 0 };
+	if (api_volume_snapshots(k->r, k->volume.name, &all, &ignored))
+		return;
+	for (size_t i = 0; i < all.n; i++) {
+		*latest = all.v[i];
+		if (latest->by_default == k->by_default)
+			*alike = *latest;
+	}
+}
+
+static int admit_default(struct snapshot_store *s, int64_t bytes, struct err *e)
+{
+	const struct transfer *t = &s->packing.transfer;
+
+	/* A first snapshot that cannot fit is not even begun. */
+	if (!s->parts.n)
+		bytes = MAX(bytes, t->status.progress.total);
+	return default_snapshots_admit(api_of(t->r), bytes, e);
+}
+
 static int attempt(struct taker *k, struct err *e)
 {
 	const struct volume *v = &k->volume;
 	const struct transfer_call call = { TRANSFER_PACK, v->account, rand_hex(&k->r->arena, 32),
 		                            v->created.ns, v->name,    false };
-	struct str path = volume_snapshot_path(k->r, v->name, k->status.name);
-	struct volume_snapshot latest;
+	struct str path = k->by_default ? default_snapshot_path(&k->r->arena, v->account, v->name,
+	                                                        k->status.name)
+	                                : volume_snapshot_path(k->r, v->name, k->status.name);
+	struct volume_snapshot latest, alike;
 	struct object stored;
 	struct err none;
 	int rc;
@@ -190,8 +223,8 @@ static int attempt(struct taker *k, struct err *e)
 		return 0; /* by an attempt that could not report it */
 	if (last_restore(k, &k->restore, e))
 		return -1;
-	api_volume_snapshot_find(k->r, arena_printf(&k->r->arena, "%.*s@latest", STR_ARG(v->name)),
-	                         &latest, &none);
+	predecessors_find(k, &latest, &alike);
+	k->previous = alike.name;
 	k->store = (struct snapshot_store){
 		.packing.transfer = transfer_of(k->r, call),
 		.write = { .path = path,
@@ -199,10 +232,12 @@ static int attempt(struct taker *k, struct err *e)
 		           .conditions.none_match = STR("*"),
 		           .size = -1,
 		           .parents = true },
-		.previous = latest.path,
+		.previous = alike.path,
+		.admit = k->by_default ? admit_default : NULL,
 		.leaving = str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX)),
 		.confirm = check_not_restored,
 	};
+	k->store.packing.gentle = k->by_default;
 	k->store.packing.transfer.tick = report;
 	k->store.packing.transfer.source = v->node;
 	k->status.storing = true;
@@ -231,7 +266,7 @@ static int prune(struct taker *k, struct err *e)
 	                      e) < 0)
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
-		if (str_eq(all.v[i].schedule, own))
+		if (!all.v[i].by_default && str_eq(all.v[i].schedule, own))
 			ARENA_APPEND(&k->r->arena, &scheduled, all.v[i]);
 	expired = snapshots_expired(&k->r->arena, &schedule, &scheduled);
 	for (size_t i = 0; i < expired.n; i++)
@@ -298,6 +333,24 @@ static void take(struct req *r, struct str volume)
 		clock_sleep_ms(1000);
 }
 
+/* There is only one attempt, because each may pause the containers. */
+struct default_turn default_snapshot_take(struct req *r, const struct volume *v)
+{
+	struct default_turn turn = { .current.ns = agreed_now_ns() };
+	struct taker k = { .r = r, .volume = *v, .by_default = true };
+	int64_t began_ms = clock_mono_ms();
+	struct err why;
+
+	k.status.name = arena_printf(&r->arena, "default-%s",
+	                             volume_snapshot_timestamp(&r->arena, turn.current.ns).p);
+	if (attempt(&k, &why))
+		turn.error = arena_str(&r->arena, str_of(why.msg));
+	turn.snapshot = k.store.skipped ? k.previous : k.status.name;
+	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms,
+	                                 MIN(k.status.frozen_ms, FREEZE_BRIEF_MS), turn.error.n);
+	return turn;
+}
+
 struct candidate {
 	struct str account, volume;
 	int64_t due_ns;
@@ -322,6 +375,8 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 	while (RECORDS_NEXT(&all, &plan)) {
 		struct volume v = { 0 };
 
+		if (!plan.pending && !plan.due.ns)
+			continue;
 		if (view_get(t, &all.a, key_make(&all.a, KEY_VOLUME, plan.account, plan.volume),
 		             volume_fields, &v, NULL) != 1 ||
 		    !is_due(t, &plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))

@@ -14,6 +14,14 @@ static struct objects objects_of(const struct snapshot_store *s)
 	return OBJECTS_OF(s->packing.transfer.r);
 }
 
+static struct str owner_of(const struct snapshot_store *s)
+{
+	struct str login, rest;
+
+	str_cut(str_drop(s->write.path, 1), '/', &login, &rest);
+	return login;
+}
+
 /* --- the previous snapshot --- */
 
 /* A new snapshot must not inherit damage. It may inherit a pack that repair will see to. */
@@ -59,7 +67,7 @@ static struct object_reader *previous_open(struct snapshot_store *s, struct obje
 static void uploads_abandon(struct snapshot_store *s)
 {
 	struct str folder = str_head(s->write.path, (size_t)str_rfind(s->write.path, '/') + 1);
-	struct str login = s->packing.transfer.call.account;
+	struct str login = owner_of(s);
 
 	for (int digit = 0; digit < 16; digit++) {
 		auto_arena a = ARENA_INIT;
@@ -87,7 +95,7 @@ static int upload_open(struct snapshot_store *s, struct err *e)
 	pairs_add(o.a, &w.meta.headers, STR(SNAPSHOT_TAKING_HEADER), STR("true"));
 	if (upload_begin(o, &w, &upload, e))
 		return -1;
-	s->upload = upload_path(o.a, s->packing.transfer.call.account, upload.id);
+	s->upload = upload_path(o.a, owner_of(s), upload.id);
 	return 0;
 }
 
@@ -100,7 +108,7 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 
 	if (!pack.id && p->unchanged && s->link_id.n)
 		return source_drain(bytes, SIZE_MAX, e) < 0 ? -1 : 0;
-	if (!s->upload.n && upload_open(s, e))
+	if ((s->admit && s->admit(s, pack.size, e)) || (!s->upload.n && upload_open(s, e)))
 		return -1;
 	w.path = arena_printf(&a, "%.*s/%zu", STR_ARG(s->upload), s->parts.n - s->shared);
 	if (object_put((struct objects){ .api = objects_of(s).api, .a = &a }, &w, bytes, &part, e))
@@ -176,9 +184,13 @@ int snapshot_store_run(struct snapshot_store *s, struct err *e)
 	}
 	s->shared = s->parts.n;
 	s->packing.store = store_pack;
+	s->packing.skip_unchanged = s->packing.gentle && s->link_id.n;
 	uploads_abandon(s);
-	if (packing_run(&s->packing, e) == 0 && commit(s, e) == 0)
-		return 0;
+	if (packing_run(&s->packing, e) == 0) {
+		s->skipped = s->packing.unchanged && s->packing.skip_unchanged;
+		if (s->skipped || commit(s, e) == 0)
+			return 0;
+	}
 	if (s->upload.n)
 		upload_abort(objects_of(s), s->upload, &ignored);
 	return -1;

@@ -11,6 +11,10 @@ struct snapshot_store {
 	struct str previous; /* the path of the volume's latest snapshot; may be empty */
 	bool leaving;        /* the home is going down, so its copies of packs do not count */
 	int (*confirm)(struct snapshot_store *s, struct err *e); /* before it gets its name */
+	int (*admit)(struct snapshot_store *s, int64_t bytes, struct err *e); /* may be NULL */
+
+	/* With packing.gentle, nothing is stored if the previous snapshot is still current. */
+	bool skipped;
 
 	/* private */
 	struct str upload, link_id; /* the etag of the previous snapshot, if that is sound */

@@ -1,17 +1,15 @@
 #include "api/transfer/volume_snapshots.h"
 
 #include "api/handler.h"
+#include "api/object/blobs.h"
 #include "api/transfer/restores.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
+#include "store/snapshot_list.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <time.h>
-
-#define LIST_MAX 100000
-#define PAGE     1000
 
 struct str volume_snapshot_path(struct req *r, struct str volume, struct str name)
 {
@@ -28,82 +26,18 @@ struct str volume_snapshot_timestamp(struct arena *a, int64_t ns)
 	                    t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, (int)(ns / 1000000 % 1000));
 }
 
-static int by_age(const void *a, const void *b)
-{
-	const struct volume_snapshot *x = a, *y = b;
-
-	return str_cmp(x->volume, y->volume) ?: (x->order > y->order) - (x->order < y->order);
-}
-
-static int64_t order_of(const struct object *o)
-{
-	const struct str *after = pairs_get(&o->meta.headers, STR(SNAPSHOT_AFTER_HEADER));
-	int64_t ns;
-
-	if (after && str_to_i64(*after, &ns) && ns >= o->mtime.ns && ns < INT64_MAX)
-		return ns + 1;
-	return o->mtime.ns;
-}
-
-static int add(struct req *r, struct str volume, const struct object *o,
-               struct volume_snapshots *out, struct err *e)
-{
-	struct str header = pairs_value(&o->meta.headers, SNAPSHOT_ADDED_HEADER);
-	int64_t added;
-
-	if (out->n == LIST_MAX)
-		return err_set(
-			e, EINVAL,
-			"there are more than %d snapshots; name a volume, or list them with mls",
-			LIST_MAX);
-	out->v = arena_more(&r->arena, out->v, out->n, sizeof *out->v);
-	out->v[out->n++] = (struct volume_snapshot){
-		.volume = volume,
-		.name = o->name,
-		.path = volume_snapshot_path(r, volume, o->name),
-		.created = o->mtime,
-		.order = order_of(o),
-		.size = o->size,
-		.added = o->parts_etag.n && str_to_i64(header, &added) ? added : o->size,
-		.schedule = pairs_value(&o->meta.headers, SNAPSHOT_SCHEDULE_HEADER),
-	};
-	return 0;
-}
-
-static int collect(struct req *r, struct str volume, struct volume_snapshots *out, struct err *e)
-{
-	struct object_query q = { .limit = PAGE + 1,
-		                  .no_objects = !volume.n,
-		                  .no_directories = volume.n > 0 };
-
-	for (;;) {
-		struct object_page page = { 0 };
-
-		if (object_list(OBJECTS_OF(r), volume_snapshot_path(r, volume, STR("")), &q, &page,
-		                e))
-			return e->code == ENOENT || e->code == ESRCH || e->code == ENOTDIR ? 0 : -1;
-		for (size_t i = 0; i < page.n && i < PAGE; i++)
-			if (volume.n ? add(r, volume, &page.v[i], out, e)
-			             : collect(r, page.v[i].name, out, e))
-				return -1;
-		if (page.n <= PAGE)
-			return 0;
-		q.marker = page.v[PAGE].name;
-	}
-}
-
 int api_volume_snapshots(struct req *r, struct str volume, struct volume_snapshots *out,
                          struct err *e)
 {
+	auto_view t = { 0 };
+
 	*out = (struct volume_snapshots){ 0 };
 	if (volume.n && volume_name_check(volume, e))
 		return err_set(e, EINVAL, "\"%.*s\" is not the name of a volume",
 		               STR_ARG(str_head(volume, 128)));
-	if (collect(r, volume.n ? volume : STR(""), out, e))
+	if (view_begin(api_of(r)->view, &t, e))
 		return -1;
-	if (out->n)
-		qsort(out->v, out->n, sizeof *out->v, by_age);
-	return 0;
+	return snapshots_list(object_tree_of(&t, &r->arena), who(r)->login, volume, out, e);
 }
 
 int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapshot *out,
@@ -150,7 +84,7 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 	if (api_volume_find(r, to->volume, &v, e) || api_restore_newest(r, v.name, &newest, e) ||
 	    snapshot_schedule_parse(&v.options, &schedule, e))
 		return -1;
-	if (!schedule.interval_ns || !str_eq(newest.path, s->path))
+	if (!schedule.interval_ns || s->by_default || !str_eq(newest.path, s->path))
 		return 0;
 	if (api_volume_snapshots(r, v.name, &others, e))
 		return -1;

@@ -20,6 +20,7 @@ struct freeze {
 	struct arena arena;
 	struct str account, volume;
 	size_t frozen;
+	bool brief; /* and the limit has yet to be shortened */
 };
 
 static struct list freezes = { &freezes, &freezes };
@@ -115,8 +116,12 @@ static bool check(struct freeze *f)
 
 static bool obey(struct freeze *f, char order)
 {
-	if (order == FREEZE_READY)
+	f->brief |= order == FREEZE_READY_BRIEF;
+	if (order == FREEZE_READY || order == FREEZE_READY_BRIEF)
 		return is_ready(f);
+	if (f->brief)
+		loop_after(&f->n->loop, &f->limit, FREEZE_BRIEF_MS);
+	f->brief = false;
 	return order == FREEZE_APPLY ? apply(f) : check(f);
 }
 

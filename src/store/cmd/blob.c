@@ -87,10 +87,9 @@ static int group_count(struct command_env *c, struct str id, const struct blob *
 	return g.blobs ? txn_put(c->t, key, blob_group_fields, &g, e) : txn_del(c->t, key, e);
 }
 
-static int garbage_add(struct command_env *c, struct str holder, struct str id, int64_t fence,
-                       struct err *e)
+static int garbage_add(struct command_env *c, struct str holder, struct str id,
+                       struct blob_garbage g, struct err *e)
 {
-	struct blob_garbage g = { { c->now_ns }, fence };
 	struct str key = garbage_key(c->a, holder, id);
 
 	if (!holder_exists(c, holder) || txn_has(c->t, key))
@@ -126,18 +125,21 @@ int blob_create(struct edit *x, const struct object_change *q, struct err *e)
 			return -1;
 		list_set(c, &b.copies.holders, q->holders.v[i], true);
 	}
+	b.copies.expendable = str_is(x->login, EXPENDABLE_LOGIN);
 	b.charged = b.size * (int64_t)b.copies.holders.n;
 	x->bytes += b.charged;
 	return group_count(c, id, &b, 1, e) ? -1 : blob_save(c, id, &b, e);
 }
 
+/* An expendable blob is always a part, so its readers have had their time. */
 static int blob_delete(struct command_env *c, struct str id, const struct blob *b, struct err *e)
 {
 	const struct strs *lists[] = { &b->copies.holders, &b->copies.suspects };
+	const struct blob_garbage g = { .since.ns = b->copies.expendable ? 1 : c->now_ns };
 
 	for (size_t k = 0; k < 2; k++)
 		for (size_t i = 0; i < lists[k]->n; i++)
-			if (garbage_add(c, lists[k]->v[i], id, 0, e))
+			if (garbage_add(c, lists[k]->v[i], id, g, e))
 				return -1;
 	return group_count(c, id, b, -1, e) ? -1 : txn_del(c->t, blob_key(c->a, id), e);
 }
@@ -182,7 +184,7 @@ int blob_release(struct edit *x, struct str id, struct err *e)
 	if ((b.packed && packed_release(x, id, &b, e)) || storage_load(c, &all, e))
 		return -1;
 	x->objects -= (int64_t)b.parts.n - 1;
-	due = c->now_ns + all.grace_s * PARTS_GRACES * NS_PER_SECOND;
+	due = c->now_ns + (x->at_once ? 0 : all.grace_s * PARTS_GRACES * NS_PER_SECOND);
 	return txn_put_raw(c->t, expiry_key(c->a, due, id), STR(""), e);
 }
 
@@ -221,7 +223,9 @@ static int collected(struct command_env *c, struct str holder, struct str id, st
 
 static int discard(struct command_env *c, struct str holder, struct str id, struct err *e)
 {
-	return txn_has(c->t, blob_key(c->a, id)) ? 0 : garbage_add(c, holder, id, c->revision, e);
+	const struct blob_garbage g = { { c->now_ns }, c->revision };
+
+	return txn_has(c->t, blob_key(c->a, id)) ? 0 : garbage_add(c, holder, id, g, e);
 }
 
 static int drop(struct command_env *c, struct str holder, struct str id, const struct blob *b,
@@ -233,7 +237,7 @@ static int drop(struct command_env *c, struct str holder, struct str id, const s
 		return -1;
 	if (!placement_may_drop(&all, &b->copies, holder))
 		return err_set(e, EAGAIN, "blob %.*s has no surplus copy", STR_ARG(id));
-	return garbage_add(c, holder, id, 0, e);
+	return garbage_add(c, holder, id, (struct blob_garbage){ .since.ns = c->now_ns }, e);
 }
 
 static int change_copy(struct command_env *c, int64_t verb, struct str holder, struct str id,
@@ -335,7 +339,7 @@ int blobs_check_removal(struct command_env *c, const struct node *n, struct err 
 	if (holders_load(c, &all, e))
 		return -1;
 	while (holders_find(&all, n->id) && SCAN_NEXT(&groups, &g)) {
-		if (!strs_has(&g.copies.holders, n->id))
+		if (g.copies.expendable || !strs_has(&g.copies.holders, n->id))
 			continue;
 		list_set(c, &g.copies.holders, n->id, false);
 		if (!placement_judge(&all, &g.copies).readable)

@@ -51,6 +51,7 @@ int edit_locate(struct edit *x, struct command_env *c, const struct object_chang
 	if (object_locate(x->tree, name, q->object.directory, w, e))
 		return -1;
 	x->bypass = q->bypass;
+	x->at_once = q->at_once;
 	x->login = w->path.login;
 	if (!c->operator_ && !str_eq(x->login, c->account))
 		return err_set(e, ENOENT, "/%.*s does not exist", STR_ARG(x->login));
@@ -81,7 +82,7 @@ static int usage_update(struct edit *x, bool last, struct err *e)
 	due = stored_accrue(&u, x->login, c->now_ns > open_ns ? c->now_ns : open_ns, last);
 	u.objects += x->objects;
 	u.bytes += x->bytes;
-	if (ledger_add(c, due.v, due.n, e))
+	if (!str_is(x->login, EXPENDABLE_LOGIN) && ledger_add(c, due.v, due.n, e))
 		return -1;
 	return last ? txn_del(c->t, key, e) : txn_put(c->t, key, object_usage_fields, &u, e);
 }

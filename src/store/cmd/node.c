@@ -166,11 +166,13 @@ static int moves_on(struct command_env *c, struct container *ct, struct err *e)
 	return 0;
 }
 
-/* As with Docker, a container without a restart policy stays stopped after a reboot. */
+/* As with Docker, a container without a restart policy stays stopped after a reboot. But one that a failover would start elsewhere starts here too. */
 static bool resumes_after_boot(const struct container *ct)
 {
 	struct str policy = ct->host.restart_policy.name;
 
+	if (container_follows_failover(ct) && !ct->stopped_by_user && !ct->host.auto_remove && !container_runs_once(ct))
+		return true;
 	return ct->want == WANT_RUNNING && !ct->stopped_by_user && (ct->task.id.n || (policy.n && !str_is(policy, "no")));
 }
 

@@ -4,11 +4,13 @@
 #include "codec/rec.h"
 #include "model/authority.h"
 #include "model/node_kind.h"
+#include "model/node_removal.h"
 #include "model/service.h"
 #include "store/cmd/object.h"
 #include "store/failover.h"
 #include "store/migration.h"
 #include "store/drbd_volume.h"
+#include "store/node_rescue.h"
 #include "store/removed.h"
 #include "store/restore.h"
 #include "store/pool.h"
@@ -186,6 +188,19 @@ static int forget_some(struct command_env *c, struct containers *all, const stru
 	return 0;
 }
 
+static int rescue_some(struct command_env *c, const struct node_update *q, struct str *result, struct err *e)
+{
+	struct containers all;
+	struct node n = { 0 };
+	int more;
+
+	if (operators_only(c, e) || node_load(c, q->id, &n, e) || containers_on(c, n.id, &all, e))
+		return -1;
+	more = node_rescue_containers(c, &n, q, &all, e);
+	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });
+	return more < 0 ? -1 : 0;
+}
+
 /* The machine is gone for good, and with it what was only there: its containers and its volumes. It may still have a vote, though:
  * were its links cut now, two voters of which it is one could never agree that it goes. So its record moves aside, where only links
  * look for it, until the leader has taken it out of the log. */
@@ -197,6 +212,8 @@ COMMAND(cmd_node_remove)
 	struct node n = { 0 };
 	int more;
 
+	if (q->step == REMOVAL_RESCUE)
+		return rescue_some(c, q, result, e);
 	if (operators_only(c, e) || node_load(c, q->id, &n, e) || drbd_volumes_forget_node(c, n.id, q->force || str_is(n.state, "lost"), e) ||
 	    containers_on(c, n.id, &all, e) ||
 	    txn_scan(c->t, STR("v/"), STR_NONE, volume_one, &v, e) < 0)
@@ -208,9 +225,13 @@ COMMAND(cmd_node_remove)
 	if ((all.n || v.found.n) && !str_is(n.state, "lost") && !q->force)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it with --move-data first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, v.found.n);
-	if (!q->force && blobs_check_removal(c, &n, e))
+	if (!q->force && (blobs_check_removal(c, &n, e) || node_check_last_copies(c, &n, e)))
 		return -1;
-	more = forget_some(c, &all, &v.found, e);
+	if (node_check_given_up(c, &n, q, e))
+		return -1;
+	more = node_rescue_containers(c, &n, q, &all, e);
+	if (!more)
+		more = forget_some(c, &all, &v.found, e);
 	if (!more)
 		more = failover_forget_node(c, n.id, e);
 	if (!more)

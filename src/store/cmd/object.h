@@ -14,6 +14,7 @@ struct edit {
 	int64_t objects, bytes;
 	bool bypass;     /* locks in governance mode do not hold */
 	bool forgetting; /* an operator removes the account: no lock holds */
+	bool at_once;    /* as in struct object_change */
 };
 
 /* --- commands on names (cmd/object.c) --- */

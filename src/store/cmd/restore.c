@@ -3,11 +3,13 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/backup_schedule.h"
 #include "store/account_limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
 #include "store/drbd_volume.h"
 #include "store/migration.h"
+#include "store/node_rescue.h"
 #include "store/node_volume.h"
 #include "store/removed.h"
 #include "store/restored.h"
@@ -98,6 +100,7 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		.snapshot = q->snapshot,
 		.taken = q->taken,
 		.failover = q->failover,
+		.from_backup = q->from_backup,
 		.disk = q->disk,
 		.removed = q->removed,
 		.switched = q->switched,
@@ -111,6 +114,8 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 	if (records_require(c, RECORDS_RESTORE, "a restore in place", e) ||
 	    volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0)
 		return -1;
+	if (r.from_backup)
+		r.snapshot = arena_printf(c->a, BACKUP_JOB "@%.*s", STR_ARG(r.id));
 	r.source = r.target = v.node;
 	r.source_name = r.target_name = home.name;
 	r.source_lost = str_is(home.state, "lost");
@@ -131,7 +136,9 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		end(c, &r, str_of(e->msg)); /* the owner reads it in the record */
 	}
 	*q = r;
-	return save(c, &r, &(struct str){ 0 }, e);
+	if (save(c, &r, &(struct str){ 0 }, e))
+		return -1;
+	return node_needs_rescue(&home) && !r.failover ? restore_anonymous_volumes(c, &r, e) : 0;
 }
 
 COMMAND(cmd_restore_begin)
@@ -231,6 +238,8 @@ COMMAND(cmd_restore_step)
 		r.snapshot = q->snapshot;
 		r.taken = q->taken;
 	}
+	if (r.from_backup && q->taken.ns)
+		r.taken = q->taken;
 	r.bytes_total = q->bytes_total;
 	r.bytes_done = q->bytes_done;
 	if (step(c, &r, q, e) || save(c, &r, result, e))

@@ -98,6 +98,7 @@ static int join_parts(struct edit *x, struct map *parts, const struct strs *etag
 	}
 	if (!whole.parts.n)
 		return 0;
+	whole.copies.expendable = str_is(x->login, EXPENDABLE_LOGIN);
 	x->objects += (int64_t)whole.parts.n - 1;
 	obj->blob = str_head(alloc_id(c), BLOB_ID_DIGITS);
 	obj->size = whole.size;
@@ -154,6 +155,7 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
 	q->object.blob = arena_printf(c->a, "%.*s%.*s", STR_ARG(lineage),
 	                              BLOB_ID_DIGITS - (int)lineage.n, alloc_id(c).p);
 	q->object.size = size;
+	whole.copies.expendable = str_is(x->login, EXPENDABLE_LOGIN);
 	return blob_save(c, q->object.blob, &whole, e);
 }
 

@@ -332,7 +332,22 @@ static int schedule_next(struct command_env *c, const struct volume *v, struct s
 	return 0;
 }
 
-/* `due` says which scheduled snapshot it is about; without it, `name` says which requested one. */
+static int default_turn_end(struct command_env *c, const struct volume *v,
+                            struct snapshot_plan *plan, struct default_turn turn, struct err *e)
+{
+	if (!sender_acts_for(c, v->node))
+		return err_set(e, ENOENT, "the snapshot is no longer this node's to take");
+	turn.ended.ns = c->now_ns;
+	if (turn.error.n) {
+		turn.snapshot = plan->turn.snapshot;
+		turn.current = plan->turn.current;
+	}
+	plan->turn = turn;
+	return txn_put(c->t, key_of(c, v), snapshot_plan_fields, plan, e);
+}
+
+/* With `turn`, it is about the default schedule. Otherwise `due` says which scheduled snapshot it
+ * is about; without that, `name` says which requested one. */
 COMMAND(cmd_volume_snapshot_report)
 {
 	const struct snapshot_plan *q = in;
@@ -341,6 +356,8 @@ COMMAND(cmd_volume_snapshot_report)
 
 	if (load(c, q->volume, &v, &plan, e))
 		return -1;
+	if (q->turn.current.ns)
+		return default_turn_end(c, &v, &plan, q->turn, e);
 	if (!sender_acts_for(c, v.node) ||
 	    (q->due.ns ? q->due.ns != plan.due.ns : !plan.pending || !str_eq(q->name, plan.name)))
 		return err_set(e, ENOENT, "the snapshot is no longer this node's to take");

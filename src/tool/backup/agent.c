@@ -1,11 +1,14 @@
 /* `triton backup-agent find|create|save DEST KEEP`, in the container of a scheduled backup. It
- * checks the destination, or does what `triton backup --data` does. */
+ * checks the destination, or does what `triton backup --data` does. With `fetch DEST VOLUME`, it
+ * gets a volume for a restore. */
 #include "tool/backup/backup.h"
 
+#include "base/clock.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "model/backup_schedule.h"
+#include "model/image.h"
 #include "model/secret.h"
 #include "os/path.h"
 
@@ -13,6 +16,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #define PRIVATE  "/run" /* a tmpfs */
@@ -77,6 +81,37 @@ static int check(struct admin *c, const char *dest, bool create)
 	return rc != 0;
 }
 
+/* A backup is named after the time at which it began. */
+static int64_t time_of(struct arena *a, struct str backup)
+{
+	struct tm t = { 0 };
+
+	return strptime(arena_cstr(a, backup), "%Y%m%d-%H%M%S", &t) ? timegm(&t) * NS_PER_SECOND
+	                                                            : 0;
+}
+
+/* Prints one line, and nothing else. */
+static int fetch(struct admin *c, const char *dest, struct str wanted)
+{
+	struct backup_totals totals = { 0 };
+	struct volume v = { 0 };
+	struct err e = { 0 };
+	struct restic repo;
+	struct str created;
+
+	if (!freopen("/dev/null", "w", stderr) || !str_next(&wanted, '/', &v.account) ||
+	    !str_next(&wanted, '/', &v.name) || !str_next(&wanted, '/', &created) ||
+	    !str_to_i64(created, &v.created.ns))
+		return 2;
+	if (repository_open(c, dest, &repo, &e) ||
+	    backup_stage_volume(c, &repo, &v, wanted, &totals, &e)) {
+		puts(e.msg);
+		return 1;
+	}
+	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)time_of(&c->arena, totals.name));
+	return 0;
+}
+
 /* Half-restored data must not push good backups out, nor must a restore that is only a test. And a
  * repository that has gone, as with a disk that is not mounted, is a failure, and not a reason to
  * begin another. */
@@ -114,5 +149,7 @@ int backup_agent_main(int argc, char **argv)
 	c.keep = strcmp(argv[3], "0") == 0 ? NULL : argv[3];
 	if (strcmp(argv[1], "save") == 0)
 		return save(&c);
+	if (strcmp(argv[1], BACKUP_AGENT_FETCH) == 0)
+		return fetch(&c.admin, c.dest, str_of(argv[3]));
 	return check(&c.admin, c.dest, strcmp(argv[1], "create") == 0);
 }

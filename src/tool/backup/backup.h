@@ -74,6 +74,11 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
                      struct err *e);
 int backup_pick_volume(struct backup_command *q, struct restic *repo, struct backup_totals *out,
                        struct err *e);
+/* Stores the files of that very volume, from the latest good backup, as the snapshot VOLUME@NAME.
+ */
+struct volume;
+int backup_stage_volume(struct admin *c, struct restic *repo, const struct volume *v,
+                        struct str snapshot, struct backup_totals *out, struct err *e);
 int backup_pick_objects(struct backup_command *q, struct restic *repo, struct backup_totals *out,
                         struct err *e);
 

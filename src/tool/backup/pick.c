@@ -120,6 +120,23 @@ int backup_pick_volume(struct backup_command *q, struct restic *repo, struct bac
 	return rc;
 }
 
+int backup_stage_volume(struct admin *c, struct restic *repo, const struct volume *v,
+                        struct str snapshot, struct backup_totals *out, struct err *e)
+{
+	auto_inventory from = inventory_of(repo, out, "Restoring");
+	struct saved_objects source = { 0 };
+	const struct saved_tree *tree;
+	struct volume saved = *v;
+
+	if (open_backup(&from, "", e) || volume_find(&from, &saved, &tree, &source, e))
+		return -1;
+	if (saved.created.ns != v->created.ns)
+		return err_set(e, ENOENT, "backup %.*s has only an earlier volume of this name",
+		               STR_ARG(from.backup.name));
+	return tree_stage(c, &from, tree, source.v, v->account, snapshot, volume_quota(&saved),
+	                  false, e);
+}
+
 /* --- objects --- */
 
 struct wanted {

@@ -284,6 +284,10 @@ static int add_blobs_of(void *ctx, struct str key, struct str val, struct err *e
 
 		if (rec_decode(&a, val, blob_fields, &blob, e))
 			return -1;
+		if (blob.copies.expendable) {
+			map_count_set(&s->blobs, id, BLOB_DONE);
+			return 0;
+		}
 		if (!map_count(&s->blobs, id))
 			map_count_set(&s->blobs, id,
 			              blob.parts.n ? BLOB_DONE : 1 + (size_t)blob.size);

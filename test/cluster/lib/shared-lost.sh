@@ -49,6 +49,7 @@ test_a_session_ends_with_a_move_its_container_or_its_volume() {
 	node_stop 1
 	until_ok 60 is_lost n1
 	is "$(sh_in user 'cat /v/f')" old
+	while t volume remove-snapshot kept@latest; do :; done # or the removal would restore it
 	t node remove n1 --force
 	until_is 30 "" servers 1
 	refused "Input/output error" sh_in user 'cat /v/f'

@@ -44,6 +44,7 @@ MAKERS = {
     "src/admin/services.c": ["run"],
     "src/docker/builder/run.c": ["build", "buildkit"],
     "src/admin/backup_schedule.c": "operators only",
+    "src/api/transfer/backup_fetch.c": "the operators' own job, for a restore, which no user may ask for",
 }
 MAKING = ("CMD_CONTAINER_CREATE", "CMD_INSTANCE_CREATE", "CMD_SERVICE_PUT", "CMD_SERVICE_RUN")
 

@@ -107,13 +107,14 @@ TEST(more_mounts_never_cost_less_and_a_restore_is_advised_only_with_a_snapshot)
 			struct reach r;
 
 			s->home.state = str_of(lost ? "lost" : "up");
-			s->has_snapshot = lost && rand_r(&state) % 2;
+			s->copy.kind = lost && rand_r(&state) % 2 ? VOLUME_COPY_SNAPSHOT
+			                                          : VOLUME_COPY_NONE;
 			r = reach_on(&c, &sites, STR("b"));
 			REQUIRE(r.cost >= before &&
 			        (r.cost >= REACH_MOVE || !lost || kind >= ANONYMOUS));
 			REQUIRE(!reach_explain(&a, &r).n == (r.cost == REACH_FREE));
 			REQUIRE(!strstr(reach_explain(&a, &r).p, "volume restore") ==
-			        !(r.home_is_down && r.site->has_snapshot));
+			        !(r.home_is_down && r.site->copy.kind));
 			before = r.cost;
 		}
 	}

@@ -135,7 +135,8 @@ const nodeButtons = (node) => [
   systemButtons(node),
   actionButton('Remove', {
     title: `Remove ${node.name}`,
-    text: 'It leaves the data center for good.',
+    text: 'It leaves the data center for good. If it is lost, its volumes are restored on other ' +
+      'nodes, without the writes since their newest copies.',
     danger: true,
     fields: [{ name: 'force', label: 'Give up the data that only it has', type: 'checkbox' }],
     command: (v) => sh`triton node remove ${node.name} ${flags({ force: !!v.force })}`,

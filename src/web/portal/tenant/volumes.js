@@ -87,6 +87,7 @@ export default function Volumes() {
         ['Name', (v) => v.Name],
         ['State', (v) => v.home?.state, (v) => v.home && badge(v.home.state)],
         ['Node', (v) => v.home?.node],
+        ['At risk', (v) => v.home?.at_risk],
         ['Standby', (v) => v.home?.copies && standbyText(v.home)],
         ['Driver', (v) => v.Driver],
         usedBy,

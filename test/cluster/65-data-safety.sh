@@ -1,0 +1,293 @@
+# shellcheck shell=bash disable=SC2016
+# nodes 0
+# Data for which nobody has set an option outlives its node.
+# shellcheck disable=SC1091
+. test/cluster/lib/tenant.sh
+# shellcheck disable=SC1091
+. test/cluster/lib/power.sh
+# shellcheck disable=SC1091
+. test/cluster/shop/images.sh
+
+safety_begin() { # NODES: each test has a data center of its own
+	NODES=$1 cluster_create
+	tenant_begin
+	trap safety_end EXIT
+}
+safety_end() {
+	# shellcheck disable=SC2181
+	[ $? = 0 ] || log_tail
+	set +e
+	[ -z "${receiver:-}" ] || kill "$receiver"
+	cluster_destroy
+	rm -rf "${RUN:?}"/[1-9] "${C:?}"/[1-9] "$A" "$C/laptop"
+}
+listed() { laptop volume list --json | jq -r ".[] | select(.name == \"$1\") | $2"; } # VOLUME FILTER
+copies() { laptop volume list --json | jq -r '[.[].newest_copy] | join(" ")'; }
+count() { laptop volume snapshots "$1" --json | jq length; }
+file_of() { ann run --rm -v "$1:/d" bb:1 cat /d/file; }
+stored_kib() { operator storage status --json | jq '[.nodes[].bytes] | add / 1024 | ceil'; }
+
+lose() { # NODE
+	power_off "$1"
+	until_ok 40 says "n$1 .* lost" operator node list
+}
+
+compose() {
+	local program=$ROOT/build/cache/clients/bin/docker-compose
+	[ -x "$program" ] || program=docker-compose
+	on 1 env -i PATH="$PATH" HOME="$A/ann" DOCKER_CERT_PATH="$A/ann" DOCKER_TLS_VERIFY=1 \
+		DOCKER_HOST=tcp://127.0.0.1:2376 "$program" -p blog -f "$ROOT/test/cluster/shop/blog.yaml" "$@"
+}
+visit() { on 1 curl -sf -m 10 "http://10.77.0.1:8080/cgi-bin/posts?${1:-}"; } # [NEW POST]
+
+blog_image_import() (
+	H=$C/image
+	mkdir -p "$H/postgres/bin" && cd "$H" || exit
+	install -D -t postgres/www/cgi-bin "$ROOT/test/cluster/shop/posts"
+	# shellcheck disable=SC2317
+	docker() { ann "$@"; }
+	postgres_import blog
+)
+
+# As after `triton install`: docker uses an ordinary account, and there is also one for operators.
+operator_profile_add() {
+	certificate "$A/admin" admin
+	operator account add admin --operator --key "$A/admin/line"
+	on 1 env HOME="$C/laptop" "$TRITON" setup -q -y -a admin -k "$A/admin/key.pem" https://10.77.0.1:8443
+}
+paste() { # COMMAND
+	on 1 env HOME="$C/laptop" DOCKER_CERT_PATH="$C/laptop/.triton/docker/ann" \
+		DOCKER_HOST=tcp://10.77.0.1:2376 bash -c 'triton() { "$0" "$@"; }; eval "$1"' "$TRITON" "$1"
+}
+alerted_command() {
+	jq -er '.body.problems[] | select(.type == "node" and .severity == "critical").text | split("`")[1]' \
+		"$C/hooks/requests"
+}
+
+# limit test_a_site_returns_with_the_command_of_the_alert 300
+test_a_site_returns_with_the_command_of_the_alert() {
+	local node said
+	[ -x "$PG/bin/postgres" ] || skip "PostgreSQL is missing; run packaging/deps"
+	safety_begin 3
+	operator_profile_add
+	place_create 9
+	mkdir "$C/hooks"
+	nsenter --net="/run/netns/$NS-9" timeout 300 python3 test/cluster/lib/receiver.py "$C/hooks" >&2 &
+	receiver=$!
+	blog_image_import
+	operator alert add http://10.77.0.9:8099/hook --after 5s
+	has "$(operator datacenter show)" "default-snapshot 5m"
+
+	for node in n1 n2; do operator node drain $node; done
+	compose up -d
+	for node in n1 n2; do operator node activate $node; done
+	until_ok 60 visit
+	is "$(visit 1)" "rows: 1 uploads: 1 sessions: 1"
+	is "$(listed blog_db .at_risk)" everything
+	operator datacenter set default-snapshot 1s # five minutes pass
+	until_is 60 "snapshot snapshot snapshot" copies
+	operator datacenter set default-snapshot 5m
+	says "blog_db +n3 +ready +[0-9]+ (second|minute)" laptop volume list
+	visit 2
+
+	power_off 3
+	until_ok 60 alerted_command
+	said=$(paste "$(alerted_command | head -n 1)")
+	says "ann/blog_db is now on node n[12], with the files of blog_db@default-.* old" echo "$said"
+	is "$(grep -c deleted <<<"$said")" 0
+	until_ok 60 says "^rows: 1( 2)? uploads: 1( 2)? sessions: 1( 2)?$" visit
+	has "$(laptop status)" "No problems."
+}
+
+test_default_snapshots_follow_changes_cost_nothing_and_go_with_the_volume() {
+	local since
+	safety_begin 2
+	operator account limit ann --storage 1m --objects 1
+	volume_on n2 data
+	volume_on n2 cache -o snapshot=off
+	volume_on n2 own -o snapshot=1h
+	ann run -v /scratch -v data:/d bb:1 dd if=/dev/urandom of=/d/large bs=1M count=2
+	refused "from 1s to 24h" operator datacenter set default-snapshot soon
+	sleep 1.5 # until the files are at rest
+	operator datacenter set default-snapshot 1s
+	until_is 30 snapshot listed data .newest_copy
+	since=$(listed data .newest_copy_time)
+	until_is 30 true listed data ".newest_copy_time > \"$since\""
+	is "$(laptop volume snapshots --json | jq -c 'map([.volume, .default])')" '[["data",true]]'
+	is "$(operator state dump obj/usage/ann)" ""
+	is "$(operator bill --json | grep -c _snapshots)" 0
+
+	operator datacenter set default-snapshot off
+	ann run --rm -v data:/d bb:1 sh -c 'echo later >/d/file'
+	sleep 1.5
+	operator datacenter set default-snapshot 1s
+	until_ok 30 says later eval 'laptop volume get data@latest file | tar xO'
+	laptop volume restore data "$(laptop volume snapshots data --json | jq -r '.[0].name')"
+	is "$(file_of data)" data
+
+	operator datacenter set default-snapshot off
+	ann container prune -f
+	ann volume rm data
+	(($(count data) >= 2)) || fail "the snapshots went before the volume could no longer be undeleted"
+	laptop volume purge data
+	is "$(count data)" 0
+	operator datacenter set default-snapshot 1s
+	until_is 30 true eval 'stored_kib | jq ". < 2048"'
+}
+
+small_disk() { # NODE MIB
+	mkdir -p "$C/$1/data"
+	mkfs.ext4 -q -m 0 -b 4096 "$C/disk" "$2M"
+	mount -o loop "$C/disk" "$C/$1/data" || skip "this kernel cannot mount a file"
+	rm "$C/disk"
+}
+leave_free() { # NODE MIB
+	fallocate -l $(($(df -m --output=avail "$C/$1/data" | tail -n 1) - $2))M "$C/$1/data/filler"
+}
+
+test_on_one_server_they_keep_to_their_share_and_give_way() {
+	small_disk 1 512
+	safety_begin 1
+	ann run --rm -v small:/s -v large:/l bb:1 sh -c 'dd if=/dev/urandom of=/s/file bs=1M count=8
+		dd if=/dev/urandom of=/l/file bs=1M count=100'
+	sleep 1.5
+	operator datacenter set default-snapshot 1s
+	until_ok 40 says "more than a quarter of the free disk" listed large .snapshot_error
+	until_is 30 1 count small
+	is "$(listed small .at_risk)" everything
+
+	ann service create -d --no-resolve-image --name once --restart-max-attempts 1 --restart-delay 1ms \
+		bb:1 sh -c 'echo litter >/litter'
+	until_is 30 2 eval 'ann ps -aq -f status=exited | wc -l'
+	leave_free 1 45
+	until_is 40 0 stored_kib
+	kill -USR1 "$(role_pid 1 node)"
+	until_ok 30 says "its node needed the room" eval 'ann cp "$(ann ps -aq | tail -n 1):/litter" - | cat -v'
+}
+
+# limit test_a_removal_restores_from_each_kind_of_copy 300
+test_a_removal_restores_from_each_kind_of_copy() {
+	local said
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	safety_begin 3
+	operator datacenter set default-snapshot off
+	"$ROOT/packaging/backup" >"$C/backup.tar"
+	operator system add "$C/backup.tar"
+	echo secret >"$C/key"
+	mkdir "$C/dest"
+	volume_on n3 archived
+	laptop volume snapshot archived outdated
+	ann run --rm -v archived:/d bb:1 sh -c 'echo newer >/d/file'
+	operator backup schedule "$C/dest" --key "$C/key"
+	until_is 90 backup listed archived .newest_copy
+	volume_on n2 moved
+	laptop volume move moved n3
+	volume_on n3 broken
+	ann run --rm -v broken:/d bb:1 sh -c 'echo to-be-damaged >/d/file'
+	laptop volume snapshot broken
+	ann run -d --name cache -e constraint:node==n3 -v cache:/d bb:1 sleep 1000
+	is "$(copies)" "backup snapshot none move"
+
+	lose 3
+	grep -rl to-be-damaged "$C"/[12]/data/objects | xargs sed -i s/to-be-damaged/was-destroyed/
+	has "$(listed archived .problem)" "the writes since the backup of"
+	is "$(operator node remove n3 --dry-run --json | jq -c '[.saved_volumes[].copy, .deleted_volumes[].name,
+		.deleted_containers[]]')" '["backup","snapshot","move","cache","ann/cache"]'
+	refused "--force deletes 1 volume: ann/cache" operator node remove n3
+	refused "volume broken of account ann cannot be saved after all" operator node remove n3 --force
+	is "$(file_of archived) $(file_of moved) $(listed broken .node)" "newer moved n3"
+	said=$(operator node remove n3 --force --json)
+	is "$(jq -c '[.deleted_volumes[] | .name, .restore_command]' <<<"$said")" '["broken",null,"cache",null]'
+	is "$(count triton-backup)" 0
+}
+
+writer() { # NAME FLAG...: on n3, with a volume that fails over
+	volume_on n3 "$1" -o snapshot=1h -o failover=snapshot
+	laptop volume snapshot "$1"
+	ann run -d --name "$1" -v "$1:/d" "${@:2}" bb:1 sh -c 'while :; do echo >>/d/log; sleep 0.1; done'
+}
+writes_on_n3() { # NAME
+	local log=$C/3/data/fs/volumes/ann/$1/_data/log before
+	before=$(wc -c <"$log")
+	sleep 1
+	if (($(wc -c <"$log") > before)); then echo yes; else echo no; fi
+}
+place_of() { ann inspect -f '{{.Node.Name}} {{.State.Status}} {{.State.Pid}}' "$1"; }
+
+# limit test_the_old_copy_is_fenced_but_not_by_a_restart_of_serve 300
+test_the_old_copy_is_fenced_but_not_by_a_restart_of_serve() {
+	local before
+	safety_begin 3
+	writer fenced
+	writer kept -l com.triton.on-partition=keep
+	before=$(place_of fenced)
+	node_stop 3
+	sleep 19 # the lease and its grace period
+	serve_start 3
+	until_ok 30 none_is_lost
+	is "$(writes_on_n3 fenced) $(place_of fenced)" "yes $before"
+
+	link_down 1
+	link_down 2
+	until_is 40 no writes_on_n3 fenced
+	link clear
+	until_is 40 yes writes_on_n3 fenced
+
+	link_down 3
+	until_ok 60 says "^n[12] running" place_of fenced
+	is "$(writes_on_n3 fenced) $(writes_on_n3 kept)" "no yes"
+}
+
+test_a_volume_moves_off_a_disk_that_is_full() {
+	local filled=0
+	small_disk 2 512
+	safety_begin 2
+	volume_on n2 data
+	sweep_now
+	leave_free 2 2
+	cat /dev/zero >"$C/2/data/rest" || true
+	while mkdir "$C/2/data/last$((++filled))"; do :; done
+	laptop volume move data n1
+	rm "$C/2/data/filler"
+	is "$(file_of data)" data
+}
+
+unprotected() { operator status --json | jq -r '.problems[] | select(.type == "unprotected") | "\(.name): \(.text)"'; }
+
+test_an_hour_without_a_copy_is_a_warning_whose_remedy_is_a_backup() {
+	safety_begin 1
+	volume_on n1 data
+	volume_on n1 cache -o snapshot=off
+	is "$(unprotected)" ""
+	clock_give 1
+	node_stop 1
+	clock_set 1 3700 1000
+	TRITON=$(clock_of 1) serve_start 1
+	until_ok 20 says "^data: .* would cost everything; .*triton backup schedule" unprotected
+	is "$(unprotected | wc -l)" 1
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	until_ok 20 says data@default- operator volume snapshots --account ann
+	echo secret >"$C/key"
+	has "$(operator backup --data "$C/1/dest" --key "$C/key")" "Objects: 0"
+	until_is 20 "" unprotected
+}
+
+frozen() { grep -qsxE 'FROZEN|1' /sys/fs/cgroup{,/freezer}/triton-cl$$-1/"$1"/{freezer.state,cgroup.freeze}; }
+
+test_a_default_snapshot_fails_rather_than_pause_for_long() {
+	local id api deadline=$((SECONDS + 90))
+	small_disk 1 2048
+	safety_begin 1
+	api=$(role_pid 1 api)
+	id=$(ann run -d -v busy:/d bb:1 sh -c 'dd if=/dev/urandom of=/d/file bs=1M count=200
+		while :; do echo >>/d/file; : >>/d/ready; sleep 0.1; done')
+	until_ok 60 ann exec "$id" sh -c 'test -e /d/ready'
+	operator datacenter set default-snapshot 1s
+	until frozen "$id"; do ((SECONDS < deadline)) || fail "nothing was frozen"; done
+	kill -STOP "$api"
+	until_ok 10 eval "! frozen $id"
+	kill -CONT "$api"
+	until_ok 20 says "more than 5 s" listed busy .snapshot_error
+	(($(date -d "$(listed busy .next_snapshot)" +%s) > EPOCHSECONDS + 4000)) || fail "the interval is not stretched"
+	ann rm -f "$id"
+}

@@ -1,0 +1,183 @@
+/* Whatever the removal of a node loses was announced before, and is no more than was announced. */
+#include "sim/year.h"
+
+#include "admin/admin.h"
+#include "base/find.h"
+#include "codec/rec.h"
+#include "model/failover.h"
+#include "model/node_removal.h"
+#include "store/service/service.h"
+
+#define LOST_TICKS 30
+
+struct promise {
+	struct str volume;
+	uint64_t writes;
+};
+DEFINE_LIST(promises, struct promise);
+
+static struct node_removed announcement(const struct host *h, struct pair force)
+{
+	struct node_removed plan = { 0 };
+
+	if (!api_handle(OPERATOR_ACCOUNT, admin_node_removal_plan, h->id, force) ||
+	    rec_decode(&year.lasting, year.reply, node_removed_fields, &plan, &year.e))
+		year_fail("the removal of %s has no plan: %s", h->name.p, year.e.msg);
+	return plan;
+}
+
+static bool is_being_restored(struct str volume)
+{
+	struct volume_restores all;
+	const struct volume_restore *last;
+
+	READ_ALL(KEY_RESTORE, volume_restore, all);
+	last = FIND_BY(&all, volume, volume);
+	return last && (restore_is_running(last) || (last->switched && !last->installed));
+}
+
+/* A volume that the plan does not name as deleted keeps at least what was last saved of it, unless
+ * its owner is taking it back to something older. */
+static struct promises promises_of(const struct host *h, const struct node_removed *plan)
+{
+	struct promises out = { 0 };
+	struct volumes all;
+
+	READ_ALL(KEY_VOLUME "/" OWNER, volume, all);
+	EACH_IN (v, all) {
+		if (str_eq(v->node, h->id) && !FIND_BY(&plan->deleted, name, v->name))
+			ARENA_APPEND(&year.lasting, &out,
+			             (struct promise){ arena_str(&year.lasting, v->name),
+			                               is_being_restored(v->name)
+			                                       ? 0
+			                                       : data_saved(v->name) });
+	}
+	return out;
+}
+
+bool removal_keeps_its_word(struct host *h, bool force)
+{
+	const struct pair option = { STR("force"), force ? STR("1") : STR("0") };
+	struct node_removed plan = announcement(h, option);
+	struct promises promises = promises_of(h, &plan);
+
+	h->removed = true; /* it does nothing more while the request waits */
+	h->removed = told(api_handle(OPERATOR_ACCOUNT, admin_node_remove, h->id, option));
+	EACH_IN (p, promises) {
+		struct volume v = volume_named(p->volume);
+
+		if (!v.name.n)
+			year_fail("volume %s is deleted unannounced", p->volume.p);
+		else if (!v.hold.n && p->writes & ~data_of(p->volume))
+			year_fail("volume %s has lost more than was announced", p->volume.p);
+	}
+	return h->removed;
+}
+
+/* --- plain containers without any option --- */
+
+enum { WITH_NAMED = 1, WITH_ANONYMOUS = 2, MEMBERS = 4 };
+
+static void mount_add(struct container *c, const char *volume, const char *path)
+{
+	ARENA_APPEND(&year.tick, &c->mounts,
+	             (struct mount_point){ .type = STR("volume"),
+	                                   .name = str_of(volume),
+	                                   .destination = str_of(path),
+	                                   .rw = true });
+}
+
+static struct str member_start(int mounts)
+{
+	struct container c = { .image_id = arena_printf(&year.tick, "sha256:c%063d", 0),
+		               .config.image = STR("sound") };
+	struct container made = { 0 };
+
+	pairs_add(&year.tick, &c.config.labels, STR(LABEL_COMPOSE_NUMBER), STR("1"));
+	if (year_chance(2))
+		pairs_add(&year.tick, &c.config.labels, STR("com.docker.compose.depends_on"),
+		          STR("db"));
+	if (year_chance(2))
+		c.host.restart_policy.name = STR("always");
+	if (mounts & WITH_NAMED)
+		mount_add(&c, year_chance(2) ? "rows" : "uploads", "/data");
+	if (mounts & WITH_ANONYMOUS)
+		mount_add(&c, "", "/cache");
+	AS_OWNER(NULL, CMD_IMAGE_PUT, image_put, { .image.id = c.image_id });
+	if (AS_OWNER(NULL, CMD_CONTAINER_CREATE, container_create, { .c = c }))
+		RESULT(container, made);
+	if (!made.id.n || !AS_OWNER(NULL, CMD_CONTAINER_START, by_id, { made.id }))
+		year_fail("a container of the project does not start: %s", year.e.msg);
+	EACH_IN (m, made.mounts) {
+		data_write_beside(m->name);
+	}
+	return arena_str(&year.lasting, made.id);
+}
+
+/* After the time was set back, the first turn may come up to a minute late. */
+static void member_await_snapshots(struct str id)
+{
+	for (int ticks = 0; !year.failed; ticks++) {
+		struct container c = container_with(id);
+		bool saved = container_is_running(&c);
+
+		EACH_IN (m, c.mounts) {
+			saved &= data_saved(m->name) != 0;
+		}
+		if (saved)
+			return;
+		if (ticks == SETTLE_TICKS)
+			year_fail("the volumes of container %.12s get no snapshot", id.p);
+		year_tick();
+	}
+}
+
+static void member_expect_back(struct str id)
+{
+	struct container c = container_with(id);
+
+	if (!container_is_running(&c) || !host_is_working(host_named(c.node)))
+		year_fail("container %.12s does not come back: %.*s", id.p,
+		          STR_ARG((c.id.n ? c.error : STR("it is deleted"))));
+	EACH_IN (m, c.mounts) {
+		if (!data_of(m->name))
+			year_fail("volume %.12s comes back empty", m->name.p);
+	}
+}
+
+/* The services' volumes may need --force, which must not cost the project anything. */
+static void project_loses_node(const void *unused)
+{
+	struct str members[MEMBERS];
+	struct host *h;
+
+	(void)unused;
+	AS_OPERATOR(NULL, CMD_DATACENTER_SET, datacenter_settings,
+	            { .default_snapshot = STR("5s") });
+	for (int i = 0; i < MEMBERS; i++)
+		members[i] = member_start(i);
+	for (int i = 0; i < MEMBERS; i++)
+		member_await_snapshots(members[i]);
+	if (year.failed)
+		return;
+	h = host_named(container_with(members[year_chance(MEMBERS)]).node);
+	h->off = true;
+	year_wait(LOST_TICKS);
+	for (int attempt = 0; !operator_removes(h, attempt > 0); attempt++)
+		if (attempt == 2)
+			return year_fail("%s cannot be removed: %s", h->name.p, year.e.msg);
+	year_wait(5);
+	for (int i = 0; i < MEMBERS; i++)
+		member_expect_back(members[i]);
+}
+
+void check_compose_project(void)
+{
+	int open = 0;
+
+	EACH_HOST (h) {
+		open += host_is_open(h);
+	}
+	if (open >= 2 && !year.failed)
+		year_check_copy(STR("a Compose project loses a node"), project_loses_node, NULL);
+}

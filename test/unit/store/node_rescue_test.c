@@ -1,0 +1,133 @@
+/* What the state says and refuses about data whose node is lost. */
+#include "store/node_rescue.h"
+
+#include "base/clock.h"
+#include "model/failover.h"
+#include "model/node_removal.h"
+#include "model/removed_volume.h"
+#include "store/image_census.h"
+#include "unit/api/problem/reader.h"
+#include "unit/store/fixture.h"
+
+static struct fixture f;
+static struct view *view;
+static struct volume data; /* two hours old, on node2 */
+
+static void put(struct str key, const struct field *fields, const void *record)
+{
+	struct txn t;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put(&t, key, fields, record, &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+}
+
+static void open_datacenter(void)
+{
+	fixture_open(&f);
+	f.now_ns = clock_wall_ns();
+	for (int i = 3; i >= 1; i--) {
+		struct node n = { .cpus = 8, .memory = 8LL << 30, .records = triton_records };
+
+		f.node = n.id = n.name = arena_printf(&f.a, "node%d", i);
+		REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
+		n.server = i;
+		put(key_make(&f.a, KEY_NODE, n.id), node_fields, &n);
+	}
+	f.operator_ = true;
+	data = (struct volume){ STR("data"), f.account, STR("node2"),
+		                .created.ns = f.now_ns - 2 * NS_PER_HOUR };
+	put(STR(KEY_VOLUME "/alice/data"), volume_fields, &data);
+	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e), f.e);
+	REQUIRE_OK(db_ready(&f.db, &f.e), f.e);
+	REQUIRE((view = view_open(test_dir(), 1000, &f.e)));
+}
+
+static void close_datacenter(void)
+{
+	view_close(view);
+	fixture_close(&f);
+}
+
+static void lose_home(void)
+{
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = data.node, .state = STR("lost") }),
+	           f.e);
+}
+
+static void leave_files(const char *node, const char *id, const char *reason)
+{
+	struct removed_volume it = { str_of(node), str_of(id), str_of(reason), data,
+		                     .removed.ns = f.now_ns };
+
+	it.unsaved = str_is(it.reason, REASON_LOST);
+	put(removed_volume_key(&f.a, &it), removed_volume_fields, &it);
+}
+
+static bool is_listed(const char *words)
+{
+	return strstr(reader_problems(view, &f.a, f.account), words);
+}
+
+TEST(a_forced_removal_deletes_only_the_volumes_that_it_names)
+{
+	struct node_update q = { .id = STR("node2"), .force = true, .step = REMOVAL_FINISH };
+
+	open_datacenter();
+	lose_home();
+	strs_add(&f.a, &q.given_up, STR("alice/cache"));
+	CHECK_ERR(fixture_run(&f, CMD_NODE_REMOVE, node_update_fields, &q, NULL, NULL), f.e,
+	          "volume data of account alice is still on node");
+	strs_add(&f.a, &q.given_up, STR("alice/data"));
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_REMOVE, node_update_fields, &q, NULL, NULL), f.e);
+	CHECK_INT(fixture_count(&f, KEY_VOLUME "/"), 0);
+	close_datacenter();
+}
+
+TEST(the_node_with_the_last_copy_of_a_lost_volume_is_not_removed)
+{
+	open_datacenter();
+	leave_files("node3", "aaaaaaaaaaaa", REASON_MOVED);
+	lose_home();
+	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = STR("node3") }), f.e,
+	          "has the newest copy of volume data");
+	close_datacenter();
+}
+
+TEST(an_upgraded_data_center_is_told_how_to_get_default_snapshots)
+{
+	open_datacenter();
+	CHECK(is_listed("`triton datacenter set default-snapshot 5m`"));
+	REQUIRE_OK(RUN(&f, CMD_DATACENTER_SET, datacenter_settings,
+	               { .default_snapshot = STR("off") }),
+	           f.e);
+	CHECK(!is_listed("unprotected"));
+	close_datacenter();
+}
+
+TEST(each_set_of_lost_writes_is_named)
+{
+	open_datacenter();
+	leave_files("node1", "aaaaaaaaaaaa", REASON_LOST);
+	leave_files("node3", "bbbbbbbbbbbb", REASON_LOST);
+	CHECK(is_listed("undelete aaaaaaaaaaaa") && is_listed("undelete bbbbbbbbbbbb"));
+	close_datacenter();
+}
+
+TEST(a_build_step_that_was_in_no_backup_is_not_short_of_copies)
+{
+	struct image step = { .id = STR("sha256:1"),
+		              .account = STR("alice"),
+		              .restored_on = STR("node1") };
+	struct image_census census;
+	struct view_txn t = { 0 };
+
+	open_datacenter();
+	put(STR(KEY_IMAGE "/alice/sha256:1"), image_fields, &step);
+	REQUIRE_OK(view_begin(view, &t, &f.e), f.e);
+	REQUIRE_OK(image_census_take(&t, &f.a, &census, &f.e), f.e);
+	CHECK_INT(census.images.n, 2);
+	CHECK_INT(image_census_short(&census), 1); /* the one that has a tag */
+	view_end(&t);
+	close_datacenter();
+}
