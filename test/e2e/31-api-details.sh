@@ -9,6 +9,16 @@ test_history_names_the_steps_that_were_built_here() {
 	docker rmi steps
 }
 
+test_a_volume_on_a_file_fails_the_classic_build() {
+	export DOCKER_BUILDKIT=0
+	printf 'FROM busybox\nVOLUME /etc /new relative\n' >"$TMP/Dockerfile"
+	docker build -q -t volumes "$TMP"
+	echo 'VOLUME /bin/busybox' >>"$TMP/Dockerfile"
+	refused "over existing file*/bin/busybox" docker build --force-rm "$TMP"
+	docker rmi volumes
+	is "$(docker ps -aq)" ""
+}
+
 test_ps_filters_by_the_source_of_a_bind() {
 	docker create --name bound -v /srv/site:/site busybox true
 	is "$(docker ps -a --filter volume=/srv/site --format '{{.Names}}')" bound

@@ -11,7 +11,8 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define CHUNK (16 << 10)
+#define CHUNK        (16 << 10)
+#define GO_MODE_TYPE 0xff000000u /* the bits of os.FileMode that a regular file lacks */
 
 static int create(struct run *run, struct err *e)
 {
@@ -154,6 +155,29 @@ static int run_to_the_end(struct run *run, struct err *e)
 		               STR_ARG(str_head(c->id, 12)));
 	run->c = end;
 	run->code = end.exit_code;
+	return 0;
+}
+
+int run_check_volumes(struct run *run, const struct pairs *volumes, struct err *e)
+{
+	if (create(run, e))
+		return -1;
+	for (const struct pair *v = volumes->v; v < volumes->v + volumes->n; v++) {
+		struct archive_call call = { .id = run->c.id,
+			                     .account = run->c.account,
+			                     .path = v->key };
+		struct archive_stat found = { 0 };
+		struct err absent;
+
+		if (api_node(run->b->r, OP_ARCHIVE_STAT, archive_call_fields, &call,
+		             archive_stat_fields, &found, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS,
+		             &absent) == 0 &&
+		    !(found.mode & GO_MODE_TYPE))
+			return err_set(e, ENOTDIR,
+			               "cannot mount volume over existing file, file exists %.*s; "
+			               "name its directory instead",
+			               STR_ARG(str_head(v->key, 200)));
+	}
 	return 0;
 }
 

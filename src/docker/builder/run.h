@@ -36,6 +36,8 @@ struct run {
 
 /* Runs it to its end. An exit code is no error. */
 int run_step(struct run *run, struct err *e);
+/* Only creates it. ENOTDIR: the image has a file at one of these paths of volumes. */
+int run_check_volumes(struct run *run, const struct pairs *volumes, struct err *e);
 int run_failed(const struct run *run, struct err *e); /* the exit code as an error */
 /* Orders the removal, which goes on while the next steps run. */
 int run_remove(struct run *run, struct err *e);

@@ -101,6 +101,20 @@ int build_commit(struct build *b, const struct pull_call *call, struct err *e)
 	return image_job(b->r, OP_COMMIT, call, &id, e) || build_next(b, id, e) ? -1 : 0;
 }
 
+/* As Docker's classic builder does; BuildKit leaves that to the first start. The container has no volumes, which would hide the files. */
+static int volumes_check(struct build *b, struct err *e)
+{
+	const struct pairs volumes = b->image.config.volumes;
+	auto_mounts mounts = { .guard = -1 };
+	auto_run run = { .b = b, .cmd = { &STR("true"), 1 }, .host = b->host, .mounts = &mounts, .out = -1 };
+	int rc;
+
+	b->image.config.volumes = (struct pairs){ 0 };
+	rc = run_check_volumes(&run, &volumes, e);
+	b->image.config.volumes = volumes;
+	return rc ? -1 : run_remove(&run, e);
+}
+
 /* b->image.config as it is now, made by `line`. */
 static int config_commit(struct build *b, struct str line, struct err *e)
 {
@@ -111,6 +125,8 @@ static int config_commit(struct build *b, struct str line, struct err *e)
 
 	if (cached)
 		return cached < 0 ? -1 : 0;
+	if (!b->modern && b->image.layers.n && str_starts(line, STR("VOLUME ")) && volumes_check(b, e))
+		return -1;
 	call = build_commit_call(b, created_by, step);
 	call.base.config = config;
 	return build_commit(b, &call, e);
