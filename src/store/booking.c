@@ -1,5 +1,6 @@
 #include "store/booking.h"
 
+#include "base/size.h"
 #include "model/door.h"
 #include "model/grant.h"
 #include "model/sizing.h"
@@ -64,10 +65,14 @@ static int counterpart(struct command_env *c, const struct container *ct, bool r
 }
 
 /* Unlike memory, disk is lent once and for all: a quota cannot be taken back from files. */
-static bool borrows_disk(const struct container *ct, const struct account *owner)
+static int64_t disk_lent(const struct container *ct, const struct node_room *room)
 {
-	return ct->booking.overcommits && !owner->limits.disk && !ct->host.memory &&
-	       !ct->host.storage_opt.n;
+	struct str stated = pairs_value(&ct->host.storage_opt, "size");
+	int64_t bytes;
+
+	if (stated.n && size_parse(stated, &bytes, NULL) == 0)
+		return bytes;
+	return ct->host.memory ? 0 : room->has.disk;
 }
 
 int booking_place(struct command_env *c, struct container *ct, struct err *e)
@@ -91,8 +96,8 @@ int booking_place(struct command_env *c, struct container *ct, struct err *e)
 		return -1;
 	need = place_need_of(ct);
 	ct->booking.released = ct->booking.overcommits || place_fits(&room, &need) != PLACE_OK;
-	if (borrows_disk(ct, &owner))
-		ct->disk_most = ct->booking.disk = room.has.disk;
+	if (ct->booking.overcommits && !owner.limits.disk)
+		ct->disk_most = ct->booking.disk = disk_lent(ct, &room);
 	return 0;
 }
 

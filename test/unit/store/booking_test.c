@@ -182,6 +182,21 @@ TEST(the_limits_of_an_account_end_borrowing)
 	fixture_close(&f);
 }
 
+TEST(a_stated_disk_holds_beyond_the_package)
+{
+	struct container_create q = { .c = { .host.memory = GIB, .resources.disk = 60 * GIB } };
+	struct container c = { 0 };
+
+	open_node(3, true);
+	q.c.image_id = f.image_id;
+	pairs_set(&f.a, &q.c.host.storage_opt, STR("size"), STR("60g"));
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q,
+	                       container_fields, &c),
+	           f.e);
+	CHECK_INT(sizing_disk(&c), 60 * GIB);
+	fixture_close(&f);
+}
+
 static void random_step(struct container *c)
 {
 	int64_t limit = (int64_t)(test_rand() % 3) * GIB;
