@@ -12,6 +12,7 @@
 #include "os/machine.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "os/resident.h"
 #include "sched/eviction.h"
 #include "sched/place.h"
 
@@ -42,24 +43,33 @@ static struct {
 	int child;                /* its pidfd */
 	int64_t low_bytes, exhausted_bytes;
 	int64_t killed_ms;
+	bool program_is_locked;            /* or that has failed */
 	int64_t began_ms, began_available; /* of the last measurement */
 	int64_t rest_ms;                   /* until then, only a worse shortage starts another */
 } watcher = { .result.fd = -1, .child = -1 };
 
+static bool is_overcommitted(void)
+{
+	const struct local *l;
+
+	for (size_t at = 0; (l = map_next_value(&watcher.node->locals, &at));)
+		if (l->phase == RUNNING && l->rec.booking.overcommits)
+			return true;
+	return false;
+}
+
 /* Is memory exhausted where containers overcommit, and is none about to be freed? */
 static bool needs_victim(int64_t available)
 {
-	bool overcommitted = false, just_killed = clock_mono_ms() - watcher.killed_ms < DYING_MS;
+	bool just_killed = clock_mono_ms() - watcher.killed_ms < DYING_MS;
 	const struct local *l;
 
 	if (!available || available + machine_swap_free() >= watcher.exhausted_bytes)
 		return false;
-	for (size_t at = 0; (l = map_next_value(&watcher.node->locals, &at));) {
-		if (just_killed && l->evicted.limit && (l->phase == RUNNING || l->phase == ENDING))
+	for (size_t at = 0; just_killed && (l = map_next_value(&watcher.node->locals, &at));)
+		if (l->evicted.limit && (l->phase == RUNNING || l->phase == ENDING))
 			return false;
-		overcommitted |= l->phase == RUNNING && l->rec.booking.overcommits;
-	}
-	return overcommitted;
+	return is_overcommitted();
 }
 
 /* --- the child --- */
@@ -276,6 +286,17 @@ static void start_child(int64_t available)
 		end_child();
 }
 
+/* The kernel drops every cached page before it kills. All roles would then wait for the disk at
+ * each page of their code, miss their heartbeats, and be too slow to end the shortage. */
+static void lock_program(void)
+{
+	struct err e;
+
+	watcher.program_is_locked = true;
+	if (resident_lock_program(&e))
+		log_info("triton may stall if memory runs out", L("why", str_of(e.msg)));
+}
+
 static void look(struct loop_timer *t)
 {
 	int64_t available = machine_memory_available(), now = clock_mono_ms();
@@ -287,6 +308,8 @@ static void look(struct loop_timer *t)
 	           !available || wait_ms > LOOK_MS ? LOOK_MS
 	           : wait_ms < LOOK_SOON_MS        ? LOOK_SOON_MS
 	                                           : wait_ms);
+	if (!watcher.program_is_locked && is_overcommitted())
+		lock_program();
 	if (watcher.result.fd >= 0 && now - watcher.began_ms > STUCK_MS)
 		end_child();
 	if (available && available < watcher.low_bytes && watcher.node->locals.n &&
