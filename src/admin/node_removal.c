@@ -379,7 +379,7 @@ static struct volume_fate fate_of_deleted(struct view_txn *t, struct arena *a,
 
 static struct volume_copy copy_restored_by(const struct volume_restore *r)
 {
-	struct volume_copy copy = { VOLUME_COPY_SNAPSHOT, r->taken.ns, r->snapshot, false };
+	struct volume_copy copy = { VOLUME_COPY_SNAPSHOT, r->taken.ns, .ref = r->snapshot };
 
 	if (r->removed.n)
 		copy.kind = VOLUME_COPY_FILES;

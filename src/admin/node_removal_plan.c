@@ -47,6 +47,11 @@ static void restore_foresee(struct view_txn *t, struct trial *trial, struct aren
 		it->to_save = true;
 	} else if (!volume_copy_is_restorable(&it->copy)) {
 		it->error = missing_copy_text(a, it);
+	} else if (it->copy.drained.n) {
+		it->error = arena_printf(
+			a,
+			"its only copy is on a drained node; first run `triton node activate %.*s`",
+			STR_ARG(it->copy.drained));
 	} else if (forecast_command(trial, &scratch, v->account, q.cmd, q.fields, q.payload,
 	                            &why)) {
 		it->error = arena_str(a, str_of(why.msg));

@@ -138,6 +138,12 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 	                                STR_ARG(s->volume.name), STR_ARG(s->home.name), state);
 	struct str copy = volume_copy_describe(a, &s->copy);
 
+	if (s->copy.drained.n)
+		return arena_printf(
+			a,
+			"%s; bring that node back, or have an operator run `triton node activate "
+			"%.*s`, so that the files from %s can be restored there",
+			cause.p, STR_ARG(s->copy.drained), copy.p);
 	if (s->copy.manual)
 		return arena_printf(
 			a, "%s; bring that node back, or have an operator restore %s with %s",

@@ -52,6 +52,12 @@ static void offer(struct search *s, struct volume_copy copy)
 		s->best = copy;
 }
 
+/* A copy that could not be restored does not stand in the way of an older one. */
+static bool last_restore_failed(const struct search *s)
+{
+	return s->last.id.n && !s->last.installed && !restore_is_running(&s->last);
+}
+
 /* --- the standby --- */
 
 static int standby_find(struct search *s, struct err *e)
@@ -165,17 +171,22 @@ static int files_find(struct search *s, struct err *e)
 	int more;
 
 	while ((more = STATE_NEXT(&all, removed_volume_fields, &it, e)) > 0) {
+		struct volume_copy copy = { .kind = VOLUME_COPY_FILES, .time_ns = it.removed.ns };
+		bool last_resort;
+
 		if (!str_is(it.reason, REASON_MOVED) || it.volume.created.ns != s->v->created.ns ||
 		    it.removed.ns < s->since_ns)
 			continue;
 		if (node_read(s->state, it.node, &keeper, e))
 			return -1;
+		last_resort = node_is_leaving(&keeper) ||
+		              (last_restore_failed(s) && str_eq(s->last.removed, it.id));
 		if (!node_is_in_reach(&keeper, s->q) ||
-		    (node_is_leaving(&keeper) && s->best.kind != VOLUME_COPY_NONE))
+		    (last_resort && s->best.kind != VOLUME_COPY_NONE))
 			continue;
-		offer(s, (struct volume_copy){ .kind = VOLUME_COPY_FILES,
-		                               .time_ns = it.removed.ns,
-		                               .ref = arena_str(s->state.a, it.id) });
+		copy.ref = arena_str(s->state.a, it.id);
+		copy.drained = str_is(keeper.availability, "drain") ? keeper.name : STR_NONE;
+		offer(s, copy);
 	}
 	return more;
 }
@@ -250,7 +261,7 @@ static int search_run(struct search *s, struct err *e)
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
 	if (snapshot_find(s, e) || volume_backup_copy(s->state, s->v, s->q, &backup, e))
 		return -1;
-	if (volume_copy_is_restorable(&backup))
+	if (volume_copy_is_restorable(&backup) && !(last_restore_failed(s) && s->last.from_backup))
 		offer(s, backup);
 	if (files_find(s, e))
 		return -1;
@@ -276,6 +287,7 @@ int volume_newest_copy(struct object_tree state, const struct volume *v, struct 
 	if (search_run(&s, e))
 		return -1;
 	*out = s.best;
+	out->drained = arena_str(state.a, s.best.drained);
 	out->ref = arena_str(state.a, s.best.ref);
 	return 0;
 }

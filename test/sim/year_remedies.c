@@ -192,6 +192,19 @@ static bool try_snapshot(struct str volume)
 	return owner_snapshots(volume);
 }
 
+/* A node volume needs a node that has none yet, and the refusal says so. */
+static bool restore_or_add_node(struct str volume)
+{
+	struct str name = arena_str(&year.lasting, volume);
+
+	if (owner_restores(name))
+		return true;
+	if (!says(str_of(year.e.msg), "add a node") || year.host_count == HOSTS_MAX)
+		return false;
+	host_join();
+	return owner_restores(name);
+}
+
 /* Returns false if the text names no remedy, or one that is refused or makes no sense. */
 static bool follow(const struct problem *p)
 {
@@ -199,7 +212,7 @@ static bool follow(const struct problem *p)
 		const char *words;
 		bool (*run)(struct str argument);
 	} commands[] = {
-		{ "`triton volume restore ", owner_restores },
+		{ "`triton volume restore ", restore_or_add_node },
 		{ "`triton volume snapshot ", try_snapshot },
 		{ "`triton volume purge ", owner_purges },
 		{ "`triton volume set ", do_without_failover },
@@ -235,6 +248,26 @@ static bool follow(const struct problem *p)
 	return str_is(p->kind, "service") && follow_for_service(app_named(p->name), text);
 }
 
+static const struct problem *problem_like(const struct problem *like)
+{
+	struct problems all = status_problems();
+
+	EACH_IN (p, all) {
+		if (str_eq(p->type, like->type) && str_eq(p->name, like->name))
+			return p;
+	}
+	return NULL;
+}
+
+/* A job's failure is listed until its next run. What keeps that from starting has its own line. */
+static bool follow_cause(const struct problem *p)
+{
+	const struct problem like = { .type = STR("service"), .name = p->name };
+	const struct problem *cause = str_is(p->type, "job") ? problem_like(&like) : NULL;
+
+	return cause && follow(cause);
+}
+
 /* One remedy may uncover the next cause, but the same complaint must not come again. */
 static void follow_once(const struct problem *p, struct strs *seen)
 {
@@ -247,23 +280,12 @@ static void follow_once(const struct problem *p, struct strs *seen)
 	year.e = (struct err){ 0 };
 	if (strs_has(seen, complaint) || seen->n == REMEDIES_MAX)
 		year_fail("the remedy has not helped: %s", complaint.p);
-	else if (!follow(p))
+	else if (!follow(p) && !follow_cause(p))
 		year_fail("there is no remedy to follow: %s (%s)", complaint.p, year.e.msg);
 	strs_add(&year.lasting, seen, complaint);
 }
 
 /* --- each problem by itself --- */
-
-static const struct problem *problem_like(const struct problem *like)
-{
-	struct problems all = status_problems();
-
-	EACH_IN (p, all) {
-		if (str_eq(p->type, like->type) && str_eq(p->name, like->name))
-			return p;
-	}
-	return NULL;
-}
 
 /* Returns the problem as it reads after `ticks`, unless it has ended by then. */
 static const struct problem *outlasting(const struct problem *p, int ticks)

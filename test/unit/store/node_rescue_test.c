@@ -5,7 +5,10 @@
 #include "model/failover.h"
 #include "model/node_removal.h"
 #include "model/removed_volume.h"
+#include "model/volume_restore.h"
 #include "store/image_census.h"
+#include "store/sites.h"
+#include "store/volume_copy.h"
 #include "unit/api/problem/reader.h"
 #include "unit/store/fixture.h"
 
@@ -91,6 +94,40 @@ TEST(the_node_with_the_last_copy_of_a_lost_volume_is_not_removed)
 	lose_home();
 	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = STR("node3") }), f.e,
 	          "has the newest copy of volume data");
+	close_datacenter();
+}
+
+static struct volume_copy newest_copy(void)
+{
+	struct txn t;
+	struct command_env c = { .t = &t, .a = &f.a };
+	struct volume_copy copy;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(
+		volume_newest_copy(command_state(&c), &data, (struct copy_query){ 0 }, &copy, &f.e),
+		f.e);
+	txn_abort(&t);
+	return copy;
+}
+
+TEST(a_copy_whose_restore_has_failed_gives_way_to_an_older_one)
+{
+	const struct volume_restore failed = { .id = STR("1"),
+		                               .state = STR("failed"),
+		                               .removed = STR("aaaaaaaaaaaa") };
+
+	open_datacenter();
+	REQUIRE_OK(RUN(&f, CMD_OBJECT_PUT, object_change,
+	               { .path = STR("/alice/stor/volume-snapshots/data/old"),
+	                 .object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
+	                 .parents = true }),
+	           f.e);
+	f.now_ns += NS_PER_MINUTE;
+	leave_files("node3", "aaaaaaaaaaaa", REASON_MOVED);
+	CHECK_STR(newest_copy().ref, "aaaaaaaaaaaa");
+	put(STR(KEY_RESTORE "/alice/data"), volume_restore_fields, &failed);
+	CHECK_STR(newest_copy().ref, "data@old");
 	close_datacenter();
 }
 
