@@ -37,8 +37,8 @@ test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
 	in_service web 'echo live | tee /state/counter /state/upload /db/row'
 	refused "no earlier deploy" deploy --rollback
 
-	mkdir "$TMP/colleague" && cp -r . "$TMP/colleague/site" && cp -r ../shared "$TMP/colleague"
-	cd "$TMP/colleague/site"
+	mkdir "$TMP/my colleague (2)" && cp -r . "$TMP/my colleague (2)/site" && cp -r ../shared "$TMP/my colleague (2)"
+	cd "$TMP/my colleague (2)/site"
 	before=$(versions)
 	is "$(deploy --json | jq -r .outcome)" unchanged
 	is "$(versions)" "$before"
@@ -238,6 +238,53 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	is "$(in_service app "$look")" "$before"
 	is "$(docker compose ps -aq)" ""
 	is "$(planned)" "db unchanged, app unchanged"
+}
+
+# limit test_builds_private_images_networks_and_modes 120
+test_builds_private_images_networks_and_modes() {
+	need_registry
+	folder_begin kinds
+	ln -s "$ROOT/build/cache/clients/bin/docker-buildx" "$DOCKER_CONFIG/cli-plugins/"
+	export PRIVATE=$REGISTRY/deploy/private:1
+	echo secret | docker login -u pusher --password-stdin "$REGISTRY"
+	printf 'FROM busybox\nENV FROM=registry\n' | docker build -q -t "$PRIVATE" -
+	docker push -q "$PRIVATE" && docker rmi "$PRIVATE"
+	compose_file <<-'END'
+		services:
+		  app:
+		    <<: *idle
+		    image: kinds-app
+		    extra_hosts: ["host.docker.internal:host-gateway"]
+		    build:
+		      additional_contexts: {base: "service:base"}
+		      args: {TEXT: "a$$b, {{c}}"}
+		      secrets: [token]
+		      dockerfile_inline: |
+		        FROM base
+		        ARG TEXT
+		        RUN --mount=type=secret,id=token echo "$$TEXT" $$(cat /base /run/secrets/token) >/built
+		  base:
+		    build: {dockerfile_inline: "FROM busybox\nRUN echo base >/base"}
+		    scale: 0
+		  pulled:
+		    <<: *idle
+		    image: ${PRIVATE}
+		    networks: [inner]
+		    volumes: [/cache]
+		    deploy: {mode: global, update_config: {monitor: 200ms}}
+		  offline: {<<: *idle, network_mode: none}
+		  nightly: {image: kinds-app, command: "false", labels: {triton.schedule: "0 3 29 2 *"}}
+		networks: {inner: {internal: true, ipam: {config: [{subnet: 172.29.79.0/24}]}}}
+		secrets: {token: {environment: TOKEN}}
+	END
+	echo TOKEN=token >.env
+	deploy
+	is "$(in_service app 'cat /built')" 'a$b, {{c}} base token'
+	has "$(in_service pulled 'echo $FROM; ip a')" "registry*172.29.79."
+	has "$(docker service inspect kinds_pulled)" "$PRIVATE@sha256:"
+	is "$(deploy --json | jq -r .outcome)" unchanged
+	sed -i 's/RUN echo base/RUN false/' compose.yaml
+	refused "the image of base could not be built; no service has changed" deploy
 }
 
 test_changes_by_hand_and_renamed_services() {
