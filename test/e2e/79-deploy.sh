@@ -287,6 +287,22 @@ test_builds_private_images_networks_and_modes() {
 	refused "the image of base could not be built; no service has changed" deploy
 }
 
+test_only_the_folders_own_project_gets_the_data_that_compose_has_left() {
+	folder_begin left
+	compose_file <<<'services: {app: {<<: *idle, volumes: []}}'
+	docker run --rm -v "$PWD/data:/data" busybox touch /data/precious
+	PROJECT=staging
+	deploy -p staging
+	sed -i 's|\[\]|[./data:/data]|' compose.yaml
+	deploy -p staging
+	is "$(in_service app 'ls /data')" ""
+	docker stack rm staging
+	# shellcheck disable=SC2034
+	PROJECT=left
+	deploy --no-snapshot
+	is "$(in_service app 'ls /data')" precious
+}
+
 test_changes_by_hand_and_renamed_services() {
 	folder_begin names
 	compose_file <<-'END'

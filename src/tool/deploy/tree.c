@@ -91,6 +91,18 @@ static bool is_same(const struct sync_message *x, const struct sync_message *y)
 
 /* --- looking --- */
 
+/* As a stack does that `docker stack deploy` has made from this directory. */
+static bool binds_synced_files(const struct deploy *d)
+{
+	struct str top = arena_printf(d->a, "%s/", d->directory);
+
+	JSON_EACH (service, d->stack.services)
+		JSON_EACH (mount, json_at(service, "Spec/" CONTAINER "Mounts"))
+			if (str_starts(arena_printf(d->a, "%s/", json_text(mount, "Source")), top))
+				return true;
+	return false;
+}
+
 /* Data that Compose's containers have written stays where it is. After `docker compose down`, only
  * the directory tells of it; but a project that is named otherwise, such as a second one for
  * staging, must not get that data. */
@@ -112,9 +124,9 @@ int tree_open(struct deploy *d, struct err *e)
 	} else if (!own.n) {
 		if (list(d, str_of(d->directory), "*", &synced, e))
 			return -1;
-		if (synced.n && (json_first(d->stack.services) ||
-		                 str_eq_nocase(str_of(strrchr(d->directory, '/') + 1),
-		                               str_of(d->project.name))))
+		if (synced.n &&
+		    (binds_synced_files(d) || str_eq_nocase(str_of(strrchr(d->directory, '/') + 1),
+		                                            str_of(d->project.name))))
 			d->tree.origin = d->directory;
 		else if (synced.n)
 			note(&d->findings,
