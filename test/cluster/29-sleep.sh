@@ -118,7 +118,7 @@ test_a_drain_and_the_loss_of_a_node_treat_them_as_tasks() {
 	laptop volume snapshot pages
 	link_down 3
 	until_ok 60 says '^n[12]$' listed pages .node
-	refused "ann/notes" operator node remove n3
+	says "ann/notes would be restored" operator node remove n3 --dry-run
 	until_is 20 n2 place_of plain
 	is "$(starts wiki pages)" 2
 }
