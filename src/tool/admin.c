@@ -137,6 +137,12 @@ static struct str headers_of(struct admin *c, const char *own)
 	return arena_printf(&c->arena, "%s%.*s", own, STR_ARG((c->as ? STR("") : admin_local_headers)));
 }
 
+/* Such a request has had no effect. */
+static bool needs_other_node(const struct err *why)
+{
+	return strstr(why->msg, "this node was removed from the data center") || strstr(why->msg, " cannot remove itself;");
+}
+
 int admin_open(struct admin *c, const char *method, struct str target, struct str body, struct err *e)
 {
 	struct http_head head = { 0 };
@@ -148,7 +154,12 @@ int admin_open(struct admin *c, const char *method, struct str target, struct st
 	    http_request(&c->http, method, target, headers_of(c, body.n ? "Content-Type: application/json\r\n" : ""), body, &head, &why))
 		return unreachable(c, &why, e);
 	tell_old(c, &head);
-	return head.status >= 400 ? refused(c, head.status, e) : 0;
+	if (head.status < 400)
+		return 0;
+	refused(c, head.status, &why);
+	if (needs_other_node(&why) && managers_leave(c))
+		return admin_open(c, method, target, body, e);
+	return err_set(e, why.code, "%s", why.msg);
 }
 
 int admin_upload(struct admin *c, const char *method, struct str target, const struct http_upload *body, struct err *e)

@@ -23,6 +23,7 @@ struct admin {                                        /* zeroed */
 	bool        dry_run;                          /* of `system update` and `node remove` */
 	bool        keep_old;                         /* of `datacenter rotate` */
 	bool        worker, manager;                  /* of `node accept` */
+	bool        has_turned;                       /* to another manager, with managers_leave() */
 	bool        old;                              /* what the instance says may be; the user was told */
 	struct { const char *swap, *cpus, *disk, *pids, *io_weight; } size; /* of a package, likewise */
 	struct { const char *stopped, *from; } price; /* of a package */

@@ -7,6 +7,7 @@
 #include "http/client.h"
 
 #define CLOUDAPI_PORT 8443
+#define DOCKER_PORT   2376
 
 struct cloudapi {
 	struct arena       arena;

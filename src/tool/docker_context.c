@@ -1,10 +1,13 @@
 #include "tool/docker_context.h"
 
 #include "base/fd.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/json.h"
 #include "os/fd.h"
+#include "os/subprocess.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define CONFIG_MAX (256 << 10)
@@ -18,18 +21,81 @@ static const struct field docker_config_fields[] = {
 	FIELD_END,
 };
 
-static struct str configured_context(struct arena *a)
+static const char *config_directory(struct arena *a)
 {
-	const char *dir =
-		getenv("DOCKER_CONFIG") ?: arena_printf(a, "%s/.docker", getenv("HOME") ?: "").p;
-	auto_fd file = open(arena_printf(a, "%s/config.json", dir).p, O_RDONLY | O_CLOEXEC);
+	return getenv("DOCKER_CONFIG") ?: arena_printf(a, "%s/.docker", getenv("HOME") ?: "").p;
+}
+
+/* Empty if it cannot be read. */
+static struct str file_text(struct arena *a, const char *dir, const char *name)
+{
+	auto_fd file = open(arena_printf(a, "%s/%s", dir, name).p, O_RDONLY | O_CLOEXEC);
 	char *text = arena_alloc(a, CONFIG_MAX);
 	ssize_t n = file < 0 ? -1 : fd_read_full(file, text, CONFIG_MAX);
+
+	return str_make(text, n < 0 ? 0 : (size_t)n);
+}
+
+static struct str configured_context(struct arena *a)
+{
+	struct str text = file_text(a, config_directory(a), "config.json");
 	struct docker_config config = { 0 };
 
-	if (n < 0 || json_decode(a, str_make(text, (size_t)n), docker_config_fields, &config, NULL))
-		return STR_NONE;
-	return config.context;
+	return json_decode(a, text, docker_config_fields, &config, NULL) ? STR_NONE
+	                                                                 : config.context;
+}
+
+static struct str context_name(struct arena *a, const struct profile *p)
+{
+	return arena_printf(a, DOCKER_CONTEXT_PREFIX "%.*s", STR_ARG(p->account));
+}
+
+/* docker files a context under the hash of its name. */
+static struct str context_file(struct arena *a, const struct profile *p, const char *kind,
+                               const char *name)
+{
+	struct str dir = arena_printf(a, "%s/contexts/%s/%s", config_directory(a), kind,
+	                              hash_sha256_hex(a, context_name(a, p)).p);
+
+	return file_text(a, dir.p, name);
+}
+
+static bool has_copy(struct arena *a, const struct profile *p, const char *name)
+{
+	return str_eq(context_file(a, p, "tls", arena_printf(a, "docker/%s", name).p),
+	              file_text(a, p->dir.p, name));
+}
+
+bool docker_context_is_stale(struct arena *a, const struct profile *p)
+{
+	struct str meta = context_file(a, p, "meta", "meta.json");
+	struct str host = arena_printf(a, "\"%.*s\"", STR_ARG(p->docker_host));
+
+	return meta.n && !(str_contains(meta, host.p) && has_copy(a, p, "ca.pem") &&
+	                   has_copy(a, p, "cert.pem"));
+}
+
+bool docker_context_write(struct arena *a, const struct profile *p)
+{
+	const char *verb = context_file(a, p, "meta", "meta.json").n ? "update" : "create";
+	struct str endpoint =
+		arena_printf(a, "host=%.*s,ca=%s/ca.pem,cert=%s/cert.pem,key=%s/key.pem",
+	                     STR_ARG(p->docker_host), p->dir.p, p->dir.p, p->dir.p);
+	struct subprocess docker = {
+		ARGV("docker", "context", verb, context_name(a, p).p, "--docker", endpoint.p),
+		.in = DEV_NULL,
+		.out = DEV_NULL,
+		.errors = DEV_NULL,
+	};
+
+	return subprocess_wait(subprocess_start(&docker, NULL)) == 0;
+}
+
+void docker_context_mend(struct arena *a, const struct profile *p)
+{
+	if (docker_context_is_stale(a, p) && docker_context_write(a, p))
+		fprintf(stderr, "Updated the Docker context %s, which leads to %.*s.\n",
+		        context_name(a, p).p, STR_ARG(p->docker_host));
 }
 
 bool docker_uses_login(struct arena *a, struct str login)

@@ -2,7 +2,7 @@
 
 #include "codec/json.h"
 #include "model/managers.h"
-#include "tool/profile.h"
+#include "tool/docker_context.h"
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -43,13 +43,93 @@ static void refresh(struct admin *c, struct profile *p)
 		profile_update(&c->arena, p, &(struct err){ 0 }); /* its home may be read-only */
 }
 
+/* "tcp://HOST:PORT" or an https URL. */
+static bool endpoint_parse(struct arena *a, struct str endpoint, struct url *out)
+{
+	struct str scheme, rest;
+
+	return str_cut(endpoint, ':', &scheme, &rest) &&
+	       url_parse(a, arena_printf(a, "https:%.*s", STR_ARG(rest)), out, NULL) == 0;
+}
+
+struct str profile_host(struct arena *a, const struct profile *p)
+{
+	struct url url;
+
+	return endpoint_parse(a, p->docker_host, &url) ? url.host : STR_NONE;
+}
+
+static void endpoint_set_host(struct arena *a, struct str *endpoint, struct str host)
+{
+	struct url url;
+
+	if (endpoint_parse(a, *endpoint, &url))
+		*endpoint = arena_printf(a, "%.*s://%s", (int)str_find(*endpoint, ':'), endpoint->p,
+		                         arena_cstr(a, url_authority(a, host, url.port, 0)));
+}
+
+void profile_set_host(struct arena *a, struct profile *p, struct str host)
+{
+	endpoint_set_host(a, &p->docker_host, host);
+	endpoint_set_host(a, &p->cloudapi, host);
+	endpoint_set_host(a, &p->manta, host);
+}
+
+/* A node that was removed still accepts connections, but answers 503. A user may get 403. */
+enum profile_health profile_try(struct arena *a, struct profile *p)
+{
+	struct http_client http = { .tls = true,
+		                    .connect_ms = CONNECT_MS,
+		                    .handshake_ms = HANDSHAKE_MS };
+	enum profile_health health = PROFILE_UNANSWERED;
+	struct tls_identity *identity;
+	struct http_head head;
+	struct url url;
+	struct err e;
+
+	if (!endpoint_parse(a, p->docker_host, &url) ||
+	    !(identity = profile_identity(a, p, &http.trust.ca_pem, &e)))
+		return health;
+	http.host = url.host;
+	http.port = url.port;
+	http.identity = identity;
+	if (!http_request(&http, "GET", STR("/containers/json?limit=1"), STR_NONE, STR_NONE, &head,
+	                  &e) &&
+	    head.status < 500)
+		health = head.status == 401 ? PROFILE_REJECTED : PROFILE_WORKS;
+	if (health == PROFILE_WORKS)
+		managers_fetch(&http, a, &p->managers);
+	http_client_release(&http);
+	tls_identity_free(identity);
+	return health;
+}
+
+/* docker cannot turn to another node by itself. All accounts that used the same one follow. */
+static void contexts_follow(struct admin *c, const struct profile *from, bool for_good)
+{
+	struct arena *a = &c->arena;
+	struct strs logins = profile_list(a);
+	struct profile p;
+
+	for (size_t i = 0; i < logins.n; i++) {
+		if (profile_load(a, logins.v[i].p, &p, NULL) ||
+		    !str_eq(p.docker_host, from->docker_host) ||
+		    !str_eq(profile_ca(a, p.account), profile_ca(a, from->account)))
+			continue;
+		profile_set_host(a, &p, c->http.host);
+		p.docker_host = admin_endpoint(c);
+		if (for_good)
+			profile_update(a, &p, &(struct err){ 0 });
+		docker_context_mend(a, &p);
+	}
+}
+
 static bool try_endpoint(struct admin *c, struct str endpoint, const struct url *failed)
 {
-	struct str text = arena_printf(&c->arena, "https%.*s", STR_ARG(str_drop(endpoint, 3)));
 	struct err ignored;
 	struct url url;
 
-	if (!str_starts(endpoint, STR("tcp://")) || url_parse(&c->arena, text, &url, &ignored) ||
+	if (!str_starts(endpoint, STR("tcp://")) || !endpoint_parse(&c->arena, endpoint, &url) ||
 	    (str_eq(url.host, failed->host) && url.port == failed->port))
 		return false;
 	c->http.host = url.host;
@@ -57,9 +137,21 @@ static bool try_endpoint(struct admin *c, struct str endpoint, const struct url 
 	return http_client_connect(&c->http, &ignored) == 0;
 }
 
-static int connect_any(struct admin *c, const struct profile *p, struct err *e)
+static bool try_others(struct admin *c, const struct profile *p)
 {
 	const struct url first = { .host = c->http.host, .port = c->http.port };
+
+	for (size_t i = 0; i < p->managers.n; i++)
+		if (try_endpoint(c, p->managers.v[i], &first))
+			return true;
+	c->http.host = first.host;
+	c->http.port = first.port;
+	return false;
+}
+
+static int connect_any(struct admin *c, const struct profile *p, struct err *e)
+{
+	struct str first = c->http.host;
 
 	if (p->managers.n > 1 && !c->http.connect_ms) {
 		c->http.connect_ms = CONNECT_MS;
@@ -67,16 +159,27 @@ static int connect_any(struct admin *c, const struct profile *p, struct err *e)
 	}
 	if (http_client_connect(&c->http, e) == 0)
 		return 0;
-	for (size_t i = 0; i < p->managers.n; i++) {
-		if (!try_endpoint(c, p->managers.v[i], &first))
-			continue;
-		fprintf(stderr, "triton: warning: %.*s does not answer; using %.*s\n",
-		        STR_ARG(first.host), STR_ARG(admin_endpoint(c)));
-		return 0;
-	}
-	c->http.host = first.host;
-	c->http.port = first.port;
-	return -1;
+	if (!try_others(c, p))
+		return -1;
+	fprintf(stderr, "triton: warning: %.*s does not answer; using %.*s\n", STR_ARG(first),
+	        STR_ARG(admin_endpoint(c)));
+	contexts_follow(c, p, false);
+	return 0;
+}
+
+bool managers_leave(struct admin *c)
+{
+	struct profile p;
+
+	if (!c->as || c->has_turned || profile_load(&c->arena, c->as, &p, NULL))
+		return false;
+	c->has_turned = true;
+	http_client_release(&c->http);
+	if (!try_others(c, &p))
+		return false;
+	fprintf(stderr, "triton: using %.*s from now on\n", STR_ARG(admin_endpoint(c)));
+	contexts_follow(c, &p, true);
+	return true;
 }
 
 int managers_connect(struct admin *c, struct err *e)

@@ -4,6 +4,7 @@
 #define TOOL_MANAGERS_H
 
 #include "tool/admin.h"
+#include "tool/profile.h"
 
 /* Asks the node that `http` is set up for. False leaves `out` as it is: an older release does not
  * say. */
@@ -12,5 +13,17 @@ bool managers_fetch(struct http_client *http, struct arena *a, struct strs *out)
 /* Connects c->http before a request, to another manager if its own does not answer. A request is
  * never sent twice. The error is that of the first node that was tried. */
 int managers_connect(struct admin *c, struct err *e);
+
+/* Leaves the node that c->http is connected to, which is or is about to be removed. This machine's
+ * profiles that lead there follow for good. False if no other manager answers. */
+bool managers_leave(struct admin *c);
+
+enum profile_health { PROFILE_WORKS, PROFILE_REJECTED, PROFILE_UNANSWERED };
+
+/* Asks only the profile's own node. If that works, p->managers is up to date. */
+enum profile_health profile_try(struct arena *a, struct profile *p);
+struct str profile_host(struct arena *a, const struct profile *p);
+/* In memory. The ports stay. */
+void profile_set_host(struct arena *a, struct profile *p, struct str host);
 
 #endif

@@ -2,6 +2,7 @@
 #include "tool/volume.h"
 
 #include "codec/json.h"
+#include "model/door.h"
 #include "model/node_removal.h"
 #include "tool/profile.h"
 #include "tool/tty.h"
@@ -198,6 +199,18 @@ static void operator_choose(struct admin *c)
 		fprintf(stderr, "Using the operator's account %s.\n", c->as);
 }
 
+/* Clients that still get its address would wait for a door that is gone. */
+static void dns_remind(struct admin *c)
+{
+	struct door_status door = { 0 };
+	struct err ignored;
+
+	if (volume_request(c, "GET", STR("/triton/v1/door"), door_status_fields, &door, &ignored) ==
+	            0 &&
+	    door.enabled && !door.address.n)
+		puts("If DNS records of your sites have its address, delete them.");
+}
+
 int node_remove(struct admin *c, char **word, struct err *e)
 {
 	const char *query = c->force ? "?progress=1&force=1" : "?progress=1";
@@ -234,5 +247,6 @@ int node_remove(struct admin *c, char **word, struct err *e)
 	if (out.removed_volumes)
 		printf("%lld removed volume%s went with it, and cannot be undeleted.\n",
 		       (long long)out.removed_volumes, out.removed_volumes == 1 ? "" : "s");
+	dns_remind(c);
 	return 0;
 }

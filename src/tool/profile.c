@@ -165,21 +165,28 @@ int profile_load(struct arena *a, const char *account, struct profile *p, struct
 	return 0;
 }
 
-int profile_update(struct arena *a, const struct profile *p, struct err *e)
+static int file_replace(struct arena *a, const struct profile *p, const char *name, struct str text, struct err *e)
 {
-	const char *path = arena_printf(a, "%s/setup.json", p->dir.p).p;
+	const char *path = arena_printf(a, "%s/%s", p->dir.p, name).p;
 	const char *fresh = arena_printf(a, "%s/../../.setup.%d", p->dir.p, (int)getpid()).p;
-	auto_buf json = BUF_INIT(64 << 10);
 	int rc;
 
-	json_encode(&json, profile_fields, p);
-	buf_char(&json, '\n');
 	unlink(fresh);
-	rc = write_new(AT_FDCWD, fresh, buf_as_str(&json), e);
+	rc = write_new(AT_FDCWD, fresh, text, e);
 	if (rc == 0 && rename(fresh, path))
 		rc = err_sys(e, "cannot write %s", path);
 	unlink(fresh);
 	return rc;
+}
+
+int profile_update(struct arena *a, const struct profile *p, struct err *e)
+{
+	auto_buf env = BUF_INIT(64 << 10), json = BUF_INIT(64 << 10);
+
+	profile_env(p, SHELL_SH, false, &env);
+	json_encode(&json, profile_fields, p);
+	buf_char(&json, '\n');
+	return file_replace(a, p, "env.sh", buf_as_str(&env), e) ?: file_replace(a, p, "setup.json", buf_as_str(&json), e);
 }
 
 int64_t profile_age_s(struct arena *a, const struct profile *p)

@@ -20,7 +20,7 @@ int profile_save(struct arena *a, struct profile *p, struct str key_pem, struct 
 /* `account` NULL: the current one. Errors: ENOENT with a sentence that says what to do. */
 int profile_load(struct arena *a, const char *account, struct profile *p, struct err *e);
 
-/* Of one that was loaded: writes setup.json again, whole or not at all; and says how long ago that was last done. */
+/* Of one that was loaded: writes env.sh and setup.json again, each whole or not at all; and says how long ago that was last done. */
 int profile_update(struct arena *a, const struct profile *p, struct err *e);
 int64_t profile_age_s(struct arena *a, const struct profile *p);
 

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "model/authority.h"
+#include "tool/docker_context.h"
 #include "tool/profile.h"
 #include "tool/request.h"
 
@@ -110,10 +111,15 @@ static int profiles_trust(struct rotation *r, struct str pem, struct err *e)
 	struct arena *a = &r->c->arena;
 	struct strs logins = r->c->as ? profile_list(a) : (struct strs){ 0 };
 
-	for (size_t i = 0; i < logins.n; i++)
-		if (str_eq(profile_ca(a, logins.v[i]), r->in_profile) &&
-		    profile_set_ca(a, logins.v[i], pem, e))
+	for (size_t i = 0; i < logins.n; i++) {
+		struct profile p;
+
+		if (!str_eq(profile_ca(a, logins.v[i]), r->in_profile))
+			continue;
+		if (profile_set_ca(a, logins.v[i], pem, e) || profile_load(a, logins.v[i].p, &p, e))
 			return -1;
+		docker_context_mend(a, &p);
+	}
 	r->in_profile = pem;
 	return 0;
 }

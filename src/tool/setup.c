@@ -1,6 +1,7 @@
 /* `triton setup`: from an SSH key to a working Docker client. Steps in order; nothing is written before all of them
  * succeeded, and then everything at once (profile.h). The SSH key only signs: it is never copied. */
 #include "tool/commands.h"
+#include "tool/docker_context.h"
 #include "tool/managers.h"
 #include "tool/tty.h"
 
@@ -17,7 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DOCKER_PORT 2376
 
 const char setup_usage[] =
 	"usage: triton setup -k KEY [URL] [FLAGS]\n"
@@ -291,7 +291,10 @@ static int setup(struct setup *s, int words, char **argv, struct err *e)
 	s->profile.key = pubkey_sha256(&s->arena, s->key.by.pub);
 	try_docker(s);
 	tell_replaced(s);
-	return profile_save(&s->arena, &s->profile, s->key_pem, s->cert_pem, s->api.ca_pem, e);
+	if (profile_save(&s->arena, &s->profile, s->key_pem, s->cert_pem, s->api.ca_pem, e))
+		return -1;
+	docker_context_mend(&s->arena, &s->profile);
+	return 0;
 }
 
 int setup_profile(struct setup *s, const char *url, struct err *e)
