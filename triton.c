@@ -128,6 +128,7 @@ static const struct applet applets[] = {
 	{ "system-follow", system_follow_main, "moves to this release's images (started by serve)", NULL, NULL, true },
 	{ "door-hook", acme_hook_main, "the hook of the door's ACME client", NULL, NULL, true },
 	{ "backup-agent", backup_agent_main, "the command of a scheduled backup's container", NULL, NULL, true },
+	{ "backup-describe", backup_describe_main, "reads a backup for an installation", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
 	{ "blob",    role_blob,    "a role: the files of the object store", NULL, NULL, true },

@@ -319,6 +319,18 @@ static int refresh(struct req *r, const struct service *job, struct err *e)
 	                                  e);
 }
 
+static int post(struct req *r, const struct service *job, struct err *e)
+{
+	if (!str_ends(r->head.path, STR("/run")))
+		return job->id.n ? refresh(r, job, e) : 0;
+	if (!job->id.n)
+		return err_set(e, EINVAL,
+		               "there is no schedule; set one with `triton backup "
+		               "schedule DEST --key FILE`");
+	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &(struct by_id){ .id = job->id },
+	                   NULL, NULL, e);
+}
+
 static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 {
 	struct backup_status status = { 0 };
@@ -353,7 +365,7 @@ int admin_backup_schedule(struct req *r, struct err *e)
 
 	r->principal = &own;
 	failed = job_find(r, &job, e) || (str_is(r->head.method, "PUT") && set(r, &job, e)) ||
-	         (str_is(r->head.method, "POST") && job.id.n && refresh(r, &job, e)) ||
+	         (str_is(r->head.method, "POST") && post(r, &job, e)) ||
 	         (str_is(r->head.method, "DELETE") && job.id.n &&
 	          (api_service_remove(r, &job, e) || note_decision(r, e))) ||
 	         describe(r, &out, e);
@@ -361,4 +373,11 @@ int admin_backup_schedule(struct req *r, struct err *e)
 		secrets_sweep(r);
 	r->principal = caller;
 	return failed ? -1 : reply(r, 200, backup_schedule_fields, &out, e);
+}
+
+int admin_backup_schedule_images(struct req *r, struct err *e)
+{
+	struct images_restored out;
+
+	return backup_fetch_images(r, &out, e) ?: reply(r, 200, images_restored_fields, &out, e);
 }

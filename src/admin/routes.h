@@ -20,7 +20,9 @@ endpoint_fn admin_images, admin_image_publish, admin_image_unpublish;
 endpoint_fn admin_containers, admin_events; /* overview.c */
 endpoint_fn admin_pools, admin_pool_add, admin_pool_show, admin_pool_remove;
 endpoint_fn admin_portal_link, admin_portal_sign_out; /* for every caller */
-endpoint_fn admin_storage_show, admin_storage_set, admin_storage_bucket, admin_storage_check;
+endpoint_fn admin_storage_show, admin_storage_set, admin_storage_bucket, admin_storage_check,
+	admin_storage_prune;
+endpoint_fn admin_backup_schedule_images;
 endpoint_fn admin_system_show, admin_system_upgrade, admin_reboot, admin_poweroff, admin_netboot,
 	admin_disks, admin_disk_key, admin_disk_replace;
 endpoint_fn admin_volumes, admin_volume_move, admin_moves, admin_move_show, admin_move_act,

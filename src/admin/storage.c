@@ -140,6 +140,8 @@ struct check {
 	enum blob_health least;  /* that is listed */
 	struct strs directories; /* still to visit */
 	struct buf *out;
+	bool prunes;
+	struct strs lost; /* what it is to delete then */
 };
 
 /* That of its worst part. */
@@ -162,6 +164,16 @@ static enum blob_health health_of(const struct check *c, struct str id, bool is_
 	return worst;
 }
 
+/* An account can delete its other objects itself, or may want them back from a backup. */
+static bool is_snapshot_or_log(struct str path)
+{
+	struct str login, rest;
+
+	return str_cut(str_drop(path, 1), '/', &login, &rest) &&
+	       (str_starts(rest, STR("stor/volume-snapshots/")) ||
+	        str_starts(rest, STR("reports/logs/")));
+}
+
 static void check_entry(struct check *c, struct str path, const struct object *obj)
 {
 	static const char *const names[] = { "", "degraded", "unavailable", "lost" };
@@ -169,8 +181,10 @@ static void check_entry(struct check *c, struct str path, const struct object *o
 
 	if (obj->directory)
 		strs_add(c->o.a, &c->directories, arena_str(c->o.a, path));
-	if (health < c->least)
+	if (health < c->least || (c->prunes && !is_snapshot_or_log(path)))
 		return;
+	if (c->prunes)
+		strs_add(c->o.a, &c->lost, arena_str(c->o.a, path));
 	json_encode(json_array_next(c->out), storage_problem_fields,
 	            &(struct storage_problem){ path, str_of(names[health]) });
 }
@@ -243,11 +257,12 @@ static int check_directory(struct check *c, struct str path, struct err *e)
 	}
 }
 
-int admin_storage_check(struct req *r, struct err *e)
+static int check_all(struct req *r, enum blob_health least, bool prunes, struct err *e)
 {
 	struct check c = {
 		.o = OBJECTS_OF(r),
-		.least = req_query_bool(r, "all") ? BLOB_DEGRADED : BLOB_UNAVAILABLE,
+		.least = least,
+		.prunes = prunes,
 		.out = reply_buf(r, PROBLEMS_BYTES),
 	};
 	struct str below = req_query(r, "path");
@@ -280,5 +295,34 @@ int admin_storage_check(struct req *r, struct err *e)
 	if (!buf_ok(json_array_end(c.out)))
 		return err_set(e, EINVAL,
 		               "too many objects are affected; check one path at a time");
+	for (size_t i = 0; i < c.lost.n; i++) {
+		struct object_change q = { .path = c.lost.v[i], .at_once = true };
+
+		if (object_command(c.o, CMD_OBJECT_REMOVE, &q, NULL, e) && e->code != ENOENT)
+			return -1;
+	}
 	return reply_json(r, 200, c.out, e);
+}
+
+int admin_storage_check(struct req *r, struct err *e)
+{
+	return check_all(r, req_query_bool(r, "all") ? BLOB_DEGRADED : BLOB_UNAVAILABLE, false, e);
+}
+
+/* After a restore, everything counts as lost until its data is back. */
+int admin_storage_prune(struct req *r, struct err *e)
+{
+	struct nodes all = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
+		return -1;
+	view_end(&t);
+	for (size_t i = 0; i < all.n; i++)
+		if (!all.v[i].server && str_is(all.v[i].state, "lost"))
+			return err_set(e, EBUSY,
+			               "node %.*s is known only from a backup; finish the "
+			               "restore and remove that node first",
+			               STR_ARG(all.v[i].name));
+	return check_all(r, BLOB_LOST, true, e);
 }

@@ -6,6 +6,7 @@
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/removed_volumes.h"
+#include "api/service/services.h"
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
@@ -65,7 +66,7 @@ static bool start_is_missing(struct view_txn *t, const struct volume_restore *it
 }
 
 static struct str restore_summary(struct view_txn *t, struct arena *a,
-                                  const struct volume_restore *it)
+                                  const struct volume_restore *it, bool home_is_lost)
 {
 	const char *kind = it->failover ? "failover" : it->removed.n ? "undelete" : "restore";
 	struct str text;
@@ -74,6 +75,8 @@ static struct str restore_summary(struct view_txn *t, struct arena *a,
 		return STR_NONE;
 	if (restore_is_running(it))
 		return arena_printf(a, "%s to %.*s under way", kind, STR_ARG(it->target_name));
+	if (!it->installed && it->failover && !it->switched && !home_is_lost)
+		return STR_NONE; /* its node is back, with all its files */
 	if (!it->installed)
 		return arena_printf(a, "%s failed: %.*s", kind, STR_ARG(it->error));
 	text = it->removed.n
@@ -147,11 +150,12 @@ int admin_volumes(struct req *r, struct err *e)
 			.name = v->name,
 			.node = n ? n->name : STR(""),
 			.state = str_of(node_is_lost(n) ? "unreachable" : state),
-			.last_restore = restore_summary(&t, &r->arena, &restore),
+			.last_restore = restore_summary(&t, &r->arena, &restore, node_is_lost(n)),
 			.standby = mirror.standby,
 			.copies = mirror.copies,
 			.copies_error = mirror.error,
 			.problem = site.home.id.n ? site_explain_down(&r->arena, &site) : STR_NONE,
+			.stays = volume_is_of_global_service(&t, v),
 			.no_content = n && !n->server,
 			.next_snapshot = plan.due,
 			.snapshot_error = plan.schedule_error,

@@ -22,3 +22,9 @@ const struct field backup_schedule_fields[] = {
 	FIELD(0, backup_schedule, error, "error", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
+
+const struct field images_restored_fields[] = {
+	FIELD(1, images_restored, lost, "lost", 0),
+	FIELD(2, images_restored, restored, "restored", 0),
+	FIELD_END,
+};

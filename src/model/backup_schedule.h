@@ -24,6 +24,14 @@
 /* Given ACCOUNT/VOLUME/CREATED/SNAPSHOT, the agent stores that volume of the backup as that
  * snapshot. It then prints BACKUP_CHECK_FOUND and the backup's time in ns. */
 #define BACKUP_AGENT_FETCH "fetch"
+/* Given ACCOUNT/ID,... it loads those images, and prints BACKUP_CHECK_FOUND and their number. */
+#define BACKUP_AGENT_IMAGES "images"
+
+/* The answer to POST /triton/v1/backup/schedule/images. */
+struct images_restored {
+	int64_t lost, restored;
+};
+extern const struct field images_restored_fields[];
 
 /* The content of the secret, as JSON. */
 struct backup_access {

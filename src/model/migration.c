@@ -124,6 +124,7 @@ const struct field volume_home_fields[] = {
 	FIELD(85, volume_home, at_risk, "at_risk", FIELD_OMIT_EMPTY),
 	FIELD(86, volume_home, newest_copy, "newest_copy", FIELD_OMIT_EMPTY),
 	FIELD(87, volume_home, newest_copy_time, "newest_copy_time", FIELD_OMIT_EMPTY),
+	FIELD(95, volume_home, stays, "stays", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

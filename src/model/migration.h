@@ -106,6 +106,7 @@ struct volume_home {
 	struct str standby_snapshot;
 	struct str problem; /* while its home is down: cause and remedy */
 	bool no_content;    /* since the data center was restored */
+	bool stays;         /* it is a global service's own on that node, and no drain moves it */
 	/* What the loss of its node would cost, for people; and the copy that would be left. */
 	struct str at_risk, newest_copy;
 	struct field_time newest_copy_time;

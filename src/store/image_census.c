@@ -134,11 +134,14 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 
 int64_t image_census_short(const struct image_census *c)
 {
+	size_t possible = 0;
 	int64_t count = 0;
 
 	if (!c->tracked || c->nodes.n < COPIES)
 		return 0;
+	for (size_t i = 0; i < c->nodes.n && possible < COPIES; i++)
+		possible += !str_is(c->nodes.v[i].availability, "drain");
 	for (size_t i = 0; i < c->images.n; i++)
-		count += c->images.v[i].wanted && c->images.v[i].copies < COPIES;
+		count += c->images.v[i].wanted && c->images.v[i].copies < possible;
 	return count;
 }

@@ -17,6 +17,7 @@ const char storage_usage[] =
 	"usage: triton storage status               health, settings, and what each node holds\n"
 	"       triton storage check [PATH] [--all] list unreadable objects; fails if there are "
 	"any\n"
+	"       triton storage prune                delete the snapshots and logs that are lost\n"
 	"       triton storage scrub                verify every copy now, in buckets too\n"
 	"       triton storage adopt DIR            take in the objects of an old data directory\n"
 	"       triton storage price PRICE [--from DAY]    per GiB and hour, for each copy\n"
@@ -214,6 +215,21 @@ static int storage_check(struct admin *c, char **word, struct err *e)
 	return all.n ? err_set(e, EIO, "objects affected: %zu", all.n) : 0;
 }
 
+static int storage_prune(struct admin *c, char **word, struct err *e)
+{
+	LIST_OF(struct storage_problem) all = { 0 };
+
+	(void)word;
+	c->http.stall_ms = -1;
+	if (admin_do(c, "POST", STR("/triton/v1/storage/prune"), e) ||
+	    json_decode_list(&c->arena, c->answer, storage_problem_fields, sizeof *all.v, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n && !c->json; i++)
+		admin_puts(table_clean(&c->arena, all.v[i].path));
+	admin_report(c, "Lost snapshots and logs deleted: %zu.", all.n);
+	return 0;
+}
+
 static int storage_price(struct admin *c, char **word, struct err *e)
 {
 	struct price_text p = {
@@ -234,6 +250,7 @@ int tool_storage(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "status", 0, storage_status, 0 },
+		{ "prune", 0, storage_prune, 0 },
 		{ "check", 0, storage_check, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALL },
 		{ "scrub", 0, storage_scrub, 0 },
 		{ "adopt", 1, storage_adopt, 0 },

@@ -1,5 +1,5 @@
 /* Only the job of the backup schedule has the key and can reach the destination. So one more
- * container of that job fetches a volume (tool/backup/agent.c). */
+ * container of that job fetches a volume or images (tool/backup/agent.c). */
 #include "api/transfer/restores.h"
 
 #include "api/handler.h"
@@ -8,10 +8,13 @@
 #include "model/author.h"
 #include "model/backup_schedule.h"
 #include "os/fd.h"
+#include "store/image_census.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
-#define FETCH_S (24 * 3600)
+#define FETCH_S        (24 * 3600)
+#define IMAGES_AT_ONCE 100
 
 enum { ARG_AGENT, ARG_ACTION, ARG_DEST, ARG_OBJECT, ARGS };
 
@@ -54,7 +57,8 @@ int backup_agent_run(struct req *r, struct container *c, int timeout_s, struct s
 	return 0;
 }
 
-static int fetch(struct req *r, struct str object, int64_t *taken_ns, struct err *e)
+static int fetch(struct req *r, const char *action, struct str object, int64_t *number,
+                 struct err *e)
 {
 	struct container_create create = { 0 };
 	struct container c = { 0 };
@@ -63,7 +67,7 @@ static int fetch(struct req *r, struct str object, int64_t *taken_ns, struct err
 
 	if (template_read(r, &create.c, e))
 		return -1;
-	create.c.args.v[ARG_ACTION] = STR(BACKUP_AGENT_FETCH);
+	create.c.args.v[ARG_ACTION] = str_of(action);
 	create.c.args.v[ARG_OBJECT] = object;
 	create.c.author = STR(AUTHOR_ACCOUNT);
 	create.c.config.hostname = STR_NONE;
@@ -75,7 +79,7 @@ static int fetch(struct req *r, struct str object, int64_t *taken_ns, struct err
 	rc = backup_agent_run(r, &c, FETCH_S, &said, e);
 	remove_and_wait(r, &c, true, true, &(struct err){ 0 });
 	if (!rc && (!str_starts(said, STR(BACKUP_CHECK_FOUND)) ||
-	            !str_to_i64(str_drop(said, strlen(BACKUP_CHECK_FOUND)), taken_ns)))
+	            !str_to_i64(str_drop(said, strlen(BACKUP_CHECK_FOUND)), number)))
 		return err_set(e, EINVAL, "%.*s", STR_ARG(said));
 	return rc;
 }
@@ -89,11 +93,48 @@ int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e)
 
 	if (api_volume_find(r, restore->volume, &v, e))
 		return -1;
-	rc = fetch(&job,
+	rc = fetch(&job, BACKUP_AGENT_FETCH,
 	           arena_printf(&job.arena, "%.*s/%.*s/%lld/%.*s", STR_ARG(v.account),
 	                        STR_ARG(v.name), (long long)v.created.ns,
 	                        STR_ARG(restore->snapshot)),
 	           &restore->taken.ns, e);
 	arena_release(&job.arena);
 	return rc ? err_wrap(e, "fetch it from the backup") : 0;
+}
+
+static int lost_images_read(struct req *r, struct strs *out, struct err *e)
+{
+	struct image_census census;
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || image_census_take(&t, &r->arena, &census, e))
+		return -1;
+	for (size_t i = 0; i < census.images.n; i++) {
+		const struct census_image *image = &census.images.v[i];
+
+		if (image->wanted && !image->copies)
+			strs_add(&r->arena, out,
+			         arena_printf(&r->arena, "%.*s/%.*s", STR_ARG(image->account),
+			                      STR_ARG(image->id)));
+	}
+	return 0;
+}
+
+int backup_fetch_images(struct req *r, struct images_restored *out, struct err *e)
+{
+	struct principal own = { .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
+	struct req job = { .listener = r->listener, .principal = &own };
+	struct strs lost = { 0 };
+	int rc = lost_images_read(r, &lost, e);
+
+	*out = (struct images_restored){ .lost = (int64_t)lost.n };
+	for (size_t i = 0; !rc && i < lost.n; i += IMAGES_AT_ONCE) {
+		struct strs some = { lost.v + i, MIN(lost.n - i, IMAGES_AT_ONCE) };
+		int64_t count = 0;
+
+		rc = fetch(&job, BACKUP_AGENT_IMAGES, strs_join(&job.arena, &some, ','), &count, e);
+		out->restored += count;
+	}
+	arena_release(&job.arena);
+	return rc ? err_wrap(e, "fetch %zu lost images from the scheduled backup", lost.n) : 0;
 }

@@ -30,6 +30,9 @@ int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot 
 /* backup_fetch.c: stores the volume's files from the scheduled backup as the restore's snapshot,
  * and sets `taken` to that backup's time. */
 int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e);
+/* Loads from there the images that no active node has. */
+struct images_restored;
+int backup_fetch_images(struct req *r, struct images_restored *out, struct err *e);
 /* Starts a container of the backup's job, which has a terminal, and returns the line it prints. */
 int backup_agent_run(struct req *r, struct container *c, int timeout_s, struct str *said,
                      struct err *e);

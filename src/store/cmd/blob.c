@@ -347,6 +347,12 @@ int blobs_check_removal(struct command_env *c, const struct node *n, struct err 
 	}
 	if (groups.rc || !only)
 		return groups.rc;
+	if (str_is(n->state, "lost"))
+		return err_set(
+			e, EBUSY,
+			"node %.*s has the only copy of %lld objects, which `triton storage check` "
+			"lists; bring it back, or give them up with --force",
+			STR_ARG(n->name), (long long)only);
 	return err_set(e, EBUSY,
 	               "node %.*s has the only copy of %lld objects; drain it and wait for `triton "
 	               "storage status`, or give them up with --force (`triton storage check` then "

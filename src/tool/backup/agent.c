@@ -112,6 +112,24 @@ static int fetch(struct admin *c, const char *dest, struct str wanted)
 	return 0;
 }
 
+/* Prints one line, and nothing else. */
+static int fetch_images(struct admin *c, const char *dest, struct str wanted)
+{
+	struct backup_totals totals = { 0 };
+	struct err e = { 0 };
+	struct restic repo;
+
+	if (!freopen("/dev/null", "w", stderr))
+		return 2;
+	if (repository_open(c, dest, &repo, &e) ||
+	    backup_load_images(c, &repo, wanted, &totals, &e)) {
+		puts(e.msg);
+		return 1;
+	}
+	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)(totals.images - totals.problems));
+	return 0;
+}
+
 /* Half-restored data must not push good backups out, nor must a restore that is only a test. And a
  * repository that has gone, as with a disk that is not mounted, is a failure, and not a reason to
  * begin another. */
@@ -151,5 +169,7 @@ int backup_agent_main(int argc, char **argv)
 		return save(&c);
 	if (strcmp(argv[1], BACKUP_AGENT_FETCH) == 0)
 		return fetch(&c.admin, c.dest, str_of(argv[3]));
+	if (strcmp(argv[1], BACKUP_AGENT_IMAGES) == 0)
+		return fetch_images(&c.admin, c.dest, str_of(argv[3]));
 	return check(&c.admin, c.dest, strcmp(argv[1], "create") == 0);
 }

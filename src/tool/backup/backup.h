@@ -31,7 +31,7 @@
 
 struct backup_command { /* of `triton backup` and `triton restore` */
 	struct admin admin;
-	bool off;
+	bool off, now, images;
 	const char *dest, *key, *keep, *every, *name, *data_dir;
 	const char *volume, *objects, *to;
 	bool full, volumes;
@@ -49,6 +49,7 @@ int backup_data_command(struct backup_command *c, int words, char **word);
 int restore_data_command(struct backup_command *c, int words, char **word);
 int backup_schedule_command(struct backup_command *c, int words, char **word); /* schedule.c */
 int backup_agent_main(int argc, char **argv);                                  /* agent.c */
+int backup_describe_main(int argc, char **argv);                               /* describe.c */
 bool backup_is_dest(const char *word);
 void backup_status_print(struct arena *a, const struct backup_status *s);
 
@@ -72,6 +73,9 @@ int backup_verify(struct restic *repo, struct str name, struct backup_totals *ou
 int backup_load_state(struct restic *repo, struct str name, const char *data_dir, struct err *e);
 int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals *out,
                      struct err *e);
+/* Those of the latest good backup that `wanted` lists, as ACCOUNT/ID,... */
+int backup_load_images(struct admin *c, struct restic *repo, struct str wanted,
+                       struct backup_totals *out, struct err *e);
 int backup_pick_volume(struct backup_command *q, struct restic *repo, struct backup_totals *out,
                        struct err *e);
 /* Stores the files of that very volume, from the latest good backup, as the snapshot VOLUME@NAME.

@@ -70,6 +70,8 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 			                              .is_disk = true,
 			                              .running = c.want == WANT_RUNNING },
 			         c.name);
+	} else if (str_starts(key, STR(KEY_NODE "/"))) {
+		strs_add(keep, &out->nodes, arena_str(keep, str_drop(key, strlen(KEY_NODE "/"))));
 	} else if (str_is(key, KEY_CLUSTER)) {
 		return rec_decode(keep, arena_str(keep, val), cluster_fields, &out->cluster, e);
 	}

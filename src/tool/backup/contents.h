@@ -22,6 +22,7 @@ struct state_tree {
 struct contents {
 	struct arena *a;
 	struct cluster cluster;
+	struct strs nodes; /* their ids */
 	LIST_OF(struct state_tree) trees;
 	LIST_OF(struct saved_image) images;
 };

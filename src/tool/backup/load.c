@@ -332,6 +332,27 @@ int backup_load_state(struct restic *repo, struct str name, const char *data_dir
 	return 0;
 }
 
+int backup_load_images(struct admin *c, struct restic *repo, struct str wanted,
+                       struct backup_totals *out, struct err *e)
+{
+	auto_loader l = { .c = c, .from = inventory_of(repo, out, "Restoring") };
+	struct str list = arena_printf(&l.from.a, ",%.*s,", STR_ARG(wanted));
+	size_t kept = 0;
+
+	if (read_head(&l, STR_NONE, e) < 0)
+		return -1;
+	for (size_t i = 0; i < l.contents.images.n; i++) {
+		const struct saved_image *image = &l.contents.images.v[i];
+		struct str entry =
+			arena_printf(&l.from.a, ",%.*s/%s,", STR_ARG(image->account), image->id.p);
+
+		if (str_contains(list, entry.p))
+			l.contents.images.v[kept++] = *image;
+	}
+	l.contents.images.n = kept;
+	return load_images(&l, e);
+}
+
 int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals *out, struct err *e)
 {
 	auto_loader l = { .c = c, .from = inventory_of(repo, out, "Restoring") };

@@ -5,6 +5,7 @@
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "model/bucket.h"
 #include "model/messages.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"
@@ -269,6 +270,36 @@ static int add_blob(struct saver *s, struct str id, int64_t size, struct str sho
 	return 0;
 }
 
+/* Whether all its copies were on nodes that have been removed, which took --force. */
+static bool is_given_up(const struct saver *s, const struct blob_copies *copies)
+{
+	for (size_t i = 0; i < copies->holders.n; i++)
+		if (holder_is_bucket(copies->holders.v[i]) ||
+		    strs_has(&s->contents.nodes, copies->holders.v[i]))
+			return false;
+	return copies->holders.n > 0;
+}
+
+/* No backup could ever have those, unless the last one does. */
+static int skip_given_up(void *ctx, struct str key, struct str val, struct err *e)
+{
+	struct str id = str_drop(key, strlen(KEY_BLOB "/"));
+	struct saver *s = ctx;
+	auto_arena a = ARENA_INIT;
+	struct blob blob = { 0 };
+
+	if (!str_starts(key, STR(KEY_BLOB "/")))
+		return 0;
+	if (rec_decode(&a, val, blob_fields, &blob, e))
+		return -1;
+	if (!blob.parts.n && is_given_up(s, &blob.copies)) {
+		s->next.totals->objects +=
+			inventory_reuse(&s->next, &s->previous, blob_piece(&a, id));
+		map_count_set(&s->blobs, id, BLOB_DONE);
+	}
+	return 0;
+}
+
 /* Ordinary blobs go in the order of their names, not of their random ids: what is restored or
  * deleted together then lies together. */
 static int add_blobs_of(void *ctx, struct str key, struct str val, struct err *e)
@@ -310,7 +341,8 @@ static int add_blobs(struct saver *s, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct strs rest = { 0 };
 
-	if (backup_scan(s->next.state.path, add_blobs_of, s, e))
+	if (backup_scan(s->next.state.path, skip_given_up, s, e) ||
+	    backup_scan(s->next.state.path, add_blobs_of, s, e))
 		return -1;
 	for (struct map_entry it = { 0 }; map_next_entry(&s->blobs, &it);)
 		if ((size_t)it.val != BLOB_DONE)

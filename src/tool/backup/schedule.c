@@ -77,6 +77,22 @@ static int set(struct backup_command *c, const char *dest, int64_t keep, struct 
 	return system_image_send(&c->admin, "backup", SCHEDULE, backup_schedule_fields, &s, e);
 }
 
+static int images_restore(struct admin *c, struct err *e)
+{
+	struct images_restored done = { 0 };
+
+	c->http.stall_ms = -1;
+	if (admin_ask(c, "POST", STR(SCHEDULE "/images"), images_restored_fields, &done, e))
+		return -1;
+	admin_report(c, "Images restored: %lld.", (long long)done.restored);
+	if (done.restored < done.lost)
+		return err_set(
+			e, ENODATA,
+			"%lld lost images are not in the last backup; build or pull them again",
+			(long long)(done.lost - done.restored));
+	return 0;
+}
+
 /* Returns what is wrong with the command line, or NULL. */
 static const char *misuse(const struct backup_command *c, int words, int64_t *keep)
 {
@@ -84,6 +100,8 @@ static const char *misuse(const struct backup_command *c, int words, int64_t *ke
 		return "schedule takes DEST, and of the flags --key, --every and --keep";
 	if (words ? c->off : c->key || c->every || c->keep)
 		return "give either DEST with its flags, or --off";
+	if (words + c->off + c->now + c->images > 1)
+		return "give only one of DEST, --off, --now and --restore-images";
 	if (words && !c->key)
 		return "--key FILE is missing";
 	if (c->keep && (!str_to_i64(str_of(c->keep), keep) || *keep < 1))
@@ -101,12 +119,23 @@ int backup_schedule_command(struct backup_command *c, int words, char **word)
 
 	if (wrong)
 		return usage_error("backup", wrong);
-	rc = words ? set(c, word[0], keep, &e)
-	           : admin_do(&c->admin, c->off ? "DELETE" : "GET", STR(SCHEDULE), &e);
+	if (c->images)
+		return admin_finish(&c->admin, "backup", images_restore(&c->admin, &e), &e);
+	if (words)
+		rc = set(c, word[0], keep, &e);
+	else if (c->now)
+		rc = admin_do(&c->admin, "POST", STR(SCHEDULE "/run"), &e);
+	else
+		rc = admin_do(&c->admin, c->off ? "DELETE" : "GET", STR(SCHEDULE), &e);
 	rc = rc ?: admin_decode(&c->admin, backup_schedule_fields, &now, &e);
 	if (!rc && c->admin.json)
 		admin_puts(c->admin.answer);
 	else if (!rc)
 		print(&c->admin.arena, &now);
+	if (!rc && words && !c->admin.json)
+		fputs("Keep a copy of the key away from this machine and the servers: nothing can "
+		      "be "
+		      "restored without it.\n",
+		      stderr);
 	return admin_finish(&c->admin, "backup", rc, &e);
 }

@@ -1,0 +1,99 @@
+/* `triton backup-describe DEST KEY`, for `triton install --restore`: the latest good backup, as
+ * JSON. It reads only the backup's head. */
+#include "tool/backup/backup.h"
+
+#include "base/find.h"
+#include "codec/rec.h"
+#include "model/backup_summary.h"
+#include "model/door.h"
+#include "model/encryption.h"
+#include "model/keys.h"
+#include "store/backup.h"
+#include "tool/backup/contents.h"
+#include "tool/backup/inventory.h"
+
+#include <signal.h>
+
+struct reading {
+	struct arena *a;
+	struct backup_summary out;
+	struct backup_status status;
+	struct door door;
+};
+
+static int record_note(void *ctx, struct str key, struct str val, struct err *e)
+{
+	struct reading *r = ctx;
+	struct node n = { 0 };
+
+	if (str_is(key, KEY_DOOR))
+		return rec_decode(r->a, arena_str(r->a, val), door_fields, &r->door, e);
+	if (str_is(key, KEY_BACKUP))
+		return rec_decode(r->a, arena_str(r->a, val), backup_status_fields, &r->status, e);
+	if (!str_starts(key, STR(KEY_NODE "/")))
+		return 0;
+	if (rec_decode(r->a, arena_str(r->a, val), node_fields, &n, e))
+		return -1;
+	ARENA_APPEND(r->a, &r->out.nodes, n);
+	return 0;
+}
+
+static void sizes_note(struct reading *r, const struct inventory *from, const struct contents *all)
+{
+	struct pieces pieces = inventory_pieces(from, r->a, STR(""));
+
+	for (const struct state_tree *t = all->trees.v; t < all->trees.v + all->trees.n; t++) {
+		const struct saved_tree *saved = inventory_tree(from, t->name);
+		struct str name = arena_printf(r->a, "%s %s", t->kind, t->shown.p);
+
+		if (saved)
+			ARENA_APPEND(r->a, &r->out.trees,
+			             (struct backup_tree){ name, saved->size });
+	}
+	for (size_t i = 0; i < pieces.n; i++)
+		if (!str_starts(pieces.v[i].name, STR("packs/")))
+			r->out.other_bytes += pieces.v[i].size;
+}
+
+static int describe(struct restic *repo, struct err *e)
+{
+	struct backup_totals totals = { 0 };
+	auto_inventory from = inventory_of(repo, &totals, "Reading");
+	struct reading r = { .a = &from.a };
+	const struct stored_backup *newest;
+	const struct backup_run *run;
+	struct contents contents;
+	struct backup_head head;
+
+	if (inventory_choose(&from, STR_NONE, e) || inventory_open(&from, true, e) ||
+	    backup_check(from.state.path, r.a, &head, &(int64_t){ 0 }, e) ||
+	    contents_read(from.state.path, r.a, &contents, e) ||
+	    backup_scan(from.state.path, record_note, &r, e) || inventory_read_index(&from, e))
+		return -1;
+	newest = &from.stored.backups.v[from.stored.backups.n - 1];
+	run = FIND_BY(&r.status.runs, name, totals.name);
+	r.out.name = totals.name;
+	r.out.newer = newest->complete ? STR_NONE : newest->name;
+	r.out.began = run ? run->started : head.made;
+	r.out.datacenter = head.datacenter;
+	r.out.ca_pem = head.ca_cert;
+	r.out.encryption = encryption_state(&contents.cluster);
+	r.out.has_door = r.door.enabled;
+	sizes_note(&r, &from, &contents);
+	admin_print_json(backup_summary_fields, &r.out);
+	return 0;
+}
+
+int backup_describe_main(int argc, char **argv)
+{
+	struct admin c = ADMIN_INIT;
+	struct err e = { 0 };
+	struct restic repo;
+	int rc;
+
+	if (argc != 3)
+		return 2;
+	signal(SIGPIPE, SIG_IGN);
+	rc = restic_init(&repo, &c.arena, argv[1], argv[2], &e) ?: describe(&repo, &e);
+	return admin_finish(&c, "restore", rc, &e);
+}
