@@ -5,6 +5,7 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
+#include "base/find.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/backup.h"
@@ -129,16 +130,27 @@ static bool holds_up_update(const struct service *s, const struct task *failed)
 	return rolling && failed->attempt && failed->serial >= s->status.first_serial;
 }
 
+/* A power cut ends a task with this status, which the node reports when it has started again. */
+static bool ended_with_its_machine(const struct problem_search *q, const struct task *t)
+{
+	struct node n = { 0 };
+
+	return t->exit_code == 255 && t->started.ns &&
+	       view_get(q->t, q->a, key_make(q->a, KEY_NODE, t->node), node_fields, &n, NULL) ==
+	               1 &&
+	       t->started.ns < n.seen.ns;
+}
+
 /* A task that crashes again and again may well be running at this moment. */
-static bool is_crash_loop(const struct service *s, const struct tasks *all,
-                          const struct task *failed, int64_t now_ns)
+static bool is_crash_loop(const struct problem_search *q, const struct service *s,
+                          const struct tasks *all, const struct task *failed)
 {
 	int failures = 0;
 
 	for (const struct task *t = all->v; t < all->v + all->n; t++)
-		failures += t->state == TASK_FAILED && now_ns - t->changed.ns < LOOP_NS &&
+		failures += t->state == TASK_FAILED && q->now_ns - t->changed.ns < LOOP_NS &&
 		            t->slot == failed->slot && (t->slot || str_eq(t->node, failed->node)) &&
-		            str_eq(t->template, s->spec.template);
+		            str_eq(t->template, s->spec.template) && !ended_with_its_machine(q, t);
 	return failures >= LOOP_FAILURES;
 }
 
@@ -284,6 +296,19 @@ static bool route_port_is_closed(const struct problem_search *q, const struct se
 	return waited;
 }
 
+/* Without a quorum the state still has them running, so only the nodes' silence tells. */
+static int64_t silent_tasks(const struct problem_search *q, const struct tasks *all)
+{
+	int64_t count = 0;
+
+	for (const struct task *t = all->v; q->stale && q->dc && t < all->v + all->n; t++) {
+		const struct node_status *n = FIND_BY(&q->dc->nodes, id, t->node);
+
+		count += t->state == TASK_RUNNING && n && str_is(n->state, "unreachable");
+	}
+	return count;
+}
+
 int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
 {
 	const struct service *s = record;
@@ -303,12 +328,17 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	f = failures_read(q, s, &all);
 	n = service_count(q->t, s, &all);
 	n.desired += f.given_up;
+	if (!is_job && silent_tasks(q, &all)) {
+		n.running = MAX(n.running - silent_tasks(q, &all), 0);
+		cause = STR(
+			"the rest are on nodes that do not answer, and none is replaced without a "
+			"quorum; bring those nodes back");
+	}
 	is_short = !is_job && n.running < n.desired;
 	if (!cause.n && paused)
 		cause = arena_printf(a, "%.*s; deploy a version that works",
 		                     STR_ARG(s->status.message));
-	if (!cause.n && !is_job && n.desired && f.newest &&
-	    is_crash_loop(s, &all, f.newest, q->now_ns))
+	if (!cause.n && !is_job && n.desired && f.newest && is_crash_loop(q, s, &all, f.newest))
 		cause = failure_cause(a, s, "it is in a crash loop: ", f.newest);
 	if (!cause.n && !is_job && f.unmended && (is_short || holds_up_update(s, f.unmended)))
 		cause = failure_cause(a, s, "", f.unmended);

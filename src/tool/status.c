@@ -3,6 +3,7 @@
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
+#include "tool/profile.h"
 #include "tool/table.h"
 #include "tool/verbs.h"
 
@@ -10,6 +11,7 @@
 #include "codec/json.h"
 #include "ipc/rundir.h"
 #include "model/admin.h"
+#include "model/remedy.h"
 #include "store/restored.h"
 
 #include <errno.h>
@@ -101,10 +103,15 @@ static void raid_print(const struct node_statuses *nodes)
 		printf("Disks        RAID complete on %zu of %zu nodes\n", well, nodes->n);
 }
 
-static void problems_print(struct arena *a, const struct problems *all)
+/* With several profiles, a remedy must say whose it is. */
+static void problems_print(struct admin *c, const struct problems *all)
 {
+	struct arena *a = &c->arena;
+	struct str as = str_of(c->as && profile_list(a).n > 1 ? c->as : NULL);
+
 	for (const struct problem *p = all->v; p < all->v + all->n; p++)
-		admin_puts(table_clean(a, arena_printf(a, "%-12.*s %s: %.*s", STR_ARG(p->severity), problem_subject(a, p).p, STR_ARG(p->text))));
+		admin_puts(table_clean(a, arena_printf(a, "%-12.*s %s: %.*s", STR_ARG(p->severity), problem_subject(a, p).p,
+						       STR_ARG(remedy_add_flag(a, p->text, "triton ", "--as", as)))));
 }
 
 static void status_print(struct admin *c, const struct status *s)
@@ -114,7 +121,8 @@ static void status_print(struct admin *c, const struct status *s)
 	else if (!s->quorum)
 		printf("NO QUORUM: this node has no contact with a majority of the voters, so it accepts no changes.\n"
 		       "No snapshots are taken either, so do not reboot a node that has volumes which fail over.\n"
-		       "Bring the other nodes back. If they are gone for good, see `triton help recover`.\n\n");
+		       "Bring the other nodes back. If they are gone for good, run `triton install --remove NODE,NODE USER@HOST...`\n"
+		       "with the servers that are left, or see `triton help recover`.\n\n");
 	printf("Data center  %.*s, up %.*s\n", STR_ARG(s->datacenter), STR_ARG(table_span(&c->arena, s->uptime_s)));
 	if (s->docker.n)
 		printf("Docker API   tcp://%.*s\n", STR_ARG(s->docker));
@@ -141,7 +149,7 @@ static void status_print(struct admin *c, const struct status *s)
 	raid_print(&s->nodes);
 	if (s->storage.objects)
 		storage_health_print(&c->arena, &s->storage);
-	backup_status_print(&c->arena, &(struct backup_status){ .last_good = s->backup.last_good, .runs = s->backup.runs }); /* its errors are problems */
+	backup_status_print(&c->arena, &(struct backup_status){ .last_good = s->backup.last_good, .runs = s->quorum ? s->backup.runs : (struct backup_runs){ 0 } }); /* its errors are problems */
 	if (s->rotating)
 		printf("CA           a rotation is unfinished; `triton datacenter rotate` goes on with it\n");
 	if (s->problem.n)
@@ -153,7 +161,7 @@ static void status_print(struct admin *c, const struct status *s)
 		       s->backup.restoring.n ? "`triton restore --data` brings back what the backup has" : "their files were not in the backup");
 	if (s->problems.n)
 		putchar('\n');
-	problems_print(&c->arena, &s->problems);
+	problems_print(c, &s->problems);
 	putchar('\n');
 	nodes_print(c, s);
 	putchar('\n');
@@ -186,7 +194,7 @@ static bool account_show(struct admin *c, struct err *e)
 		return true;
 	}
 	printf("Data center  %.*s\nAccount      %.*s\n\n", STR_ARG(table_clean(&c->arena, own.datacenter)), STR_ARG(table_clean(&c->arena, own.account)));
-	problems_print(&c->arena, &own.problems);
+	problems_print(c, &own.problems);
 	if (!own.problems.n)
 		puts("No problems.");
 	return true;

@@ -54,7 +54,7 @@ test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
 	is "$(server 2 ufw status | grep -c '2376\|tr+')" 0
 
 	server_off 3 && rm -r "$C/server3" && servers_create 3 # its provider installs it anew
-	refused "run \`triton node remove n3\` first" triton_install --yes $N1 $N2 $N3
+	refused "replace the node with --remove n3" triton_install --yes $N1 $N2 $N3
 	until_ok 60 server 1 triton node remove n3
 	has "$(triton_install --yes $N1 $N2 $N3)" "join as a manager"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"

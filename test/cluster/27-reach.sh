@@ -90,7 +90,7 @@ test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 	link_down 3
 	until_ok 20 says '^n1 n[12] n2$' nodes_of web
 	says "^n3 Pending.*$remedy" tasks db
-	says "db of account ann: 0 of 1 tasks run: $remedy" operator status
+	says "db of account ann: 0 of 1 tasks run: ${remedy%?} --account ann" operator status
 	says "$remedy" laptop volume list
 	says "ann/pgdata would be restored from its last snapshot" operator node remove n3 --dry-run
 	service late --mount src=queue,dst=/d # it has no container, and yet its volume fails over

@@ -172,8 +172,12 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 
 	(void)e;
 	if (b->restoring.n) {
+		p.level = PROBLEM_CRITICAL;
 		p.wait = WAIT_LONG;
-		problem_reportf(s, p, "its data is not restored yet: run `triton restore --data`");
+		problem_reportf(
+			s, p,
+			"its data is not restored yet: run `triton restore --data`, or repeat "
+			"`triton install --restore`");
 	} else if (b->inherited && backup_job(s)) {
 		p.wait = WAIT_LONG;
 		problem_reportf(s, p, BACKUP_PAUSED);
@@ -183,6 +187,10 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 		                "the last one failed: %.*s; to take another, repeat `triton backup "
 		                "%s`",
 		                STR_ARG(b->error), backup_job(s) ? "schedule DEST" : "--data DEST");
+	} else if (b->unfinished && backup_hold_ns(b, s->now_ns) == INT64_MAX) {
+		problem_reportf(s, p,
+		                "the last one was broken off; take another with `triton backup %s`",
+		                backup_job(s) ? "schedule --now" : "--data DEST");
 	} else if (b->last_good.ns && s->now_ns - b->last_good.ns > BACKUP_OLD_NS &&
 	           !next_backup_is_awaited(s)) {
 		problem_reportf(s, p,
@@ -205,8 +213,9 @@ int find_object_problems(struct problem_search *s, struct err *e)
 		problem_reportf(
 			s, p,
 			"%lld short of copies, %lld unavailable, %lld lost; repair needs nodes "
-			"that are up and have room (`triton storage check --all`)",
-			(long long)h->degraded, (long long)h->unavailable, (long long)h->lost);
+			"that are up and have room (`triton storage check --all`)%s",
+			(long long)h->degraded, (long long)h->unavailable, (long long)h->lost,
+			h->lost ? "; `triton storage prune` gives up lost snapshots and logs" : "");
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "model/alert.h"
 #include "model/drbd_volume.h"
+#include "model/remedy.h"
 #include "model/service.h"
 #include "model/volume_snapshot.h"
 #include "store/view_records.h"
@@ -34,6 +35,8 @@ static const struct problem_type {
 	{ "connectivity", .find = find_unreachable_nodes, .for_accounts = true },
 	{ "clock", .check_node = check_node_clock },
 	{ "encryption", .find = find_encryption_problems },
+	{ "links", .find = find_exposed_links },
+	{ "voters", .find = find_missing_voters },
 	{ "door", .find = find_closed_doors },
 	{ "ca", .find = find_expiring_ca },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
@@ -76,11 +79,26 @@ static bool has_room(const struct problem_search *s, struct str account)
 	return s->kept < PROBLEMS_MAX && own < PROBLEMS_SHARE;
 }
 
+/* Their usual remedies would give up what the restore is about to bring back. */
+static bool needs_data(const struct problem *p)
+{
+	return str_is(p->kind, "service") || str_is(p->kind, "container") ||
+	       str_is(p->kind, "volume") || str_is(p->kind, "objects") || str_is(p->kind, "images");
+}
+
 void problem_report(struct problem_search *s, struct problem p)
 {
 	if ((s->account.n && !str_eq(s->account, p.account)) || problem_is_of_paused_backups(s, &p))
 		return;
+	if (s->restoring && needs_data(&p)) {
+		p.text = STR("it waits for the data of the backup, which `triton restore --data` "
+		             "brings back");
+		p.level = PROBLEM_NOTICE;
+	}
 	if (has_room(s, p.account)) {
+		if (!s->account.n)
+			p.text = remedy_add_flag(s->lasting, p.text, "triton volume ", "--account",
+			                         p.account);
 		append(s, p);
 		s->kept++;
 	} else {
@@ -198,10 +216,14 @@ static int search(struct req *r, const struct status *dc, struct problems *out, 
 		                    .dc = dc,
 		                    .api = api_of(r),
 		                    .listener = r->listener,
+		                    .stale = who(r)->stale,
 		                    .lasting = &r->arena };
+	struct backup_status backup = { 0 };
 
-	if (api_view(r, &t, e))
+	if (api_view(r, &t, e) ||
+	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &backup, e) < 0)
 		return -1;
+	s.restoring = backup.restoring.n;
 	for (const struct problem_type *type = types; type->name; type++)
 		if ((dc || type->check_record || type->for_accounts) &&
 		    search_type_or_recall(&s, type, e))

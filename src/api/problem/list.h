@@ -24,7 +24,9 @@ struct problem_search {
 	const struct api *api;
 	struct listener *listener; /* the reader's, to ask in the name of an object's owner */
 	int64_t work; /* a finder whose cost grows with the data center adds the records it reads */
+	bool stale;   /* there is no quorum, so no node is declared lost */
 	/* private */
+	bool restoring; /* the data of a backup is not back yet */
 	struct arena *lasting;
 	struct problems found;
 	size_t kept, left_out; /* of the current type */
@@ -63,7 +65,7 @@ record_check check_kept_logs;
 /* nodes.c */
 node_check check_node_down, check_node_disk, check_node_raid, check_node_filesystem,
 	check_node_host, check_node_clock;
-problem_finder find_encryption_problems;
+problem_finder find_encryption_problems, find_exposed_links, find_missing_voters;
 /* connectivity.c */
 problem_finder find_unreachable_nodes;
 /* data.c */

@@ -2,6 +2,8 @@
 #include "api/problem/list.h"
 
 #include "model/check.h"
+#include "model/node_address.h"
+#include "model/node_kind.h"
 #include "model/system.h"
 #include "model/tidy.h"
 
@@ -116,5 +118,54 @@ int find_encryption_problems(struct problem_search *s, struct err *e)
 	for (const struct pair *p = all->v; p < all->v + all->n; p++)
 		problem_report(
 			s, (struct problem){ .kind = STR("node"), .name = p->key, .text = p->val });
+	return 0;
+}
+
+/* A second manager does not vote, so nothing is gained below three nodes. */
+int find_missing_voters(struct problem_search *s, struct err *e)
+{
+	const struct node_statuses *all = &s->dc->nodes;
+	struct str remedy = STR("");
+	size_t managers = 0;
+
+	(void)e;
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++)
+		managers += n->server && !str_is(n->role, "worker");
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++) {
+		if (managers >= MANAGERS_ADVISED || !str_is(n->role, "worker") ||
+		    !str_is(n->state, "up"))
+			continue;
+		remedy = arena_printf(s->a, "%s%s`triton node promote %.*s`", remedy.p,
+		                      remedy.n ? " and " : "", STR_ARG(n->name));
+		managers++;
+	}
+	if (remedy.n && managers >= MANAGERS_ADVISED)
+		problem_reportf(s, (struct problem){ .kind = STR("voters"), .wait = WAIT_LONG },
+		                "only one node votes, so its loss stops all changes; run %s",
+		                remedy.p);
+	return 0;
+}
+
+int find_exposed_links(struct problem_search *s, struct err *e)
+{
+	const struct node *exposed = NULL;
+	struct nodes all = { 0 };
+	size_t members = 0;
+
+	if (!str_is(s->dc->encryption, "off"))
+		return 0;
+	if (view_nodes(s->t, s->a, &all, e))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++) {
+		members += n->server != 0;
+		if (n->server && address_is_public_ipv4(node_ip(n)))
+			exposed = n;
+	}
+	if (exposed && members > 1)
+		problem_reportf(
+			s, (struct problem){ .kind = STR("links"), .wait = WAIT_LONG },
+			"containers' traffic reaches node %.*s in clear text, at the public "
+			"address %.*s; run `triton datacenter set encryption on`",
+			STR_ARG(exposed->name), STR_ARG(node_ip(exposed)));
 	return 0;
 }

@@ -5,15 +5,15 @@
 #include "base/ip.h"
 #include "codec/crypto/ca_bundle.h"
 #include "codec/crypto/x509.h"
-#include "http/client.h"
 #include "tool/docker_context.h"
 #include "tool/install/release.h"
+#include "tool/managers.h"
 
 #include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PROFILE_CONNECT_MS 3000
+#define KEY_NOTE "key" /* the fingerprint of one that was added */
 
 static bool runs_quietly(const char *const *argv)
 {
@@ -61,7 +61,7 @@ static const char *key_line(struct install *i, const struct login *l)
 	        .p;
 }
 
-static int account_add(struct install *i, const struct step *step, struct err *e)
+static int key_send(struct install *i, const struct step *step, struct err *e)
 {
 	struct login *l = step->login;
 	bool exists = FIND_BY(&i->dc.accounts, login, str_of(l->name));
@@ -74,14 +74,18 @@ static int account_add(struct install *i, const struct step *step, struct err *e
 		return host_call(i, i->manager, ARGV("with_input", key, "key", "add", l->name, "-"),
 		                 NULL, e);
 	return host_call(i, i->manager,
-	                 ARGV("with_input", key, "account", "add", l->name, "--key", "-",
-	                      l->is_operator ? "--operator" : NULL),
-	                 NULL, e);
+	                 ARGV(l->is_operator ? "operator_add" : "account_add", l->name, key), NULL,
+	                 e);
 }
 
-static int overcommit_allow(struct install *i, const struct step *step, struct err *e)
+static struct str key_fingerprint(struct install *i, const struct login *l)
 {
-	return manager_call(i, NULL, e, "account", "allow", step->login->name, "overcommit");
+	return pubkey_sha256(i->a, l->setup.key.by.pub);
+}
+
+static int account_add(struct install *i, const struct step *step, struct err *e)
+{
+	return key_send(i, step, e) ?: hosts_note(i, KEY_NOTE, key_fingerprint(i, step->login), e);
 }
 
 static int plan_account(struct install *i, struct login *l, struct err *e)
@@ -102,14 +106,19 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 		         l->key);
 	else if (there && (has = key_is_on(i, there->login, l, e)) < 0)
 		return -1;
+	if (!has && key_exists && hosts_have_note(i, KEY_NOTE, key_fingerprint(i, l)))
+		install_fail(i, NULL,
+		             "the key %s was removed from account %s, so it is not added again; %s",
+		             l->setup.key.shown.p, l->name,
+		             l->is_operator ? "give another with -k"
+		                            : "delete its file to get a new one");
 	if (!has)
 		plan_add(i, (struct step){ .run = account_add, .login = l },
-		         there ? "give the %s account %s the key %s"
-		               : "add the %s account %s, with the key %s",
+		         there            ? "give the %s account %s the key %s"
+		         : l->is_operator ? "add the %s account %s, with the key %s"
+		                          : "add the %s account %s, with the key %s, and allow it "
+		                            "to overcommit memory, as Docker does",
 		         kind, l->name, key_exists ? l->setup.key.shown.p : l->key);
-	if (!there && !l->is_operator)
-		plan_add(i, (struct step){ .run = overcommit_allow, .login = l },
-		         "allow %s to overcommit memory, as Docker does", l->name);
 	return 0;
 }
 
@@ -156,40 +165,72 @@ static int profile_make(struct install *i, const struct step *step, struct err *
 	                m->remote.host.p);
 }
 
-static bool answers(struct str host, int64_t port)
+static bool leads_to_leaver(struct install *i, const struct profile *p)
 {
-	struct http_client c = { .host = host,
-		                 .port = (int)port,
-		                 .connect_ms = PROFILE_CONNECT_MS };
-	bool connected = http_client_connect(&c, &(struct err){ 0 }) == 0;
+	struct str host = profile_host(i->a, p);
 
-	http_client_release(&c);
-	return connected;
+	EACH_LEAVER (l, i)
+		if (str_eq(host, l->address) || (l->host && str_eq(host, l->host->remote.host)))
+			return true;
+	return false;
 }
 
-/* docker knows only the profile's one node, which may have been lost or replaced since. */
-static bool profile_must_move(struct install *i, const struct profile *p)
+/* The certificate and its key stay, so this gives nobody access who had lost it. */
+static int profile_mend(struct install *i, const struct step *step, struct err *e)
 {
-	struct str host, digits;
-	int64_t port;
+	struct profile p;
 
-	if (!host_port_cut(str_drop(p->docker_host, strlen("tcp://")), &host, &digits) ||
-	    !str_to_i64(digits, &port) || answers(host, port))
+	if (profile_load(i->a, step->login->name, &p, e) ||
+	    (!profile_is_ours(i, p.account) &&
+	     profile_set_ca(i->a, p.account, i->manager->ca_pem, e)))
+		return -1;
+	if (!leads_to_leaver(i, &p) && profile_try(i->a, &p) != PROFILE_UNANSWERED)
+		return profile_update(i->a, &p, e);
+	for (const char *const *host = ARGV(i->manager->remote.host.p, i->manager->peer_ip.p);
+	     *host && **host; host++) {
+		profile_set_host(i->a, &p, str_of(*host));
+		if (profile_try(i->a, &p) != PROFILE_UNANSWERED)
+			return profile_update(i->a, &p, e);
+	}
+	return 0; /* the summary says that it does not work */
+}
+
+/* Whether it is this data center's although it trusts another CA, as after a rotation. */
+static bool profile_is_outdated(struct install *i, const struct profile *p)
+{
+	struct str host = profile_host(i->a, p);
+	struct profile tried = *p;
+
+	if (!FIND_BY(&i->dc.accounts, login, p->account))
 		return false;
-	install_warn(i, NULL, "the profile %.*s leads to %.*s, which does not answer",
-	             STR_ARG(p->account), STR_ARG(p->docker_host));
-	return answers(i->manager->remote.host, CLOUDAPI_PORT);
+	EACH_HOST (h, i)
+		if (h->state == HOST_RUNNING &&
+		    (str_eq(host, h->remote.host) || str_eq(host, h->peer_ip)))
+			return profile_try(i->a, &tried) == PROFILE_UNANSWERED;
+	return leads_to_leaver(i, p) && profile_try(i->a, &tried) == PROFILE_UNANSWERED;
+}
+
+static void plan_profile_mend(struct install *i, struct login *l, struct profile *p)
+{
+	bool nodes_leave = false;
+
+	EACH_LEAVER (leaver, i)
+		nodes_leave |= leaver->node != NULL;
+	if (nodes_leave || profile_try(i->a, p) == PROFILE_UNANSWERED)
+		plan_add(i, (struct step){ .run = profile_mend, .login = l },
+		         "point the profile %s at a manager that answers", l->name);
 }
 
 static int plan_login(struct install *i, struct login *l, struct err *e)
 {
 	struct profile other;
 	bool exists = profile_load(i->a, l->name, &other, NULL) == 0;
-	bool is_ours = profile_is_ours(i, str_of(l->name));
 
-	if (exists && is_ours && !profile_must_move(i, &other))
+	if (exists && (profile_is_ours(i, other.account) || profile_is_outdated(i, &other))) {
+		plan_profile_mend(i, l, &other);
 		return 0;
-	if (exists && !is_ours)
+	}
+	if (exists)
 		install_fail(i, NULL,
 		             "this machine has the profile %s of another data center, %.*s. To add "
 		             "hosts to that one, name one of its managers too. Otherwise choose "
@@ -214,23 +255,24 @@ const char *context_name(struct install *i)
 	                                                                         : NULL;
 }
 
-/* A context has copies of the profile's files, so it must follow a new profile. */
 static int context_make(struct install *i, const struct step *step, struct err *e)
 {
 	struct profile p;
-	const char *dir, *endpoint;
 
 	(void)step;
 	if (profile_load(i->a, i->ordinary.name, &p, e))
 		return -1;
-	dir = arena_cstr(i->a, p.dir);
-	endpoint = arena_printf(i->a, "host=%.*s,ca=%s/ca.pem,cert=%s/cert.pem,key=%s/key.pem",
-	                        STR_ARG(p.docker_host), dir, dir, dir)
-	                   .p;
-	if (!runs_quietly(ARGV("docker", "context", context_name(i) ? "update" : "create",
-	                       context_of(i), "--docker", endpoint)))
+	if (!docker_context_write(i->a, &p))
 		fprintf(stderr, "triton install: warning: docker cannot make the context\n");
 	return 0;
+}
+
+static bool context_is_current(struct install *i)
+{
+	struct profile p;
+
+	return context_name(i) && profile_load(i->a, i->ordinary.name, &p, NULL) == 0 &&
+	       !docker_context_is_stale(i->a, &p);
 }
 
 /* --- choosing the logins --- */
@@ -390,7 +432,7 @@ int plan_access(struct install *i, struct err *e)
 	if (plan_login(i, &i->ordinary, e))
 		return -1;
 	if (runs_quietly(ARGV("docker", "context", "ls")) &&
-	    (i->plan.n > before || !context_name(i)))
+	    (i->plan.n > before || !context_is_current(i)))
 		plan_add(i, (struct step){ .run = context_make }, "make the Docker context %s",
 		         context_of(i));
 	if (i->flags.domain)

@@ -36,6 +36,24 @@ void install_warn(struct install *i, const struct host *h, const char *format, .
 	va_end(ap);
 }
 
+void install_announce(struct install *i, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	note(i, &i->effects, NULL, format, ap);
+	va_end(ap);
+}
+
+void install_remark(struct install *i, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	note(i, &i->remarks, NULL, format, ap);
+	va_end(ap);
+}
+
 int failures_print(struct install *i, struct err *e)
 {
 	for (size_t k = 0; k < i->failures.n; k++)
@@ -62,7 +80,7 @@ static void check_member(struct install *i, const struct host *h, const struct h
 		             "it is a node of another data center than %s; leave it out, or "
 		             "uninstall triton and delete its data there",
 		             first->name);
-	else if (i->dc.nodes.n && !survey_node(i, h))
+	else if (host_fact(h, "retired").n || (i->dc.status.quorum && !survey_node(i, h)))
 		install_fail(i, h,
 		             "it was removed from the data center; to add it again, uninstall "
 		             "triton and delete its data there");
@@ -87,6 +105,10 @@ void checks_membership(struct install *i)
 		has_manager |= !h->worker;
 		check_member(i, h, first);
 	}
+	if (!first && i->flags.remove)
+		install_fail(i, NULL,
+		             "--remove needs a manager among the hosts; if none is left, use "
+		             "--restore");
 	if (first && !has_manager)
 		install_fail(i, first, "it is a worker; name a manager of its data center too");
 }
@@ -157,7 +179,8 @@ void checks_door_ports(struct install *i)
 	const struct door_status *door = &i->dc.door;
 
 	EACH_HOST (h, i) {
-		bool gets_door = door->enabled ? h->state == HOST_FRESH : i->flags.domain != NULL;
+		bool gets_door = door->enabled ? h->state == HOST_FRESH || h->promoted
+		                               : i->flags.domain != NULL;
 
 		if (gets_door && !h->worker && !door->address.n)
 			check_door_ports(i, h);
@@ -180,10 +203,10 @@ static void check_clock(struct install *i, const struct host *h)
 static void check_managers_are_up(struct install *i)
 {
 	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
-		if (!d->node.worker && str_is(d->node.state, "lost"))
+		if (!d->node.worker && str_is(d->node.state, "lost") && !leaver_of(i, d->node.id))
 			install_fail(i, NULL,
 			             "manager %.*s is down, so an upgrade could cost the quorum; "
-			             "start it, or run `triton node remove %.*s`",
+			             "start it, or add --remove %.*s",
 			             STR_ARG(d->node.name), STR_ARG(d->node.name));
 }
 

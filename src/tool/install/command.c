@@ -12,7 +12,10 @@
 #include <unistd.h>
 
 const char install_usage[] =
-	"usage: triton install [-k KEY] [--domain NAME] [--yes] USER@HOST...\n"
+	"usage: triton install [-k KEY] [--domain NAME] [--backup DEST] [--alert URL] "
+	"USER@HOST...\n"
+	"       triton install --remove NODE[,NODE] [--force] USER@HOST...\n"
+	"       triton install --restore SOURCE --backup-key FILE USER@HOST...\n"
 	"\n"
 	"Makes these Linux machines one data center, and sets this machine up to use it.\n"
 	"It logs in with ssh, as root or as a user with sudo, checks the hosts, and shows\n"
@@ -21,7 +24,13 @@ const char install_usage[] =
 	"\n"
 	"Repeat it to go on after an interruption, with more hosts to add them, or with a\n"
 	"newer triton to upgrade one node at a time. Always name at least one manager,\n"
-	"and every node that runs ufw or firewalld.\n";
+	"and every node that runs ufw or firewalld.\n"
+	"\n"
+	"--remove retires or replaces nodes; name all servers that still run, and any new\n"
+	"ones. A living node's data moves, a dead node's is restored, and a lost quorum is\n"
+	"recovered. --restore makes empty servers the data center of a backup. The plan says\n"
+	"what each volume will lose. DEST and SOURCE are s3://BUCKET/PREFIX, with the usual\n"
+	"AWS_ variables, or a directory on the first host.\n";
 
 const struct option install_options[] = {
 	OPTION_VALUE(install_flags, key, "key", 'k', "KEY",
@@ -34,14 +43,23 @@ const struct option install_options[] = {
 	             "the operator's account (default admin)"),
 	OPTION_VALUE(install_flags, from, "from", 0, "DIR",
 	             "the folder with the release's files (default: that of this program)"),
+	OPTION_VALUE(install_flags, backup, "backup", 0, "DEST",
+	             "back up to there, now and every day"),
+	OPTION_VALUE(install_flags, backup_key, "backup-key", 0, "FILE",
+	             "the backups' key, which --backup makes (default ~/.triton/backup.key)"),
+	OPTION_VALUE(install_flags, alert, "alert", 0, "URL", "send problems to this webhook"),
+	OPTION_VALUE(install_flags, remove, "remove", 0, "NODES",
+	             "take these nodes out for good; names or ids, with commas"),
+	OPTION_VALUE(install_flags, restore, "restore", 0, "SOURCE",
+	             "restore the latest good backup from there"),
+	OPTION_SWITCH(install_flags, force, "force", 0,
+	              "give up the data that has no copy, as the plan lists it"),
 	OPTION_SWITCH(install_flags, yes, "yes", 'y', "carry out the plan without asking"),
 	OPTION_SWITCH(install_flags, json, "json", 0, "print the result as JSON"),
 	OPTION_END,
 };
 
-static void say(struct install *i, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void say(struct install *i, const char *format, ...)
+void install_say(struct install *i, const char *format, ...)
 {
 	va_list ap;
 
@@ -58,6 +76,16 @@ static int flags_check(struct install *i, struct err *e)
 	struct str domain;
 	const char *other;
 
+	if (f->remove && !*f->remove)
+		return err_set(e, EINVAL, "--remove takes the names of nodes");
+	if (f->remove && f->restore)
+		return err_set(
+			e, EINVAL,
+			"--restore removes the old nodes by itself, so it takes no --remove");
+	if (f->force && !f->remove && !f->restore)
+		return err_set(e, EINVAL, "--force goes with --remove or --restore");
+	if (safeguards_check_flags(i, e))
+		return -1;
 	if (f->domain && door_name_parse(i->a, str_of(f->domain), &domain, e))
 		return err_wrap(e, "--domain");
 	if (f->domain)
@@ -97,53 +125,48 @@ static int log_in(struct install *i, const char *sockets, char **targets, struct
 
 		h->name = h->remote.target = targets[number];
 		h->remote.socket = arena_printf(i->a, "%s/%td", sockets, number).p;
-		say(i, "Logging in to %s", h->name);
+		install_say(i, "Logging in to %s", h->name);
 		if (remote_open(i->a, &h->remote, key, e))
-			return err_wrap(e, "%s", h->name);
+			return err_wrap(e, "%s%s", h->name,
+			                i->flags.remove ? " (leave it out if it is dead)" : "");
 	}
 	return 0;
 }
 
 static void log_out(struct install *i)
 {
-	EACH_HOST (h, i) {
+	for (struct host *h = i->hosts.v; h < i->hosts.v + i->hosts.n; h++) {
 		if (h->staged)
 			host_call(i, h, ARGV("stage_remove"), NULL, NULL);
 		remote_close(&h->remote);
 	}
 }
 
-/* While nodes are stopped, the plan only starts them: the rest depends on what they have. */
-static int plan_make(struct install *i, struct err *e)
+static void effects_print(struct install *i)
 {
-	i->plan.n = i->warnings.n = 0;
-	say(i, "Checking the hosts");
-	if (survey_all(i, e))
-		return -1;
-	checks_membership(i);
-	if (!i->failures.n)
-		checks_machines(i);
-	if (!i->failures.n && survey_count(i, HOST_STOPPED)) {
-		plan_starts(i);
-		return 0;
-	}
-	if (!i->failures.n)
-		network_choose(i);
-	if (!i->failures.n && (plan_nodes(i, e) || plan_access(i, e)))
-		return -1;
-	return failures_print(i, e);
+	if (i->effects.n)
+		fputs("\nWhat this means for the data:\n", i->out);
+	for (size_t k = 0; k < i->effects.n; k++)
+		install_say(i, "  %.*s", STR_ARG(i->effects.v[k]));
 }
 
 static int plan_confirm(struct install *i, struct err *e)
 {
 	int answer;
 
+	if (i->failures.n) {
+		effects_print(i);
+		return failures_print(i, e);
+	}
 	for (size_t k = 0; k < i->warnings.n; k++)
-		say(i, "warning: %.*s", STR_ARG(i->warnings.v[k]));
+		install_say(i, "warning: %.*s", STR_ARG(i->warnings.v[k]));
 	fputc('\n', i->out);
-	say(i, i->plan.n ? "Plan:" : "There is nothing to do.");
+	install_say(i, i->plan.n ? "Plan:" : "There is nothing to do.");
 	for (size_t k = 0; k < i->plan.n; k++)
-		say(i, "  %s", i->plan.v[k].text.p);
+		install_say(i, "  %s", i->plan.v[k].text.p);
+	if (i->plan_is_partial)
+		install_say(i, "Another plan follows this one.");
+	effects_print(i);
 	if (i->flags.yes || !i->plan.n)
 		return 0;
 	answer = tty_confirm("\nGo ahead?", NULL);
@@ -156,10 +179,12 @@ static int plan_run(struct install *i, struct err *e)
 {
 	if (i->plan.n)
 		fputc('\n', i->out);
+	for (size_t k = 0; k < i->effects.n; k++)
+		strs_add(i->a, &i->announced, i->effects.v[k]);
 	for (size_t k = 0; k < i->plan.n; k++) {
 		const struct step *step = &i->plan.v[k];
 
-		say(i, "[%zu/%zu] %s", k + 1, i->plan.n, step->text.p);
+		install_say(i, "[%zu/%zu] %s", k + 1, i->plan.n, step->text.p);
 		if (step->run(i, step, e))
 			return -1;
 		strs_add(i->a, &i->done, step->text);
@@ -167,22 +192,35 @@ static int plan_run(struct install *i, struct err *e)
 	return 0;
 }
 
+/* The warnings of the result are those that the plan came with. */
+static int survey_again(struct install *i, struct err *e)
+{
+	size_t warnings = i->warnings.n;
+	int rc = survey_all(i, e);
+
+	i->warnings.n = warnings;
+	return rc;
+}
+
 /* `outcome` says what state a failure leaves. */
 static int install(struct install *i, const char **outcome, struct err *e)
 {
-	bool starts;
+	struct strs unmet = { 0 };
+	struct str former = STR_NONE;
 
 	do {
-		if (plan_make(i, e) || plan_confirm(i, e))
+		if (install_plan(i, e) || plan_confirm(i, e))
 			return -1;
-		starts = survey_count(i, HOST_STOPPED);
+		if (i->plan.n && str_eq(i->plan.v[0].text, former))
+			return err_set(e, EIO, "this step has had no effect: %s", former.p);
+		former = i->plan.n ? i->plan.v[0].text : STR_NONE;
 		*outcome = "When that is mended, the same command goes on from here.";
 		if (plan_run(i, e))
 			return -1;
-	} while (starts);
-	if (i->plan.n && survey_all(i, e))
+	} while (i->plan_is_partial);
+	if ((i->plan.n && survey_again(i, e)) || end_state_check(i, &unmet, e))
 		return -1;
-	summary_print(i);
+	summary_print(i, unmet);
 	return 0;
 }
 

@@ -52,6 +52,25 @@ int host_call(struct install *i, struct host *h, const char *const *words, struc
 	return 0;
 }
 
+int hosts_note(struct install *i, const char *name, struct str value, struct err *e)
+{
+	const char *line = arena_printf(i->a, "%s=%.*s", name, STR_ARG(table_clean(i->a, value))).p;
+
+	EACH_HOST (h, i)
+		if (host_call(i, h, ARGV("note", line), NULL, e))
+			return -1;
+	return 0;
+}
+
+bool hosts_have_note(const struct install *i, const char *name, struct str value)
+{
+	EACH_HOST (h, i)
+		for (size_t k = 0; k < h->facts.n; k++)
+			if (str_is(h->facts.v[k].key, name) && str_eq(h->facts.v[k].val, value))
+				return true;
+	return false;
+}
+
 /* Sends `text`, or the file `path`. */
 static int send_file(struct install *i, struct host *h, const char *name, struct str text,
                      const char *path, struct err *e)

@@ -37,7 +37,10 @@ begin() {
 	[ -d /run/systemd/system ] ||
 		fail "it does not run systemd; start \`triton serve\` there by other means"
 	exec 9>/run/triton-install.lock
-	! have flock || flock 9 # an interrupted run may still be at work
+	if have flock && ! flock --nonblock 9; then
+		echo "waiting for a step of an earlier run" >&2
+		flock 9
+	fi
 	PREFIX=/usr/local
 	case $(dpkg-query -W -f '${Status}' triton 2>/dev/null) in
 	'' | *not-installed | *config-files) ;;
@@ -53,8 +56,20 @@ begin() {
 triton() { "$PROGRAM" "$@" --run-dir "$RUN"; }
 with_input() { text=$1 && shift && printf '%s\n' "$text" | triton "$@"; } # TEXT ARGUMENT...
 status() { triton status --json | grep .; } # also without a quorum
+unreadable_objects() { triton storage check --json | grep .; }
+
+operator_add() { with_input "$2" account add "$1" --key - --operator; } # LOGIN KEY
+account_add() { with_input "$2" account add "$1" --key - && triton account allow "$1" overcommit; }
+
+# survey() prints the notes among its facts. They go with the node's data.
+note() { [ ! -e "$DATA/ca/cert.pem" ] || echo "$1" >>"$DATA/install-notes"; } # NAME=VALUE
 
 # --- looking ---
+
+free_kib() { # DIRECTORY, which need not exist
+	while [ ! -e "$1" ]; do set -- "$(dirname "$1")"; done
+	df -Pk "$1" | awk 'NR == 2 { print $4 }'
+}
 
 # Their own commands are slow to start, so they are not asked while they are switched off.
 firewall_kind() {
@@ -78,6 +93,8 @@ survey() {
 	echo "time=$(date +%s)"
 	echo "machine=$(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/1/ns/pid)"
 	echo "arch=$(uname -m)"
+	echo "hostname=$(uname -n)"
+	echo "free_kib=$(free_kib "$DATA")"
 	echo "prefix=$PREFIX"
 	echo "firewall=$(firewall_kind)"
 	echo "peer=$(flag peer)"
@@ -93,6 +110,7 @@ survey() {
 	for image in door backup; do
 		[ ! -e "$PREFIX/lib/triton/triton-$image-$(uname -m).tar.gz" ] || echo "$image=yes"
 	done
+	[ ! -e "$DATA/install-notes" ] || cat "$DATA/install-notes"
 }
 
 container_with_port() { # PORT
@@ -226,6 +244,42 @@ await_start() {
 	await_health || fail "the node is not healthy: $(last_words)"
 }
 
+await_answer() {
+	began=$(date +%s)
+	until triton node list >/dev/null 2>&1; do
+		[ "$(date +%s)" -lt $((began + HEALTH_SECONDS)) ] || fail "the node does not answer: $(last_words)"
+		sleep 1
+	done
+}
+
+# shellcheck disable=SC2046
+peer_move() { # ADDRESS
+	flags_write $(flags) --peer "$1"
+	systemctl restart triton.service
+	await_start
+}
+
+recover() {
+	systemctl stop triton.service
+	if ! "$PROGRAM" recover --yes --data-dir "$DATA" >/dev/null; then
+		systemctl start --no-block triton.service
+		exit 1
+	fi
+	systemctl start triton.service
+	await_start
+}
+
+# The signal also stops the containers and removes the networks. The data stays.
+retire() {
+	pid=$(unit MainPID)
+	systemctl disable --quiet triton.service
+	note retired=yes
+	if [ "$pid" != 0 ] && kill -USR1 "$pid"; then
+		while kill -0 "$pid" 2>/dev/null; do sleep 0.1; done
+	fi
+	systemctl stop triton.service
+}
+
 restart() { systemctl daemon-reload && systemctl restart --no-block triton.service; }
 
 await_program() { # FILE
@@ -257,6 +311,66 @@ upgrade() {
 	switch_to $old && fail "the new program did not become healthy, so the old one runs again: $why"
 	switch_to $STAGE && replace_images && return # the last node may have raised the record format
 	fail "neither the new program nor the old one becomes healthy: $why"
+}
+
+# --- backups and alerts ---
+
+# The key is in memory, and only during the call.
+with_key() { # KEY_IN_BASE64 CA_IN_BASE64 [AWS_NAME=VALUE]... FUNCTION ARGUMENT...
+	secrets=$(mktemp -d /run/triton-install.XXXXXX)
+	trap 'rm -rf "$secrets"' EXIT
+	KEY=$secrets/key
+	echo "$1" | base64 -d >"$KEY"
+	[ -z "$2" ] || { echo "$2" | base64 -d >"$secrets/ca" && export SSL_CERT_FILE="$secrets/ca"; }
+	shift 2
+	while [ "${1#AWS_}" != "$1" ]; do export "${1?}" && shift; done
+	for proxy in $(grep -Eis '^(https?|no)_proxy=[^ ]*$' $DEFAULTS | tr -d "\"'"); do export "${proxy?}"; done
+	PATH=$STAGE/bin:$PATH
+	"$@"
+}
+
+backup_image() {
+	file=triton-backup-$(uname -m).tar.gz
+	if [ -e $STAGE/triton.deb ]; then
+		dpkg-deb --fsys-tarfile $STAGE/triton.deb | tar -xO "./usr/lib/triton/$file"
+	else
+		cat "$STAGE/$file" || cat "$PREFIX/lib/triton/$file"
+	fi
+}
+
+# No container can run before the state is restored, so the image's restic runs on the host, with
+# the image's own loader and libraries.
+stage_restic() {
+	root=$STAGE/restic
+	[ ! -e $STAGE/bin/restic ] || return 0
+	mkdir -p $root $STAGE/bin
+	if ! { backup_image | tar -xzO layer.tar | tar -xC $root; } 2>/dev/null; then
+		have restic && return
+		fail "it needs restic; give --from the folder with triton-backup-$(uname -m).tar.gz, or install restic there"
+	fi
+	loader=$(find $root -name 'ld-linux*' | head -n 1) libc=$(find $root -name libc.so.6 | head -n 1)
+	printf '#!/bin/sh\nexec %s --library-path %s %s "$@"\n' "$loader" "${libc%/*}" $root/usr/bin/restic \
+		>$STAGE/bin/restic
+	chmod 755 $STAGE/bin/restic
+}
+
+backup_describe() { $STAGE/triton backup-describe "$1" "$KEY"; } # SOURCE
+
+restore_state() { # SOURCE BACKUP FLAG...
+	$STAGE/triton restore "$1" --key "$KEY" --backup "$2" --data-dir "$DATA" >/dev/null
+	note "restored=$1"
+	shift 2
+	first_start "$@"
+}
+
+restore_data() { triton restore --data "$1" --key "$KEY" >/dev/null; } # SOURCE
+backup_schedule() { triton backup schedule "$@" --key "$KEY" --json; } # DEST FLAG...
+
+alert_add() { # URL NAME ACCOUNT
+	with_input "$1" alert add - --name "$2" --account "$3" >/dev/null
+	triton alert test "$2" --account "$3" >/dev/null && return
+	triton alert remove "$2" --account "$3"
+	exit 1
 }
 
 # --- ufw and firewalld ---

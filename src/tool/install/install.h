@@ -1,12 +1,18 @@
 /* What the files of `triton install` share. The command first looks at the hosts (survey.c), checks
- * them (checks.c, network.c), and makes a list of the steps that are missing (nodes.c, access.c).
- * Only those steps change anything, so a second run finds nothing to do. Everything blocks. */
+ * them (checks.c, network.c), and makes a list of the steps that are missing (plan.c). Only
+ * those steps change anything, so a second run finds nothing to do, or goes on where the first was
+ * interrupted. Everything blocks. */
 #ifndef TOOL_INSTALL_INSTALL_H
 #define TOOL_INSTALL_INSTALL_H
 
 #include "codec/json.h"
 #include "model/admin.h"
+#include "model/backup_schedule.h"
+#include "model/backup_summary.h"
 #include "model/door.h"
+#include "model/migration.h"
+#include "model/node_address.h"
+#include "model/node_removal.h"
 #include "os/subprocess.h"
 #include "tool/install/remote.h"
 #include "tool/setup.h"
@@ -16,6 +22,7 @@
 
 #define INSTALL_STAGE    "/usr/local/lib/triton-install" /* STAGE in host.sh */
 #define INSTALL_MANAGERS 3
+#define NODE_ID_SHOWN    12
 #define OPERATOR_LOGIN   "admin"
 #define ORDINARY_LOGIN   "deploy"
 
@@ -31,12 +38,16 @@ struct host {
 	struct pairs facts; /* as survey() in host.sh prints them */
 	enum host_state state;
 	bool worker;              /* it is one, or is to be one */
+	bool promoted;            /* it is a worker that is to be a manager */
+	bool has_left;            /* its node is removed, and EACH_HOST() skips it */
 	bool runs_this, has_this; /* very program: as its node; installed */
 	bool staged;              /* INSTALL_STAGE is there, and must be removed */
 	int64_t clock_ahead_s;    /* of this machine's */
 	struct str ca;            /* the fingerprint of its data center */
-	struct strs addresses;    /* of a fresh one: its IPv4 addresses */
-	struct str peer_ip;       /* where the other nodes reach it; empty while it is alone */
+	struct str ca_pem;
+	struct state_status replica; /* of a manager that has no quorum */
+	struct strs addresses;       /* of a fresh one: its IPv4 addresses */
+	struct str peer_ip;          /* where the other nodes reach it; empty while it is alone */
 	int64_t peer_port;
 };
 
@@ -44,6 +55,7 @@ struct host {
 struct datacenter {
 	struct status status;
 	struct node_details nodes;
+	struct nodes old_nodes; /* known only from a backup; not among `nodes` */
 	struct accounts accounts;
 	struct door_status door;
 	struct domain_list domains;
@@ -57,20 +69,33 @@ struct login {
 	struct setup setup; /* has the key once it is open */
 };
 
+/* A node that is to be removed, or that an earlier run has removed. */
+struct leaver {
+	struct str id, name;
+	struct str address;      /* to which DNS records may lead; empty for a worker */
+	const struct node *node; /* NULL once it is removed */
+	int64_t noted_s;         /* when that was */
+	struct host *host;       /* NULL unless it was named */
+	struct node_removed announced;
+};
+DEFINE_LIST(leavers, struct leaver);
+
 struct install;
 
 struct step {
 	struct str text;
 	int (*run)(struct install *i, const struct step *step, struct err *e);
-	struct host *host;   /* or NULL */
-	struct login *login; /* or NULL */
+	struct host *host;           /* or NULL */
+	struct login *login;         /* or NULL */
+	const struct leaver *leaver; /* or NULL */
 };
 
 struct install {
 	struct arena *a;
 	struct install_flags {
 		const char *key, *domain, *account, *operator_, *from;
-		bool yes, json;
+		const char *remove, *restore, *backup, *backup_key, *alert;
+		bool yes, force, json;
 	} flags;
 	FILE *out;          /* for people */
 	struct str release; /* of this program: release_name() */
@@ -78,24 +103,52 @@ struct install {
 	struct host *manager; /* a running one, through which the data center is administered */
 	struct datacenter dc;
 	struct login operator_, ordinary;
+	struct leavers leavers;
+	struct backup_summary backup; /* of --restore, while the hosts are empty */
+	struct backup_schedule schedule;
 	LIST_OF(struct step) plan;
+	bool plan_is_partial; /* the rest can be planned only after it */
+	bool has_new_nodes;
 	bool firewalls_are_open; /* the plan has got that far */
 	struct strs failures, warnings, done;
+	struct strs effects;   /* of the plan on data */
+	struct strs announced; /* those of all plans that were carried out */
+	struct strs remarks;   /* of the steps, for the summary */
 };
 
+static inline struct host *host_from(const struct install *i, struct host *h)
+{
+	for (; h < i->hosts.v + i->hosts.n; h++)
+		if (!h->has_left)
+			return h;
+	return NULL;
+}
+
 #define EACH_HOST(h, i) \
-	for (struct host * (h) = (i)->hosts.v; (h) < (i)->hosts.v + (i)->hosts.n; (h)++)
+	for (struct host * (h) = host_from(i, (i)->hosts.v); (h); (h) = host_from(i, (h) + 1))
+#define EACH_NODE(d, i)                                       \
+	for (const struct node_detail *(d) = (i)->dc.nodes.v; \
+	     (d) < (i)->dc.nodes.v + (i)->dc.nodes.n; (d)++)
+#define EACH_LEAVER(l, i) \
+	for (struct leaver * (l) = (i)->leavers.v; (l) < (i)->leavers.v + (i)->leavers.n; (l)++)
 
 static inline struct str host_fact(const struct host *h, const char *name)
 {
 	return pairs_value(&h->facts, name);
 }
 
+/* --- command.c --- */
+
+void install_say(struct install *i, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* --- host.c --- */
 
 /* Calls a function of host.sh. `output` may be NULL. Errors name the host. */
 int host_call(struct install *i, struct host *h, const char *const *words, struct str *output,
               struct err *e);
+/* Leaves a fact on every host that is a node, for later runs to find. */
+int hosts_note(struct install *i, const char *name, struct str value, struct err *e);
+bool hosts_have_note(const struct install *i, const char *name, struct str value);
 /* Sends what the host needs of this release to INSTALL_STAGE, unless it is there. */
 int host_stage(struct install *i, struct host *h, struct err *e);
 int host_stage_images(struct install *i, struct host *h, struct err *e);
@@ -113,7 +166,9 @@ struct pairs facts_parse(struct arena *a, struct str text);
 
 /* Reads the hosts' facts and, if a manager runs, the data center's. */
 int survey_all(struct install *i, struct err *e);
-int survey_datacenter(struct install *i, struct err *e);
+int survey_host(struct install *i, struct host *h, struct err *e);
+int survey_status(struct install *i, struct err *e); /* only that, and also without a quorum */
+int survey_volumes(struct install *i, struct volume_homes *out, struct err *e);
 const struct node *survey_node(const struct install *i, const struct host *h); /* or NULL */
 bool survey_is_named(const struct install *i, const struct node *n);
 size_t survey_count(const struct install *i, enum host_state state);
@@ -124,6 +179,10 @@ void install_fail(struct install *i, const struct host *h, const char *format, .
 	__attribute__((format(printf, 3, 4)));
 void install_warn(struct install *i, const struct host *h, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+void install_announce(struct install *i, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+void install_remark(struct install *i, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 int failures_print(struct install *i, struct err *e); /* fails if there are any */
 void checks_door_ports(struct install *i);            /* once it is known who is to be a worker */
 void checks_membership(struct install *i);
@@ -131,7 +190,18 @@ void checks_machines(struct install *i);
 void checks_run(struct install *i, struct host *h, const char *join); /* `triton check` */
 void network_choose(struct install *i);                               /* sets each host's peer_ip */
 int network_verify(struct install *i, struct err *e); /* between the firewalls and the first node */
-bool address_is_private(struct str text);
+
+/* --- leavers.c --- */
+
+void leavers_find(struct install *i);
+struct leavers leavers_noted(struct install *i);
+struct leaver leaver_make(struct install *i, const struct node *n);
+int leaver_note(struct install *i, const struct leaver *l, struct err *e);
+const struct leaver *leaver_of(const struct install *i, struct str id); /* or NULL */
+bool host_is_leaving(const struct install *i, const struct host *h);
+bool host_takes_place_of(const struct host *h, const struct node *n); /* its name or address */
+bool node_answers_manager(const struct install *i, struct str id);
+bool node_answers_laptop(struct install *i, const struct node *n, struct str ca_pem);
 
 /* --- keys.c --- */
 
@@ -140,17 +210,52 @@ bool address_is_private(struct str text);
 int login_key_choose(struct install *i, struct login *l, struct err *e);
 int login_key_open(struct login *l, struct err *e); /* unless it is open */
 
-/* --- nodes.c, access.c: they add to `plan` --- */
+/* --- plan.c, nodes.c, access.c: they add to `plan` --- */
 
+int install_plan(struct install *i, struct err *e);
 void plan_add(struct install *i, struct step step, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 void plan_starts(struct install *i);
+/* Firewalls, upgrades, and the new nodes that take no dead node's place. 1 if it has planned any of
+ * the last two, else 0, or -1. */
 int plan_nodes(struct install *i, struct err *e);
+void plan_replacements(struct install *i); /* the other new nodes, and enough managers */
 int plan_access(struct install *i, struct err *e);
 const char *context_name(struct install *i); /* NULL if there is no such Docker context */
 
-/* --- summary.c --- */
+/* --- recovery.c, removal.c, restore.c --- */
 
-void summary_print(struct install *i);
+bool leavers_were_majority(const struct install *i);
+int plan_recovery(struct install *i, struct err *e);
+bool leaver_is_dead(const struct leaver *l);
+/* Before plan_dead_nodes(). 1 if the nodes that run cannot save everything, else 0, or -1. */
+int removals_foresee(struct install *i, struct err *e);
+int plan_dead_nodes(struct install *i, struct err *e);
+int plan_living_nodes(struct install *i, struct err *e);
+int leaver_remove(struct install *i, const struct leaver *l, bool force, struct err *e);
+int restore_check(struct install *i, struct err *e);
+void plan_restored_data(struct install *i);
+
+/* --- safeguards.c --- */
+
+int safeguards_check_flags(struct install *i, struct err *e);
+int plan_safeguards(struct install *i, struct err *e);
+const char *backup_key_path(struct install *i);
+/* As host_call(), with the backups' key and this machine's credentials for S3. */
+int host_call_with_key(struct install *i, struct host *h, const char *const *call,
+                       struct str *output, struct err *e);
+
+/* --- end_state.c, summary.c --- */
+
+struct patience { /* zeroed */
+	int64_t least, until_ms, reported_ms;
+};
+/* Pauses between two looks, and shows progress. False once `left` has not fallen for two minutes.
+ */
+bool patience_wait(struct install *i, struct patience *p, int64_t left, const char *what);
+/* Waits for the copies that the data center is making, and lists what is still wrong. */
+int end_state_check(struct install *i, struct strs *unmet, struct err *e);
+struct str host_public_ip(struct install *i, const struct host *h);
+void summary_print(struct install *i, struct strs unmet);
 
 #endif

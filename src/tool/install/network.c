@@ -11,20 +11,6 @@
 
 #define ANY_ADDRESS "0.0.0.0"
 
-bool address_is_private(struct str text)
-{
-	static const char *const ranges[] = { "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16",
-		                              "100.64.0.0/10" };
-	struct cidr range;
-	struct ip ip;
-
-	for (size_t k = 0; k < sizeof ranges / sizeof *ranges; k++)
-		if (ip_parse(text, &ip) && cidr_parse(str_of(ranges[k]), &range) &&
-		    cidr_has(range, ip))
-			return true;
-	return false;
-}
-
 static int addresses_read(struct install *i, struct host *h, struct err *e)
 {
 	struct str rest, line;
@@ -46,17 +32,18 @@ static int addresses_read(struct install *i, struct host *h, struct err *e)
  */
 static void check_address_is_free(struct install *i, const struct host *h)
 {
-	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++) {
+	EACH_NODE (d, i) {
+		const struct leaver *l = leaver_of(i, d->node.id);
 		struct str host, port;
 		int64_t number;
 
 		if (host_port_cut(d->node.address, &host, &port) && strs_has(&h->addresses, host) &&
 		    str_to_i64(port, &number) && number == h->peer_port &&
-		    survey_node(i, h) != &d->node)
+		    survey_node(i, h) != &d->node && !(l && leaver_is_dead(l)))
 			install_fail(
 				i, h,
 				"it has the address of node %.*s, but not its data; mount that, "
-				"or run `triton node remove %.*s` first",
+				"or replace the node with --remove %.*s",
 				STR_ARG(d->node.name), STR_ARG(d->node.name));
 	}
 }
@@ -132,11 +119,28 @@ static int try_all(struct install *i, struct host *first, struct err *e)
 	return 0;
 }
 
+/* Such as that of docker0, which is the same on every machine. */
+static bool is_fresh_hosts_own(const struct install *i, struct str address)
+{
+	EACH_HOST (h, i)
+		if (h->state == HOST_FRESH && strs_has(&h->addresses, address))
+			return true;
+	return false;
+}
+
 /* The addresses of the first host that the others might use, the private ones first. */
 static struct strs candidates_of(struct install *i, const struct host *first)
 {
+	const struct node *n = survey_node(i, first);
 	struct strs all = { 0 };
 
+	/* A node that is alone has taken the address of its default route, for lack of a reason. */
+	if (n && i->dc.nodes.n == 1 && !host_fact(first, "peer").n &&
+	    !address_is_private(first->peer_ip))
+		for (size_t k = 0; k < n->other_ips.n; k++)
+			if (address_is_private(n->other_ips.v[k]) &&
+			    !is_fresh_hosts_own(i, n->other_ips.v[k]))
+				strs_add(i->a, &all, arena_str(i->a, n->other_ips.v[k]));
 	if (first->peer_ip.n)
 		strs_add(i->a, &all, first->peer_ip);
 	for (int private = 1; private >= 0 && !first->peer_ip.n; private --)
@@ -224,6 +228,13 @@ static void check_encryption(struct install *i, struct host *first)
 			install_warn(i, NULL, "%s; traffic between nodes will not be encrypted",
 			             e.msg);
 	}
+	if (i->dc.nodes.n == 1 && !encrypted && address_is_public_ipv4(first->peer_ip))
+		install_fail(
+			i, first,
+			"the nodes would share only a public network, in clear text; run `triton "
+			"datacenter set encryption on` there, which needs WireGuard, or give them "
+			"a "
+			"private network");
 }
 
 void network_choose(struct install *i)
@@ -253,5 +264,8 @@ void network_choose(struct install *i)
 	EACH_HOST (h, i)
 		if (i->manager && h->state == HOST_FRESH && !host_fact(h, "firewall").n &&
 		    !host_fact(first, "firewall").n)
-			checks_run(i, h, arena_cstr(i->a, survey_node(i, first)->address));
+			checks_run(i, h,
+			           arena_printf(i->a, "%s:%lld", first->peer_ip.p,
+			                        (long long)first->peer_port)
+			                   .p);
 }

@@ -10,18 +10,6 @@
 #define POLL_MS   500
 #define API_PORTS "2376 8443 8444 9163"
 
-void plan_add(struct install *i, struct step step, const char *format, ...)
-{
-	va_list ap;
-
-	va_start(ap, format);
-	step.text = arena_vprintf(i->a, format, ap);
-	va_end(ap);
-	if (step.host)
-		step.text = arena_printf(i->a, "%s: %s", step.host->name, step.text.p);
-	ARENA_APPEND(i->a, &i->plan, step);
-}
-
 /* --- nodes that are stopped --- */
 
 static int start(struct install *i, const struct step *step, struct err *e)
@@ -29,11 +17,14 @@ static int start(struct install *i, const struct step *step, struct err *e)
 	return host_call(i, step->host, ARGV("start"), NULL, e);
 }
 
+/* The nodes that are to be removed may have taken the quorum with them. */
 static int await_starts(struct install *i, const struct step *step, struct err *e)
 {
+	const char *function = i->flags.remove ? "await_answer" : "await_start";
+
 	(void)step;
 	EACH_HOST (h, i)
-		if (h->state == HOST_STOPPED && host_call(i, h, ARGV("await_start"), NULL, e))
+		if (h->state == HOST_STOPPED && host_call(i, h, ARGV(function), NULL, e))
 			return -1;
 	return 0;
 }
@@ -57,7 +48,8 @@ static void add_address(struct install *i, struct strs *words, struct str ip)
 /* Otherwise it is opened only to the nodes, since its operator may have made it stricter. */
 static bool opens_to_clients(const struct install *i, const struct host *h)
 {
-	return h->state == HOST_FRESH || (i->flags.domain && !i->dc.door.enabled && !h->worker);
+	return h->state == HOST_FRESH || h->promoted ||
+	       (i->flags.domain && !i->dc.door.enabled && !h->worker);
 }
 
 static int firewall_call(struct install *i, struct host *h, const char *function,
@@ -168,21 +160,28 @@ static int add_token(struct install *i, const struct host *h, struct strs *words
  * Clients use the name that ssh uses, which on a cloud machine is on none of its links. */
 static int first_start(struct install *i, const struct step *step, struct err *e)
 {
+	bool restores = i->flags.restore && !i->manager;
 	struct host *h = step->host;
 	struct strs words = { 0 };
 
 	if (network_verify(i, e))
 		return -1;
-	strs_add(i->a, &words, STR("first_start"));
+	strs_add(i->a, &words, str_of(restores ? "restore_state" : "first_start"));
+	if (restores) {
+		strs_add(i->a, &words, str_of(i->flags.restore));
+		strs_add(i->a, &words, i->backup.name);
+	}
 	if (h->peer_ip.n && h->addresses.n > 1 && !host_fact(h, "peer").n)
 		add_flag(i, &words, "--peer",
 		         arena_printf(i->a, "%s:%lld", h->peer_ip.p, (long long)h->peer_port));
 	if (!strs_has(&h->addresses, h->remote.host) && !host_fact(h, "hosts").n)
 		add_flag(i, &words, "--hosts", h->remote.host);
 	if ((i->manager && add_token(i, h, &words, e)) || host_stage_images(i, h, e) ||
-	    host_call(i, h, subprocess_argv(i->a, words), NULL, e))
+	    (restores ? host_call_with_key : host_call)(i, h, subprocess_argv(i->a, words), NULL,
+	                                                e))
 		return -1;
 	i->manager = i->manager ?: h;
+	i->has_new_nodes = true;
 	return 0;
 }
 
@@ -190,8 +189,8 @@ static size_t managers_count(const struct install *i)
 {
 	size_t n = 0;
 
-	for (size_t k = 0; k < i->dc.nodes.n; k++)
-		n += !i->dc.nodes.v[k].node.worker;
+	EACH_NODE (d, i)
+		n += !d->node.worker && !leaver_of(i, d->node.id);
 	return n;
 }
 
@@ -200,7 +199,7 @@ static int await_voters(struct install *i, const struct step *step, struct err *
 	int64_t until_ms = clock_mono_ms() + SETTLE_MS;
 
 	(void)step;
-	while (survey_datacenter(i, e) || i->dc.status.state.voters < INSTALL_MANAGERS) {
+	while (survey_status(i, e) || i->dc.status.state.voters < INSTALL_MANAGERS) {
 		if (clock_mono_ms() > until_ms)
 			return err_set(e, ETIMEDOUT,
 			               "not all managers vote; see `triton status` on %s",
@@ -210,21 +209,92 @@ static int await_voters(struct install *i, const struct step *step, struct err *
 	return 0;
 }
 
-static void plan_new_nodes(struct install *i)
+/* It can join only when that node's name and address are free. */
+static bool replaces_dead_node(const struct install *i, const struct host *h)
+{
+	EACH_LEAVER (l, i)
+		if (leaver_is_dead(l) && host_takes_place_of(h, l->node))
+			return true;
+	return false;
+}
+
+static const char *first_start_text(struct install *i, const struct host *h)
+{
+	if (i->manager || h != i->hosts.v)
+		return h->worker ? "join as a worker" : "join as a manager";
+	return i->flags.restore ? "restore the backup's state" : "make a data center";
+}
+
+static void plan_new_nodes(struct install *i, bool replacements)
+{
+	EACH_HOST (h, i)
+		if (h->state == HOST_FRESH && replaces_dead_node(i, h) == replacements)
+			plan_add(i, (struct step){ .run = first_start, .host = h },
+			         "install %s%s, and %s%s%s", i->release.p,
+			         host_has_package(h) ? " with the package" : "",
+			         first_start_text(i, h), h->peer_ip.n ? " at " : "", h->peer_ip.p);
+}
+
+/* --- the first node's address --- */
+
+static int peer_move(struct install *i, const struct step *step, struct err *e)
+{
+	struct host *h = step->host;
+	struct str peer = arena_printf(i->a, "%s:%lld", h->peer_ip.p, (long long)h->peer_port);
+
+	return network_verify(i, e) ?: host_call(i, h, ARGV("peer_move", peer.p), NULL, e);
+}
+
+static void plan_peer_move(struct install *i)
+{
+	struct host *h = i->manager;
+
+	if (h && h->peer_ip.n && !str_eq(h->peer_ip, node_ip(survey_node(i, h))))
+		plan_add(i, (struct step){ .run = peer_move, .host = h },
+		         "meet the other nodes at its private address %s", h->peer_ip.p);
+}
+
+/* --- enough managers --- */
+
+static int promote(struct install *i, const struct step *step, struct err *e)
+{
+	return manager_call(i, NULL, e, "node", "promote",
+	                    arena_cstr(i->a, host_fact(step->host, "node")));
+}
+
+/* A second manager does not vote, so with fewer than three nodes only the last one is replaced. */
+static void roles_choose(struct install *i)
+{
+	size_t managers = managers_count(i), nodes = survey_count(i, HOST_FRESH), wanted;
+
+	EACH_NODE (d, i)
+		nodes += !leaver_of(i, d->node.id);
+	wanted = nodes >= INSTALL_MANAGERS ? INSTALL_MANAGERS : 1;
+	EACH_HOST (h, i)
+		if (h->state == HOST_FRESH)
+			h->worker = managers++ >= INSTALL_MANAGERS;
+	EACH_HOST (h, i) {
+		h->promoted = h->worker && managers < wanted && !host_is_leaving(i, h);
+		h->worker &= !h->promoted;
+		managers += h->promoted;
+	}
+	EACH_HOST (h, i)
+		if (!h->worker && !host_is_leaving(i, h))
+			return;
+	install_fail(i, NULL, "name a manager that stays, or a new host");
+}
+
+void plan_replacements(struct install *i)
 {
 	size_t before = managers_count(i), managers = before;
 
+	plan_new_nodes(i, true);
 	EACH_HOST (h, i) {
-		if (h->state != HOST_FRESH)
-			continue;
-		plan_add(i, (struct step){ .run = first_start, .host = h },
-		         "install %s%s, and %s%s%s", i->release.p,
-		         host_has_package(h) ? " with the package" : "",
-		         h->worker  ? "join as a worker"
-		         : managers ? "join as a manager"
-		                    : "make a data center",
-		         h->peer_ip.n ? " at " : "", h->peer_ip.p);
-		managers += !h->worker;
+		if (h->promoted)
+			plan_add(i, (struct step){ .run = promote, .host = h },
+			         "make this worker a manager, which gives it the data center's "
+			         "keys");
+		managers += h->promoted || (h->state == HOST_FRESH && !h->worker);
 	}
 	if (before < INSTALL_MANAGERS && managers >= INSTALL_MANAGERS)
 		plan_add(i, (struct step){ .run = await_voters }, "wait until three managers vote");
@@ -232,15 +302,15 @@ static void plan_new_nodes(struct install *i)
 
 int plan_nodes(struct install *i, struct err *e)
 {
-	size_t managers = managers_count(i);
+	size_t before;
 
-	EACH_HOST (h, i)
-		if (h->state == HOST_FRESH)
-			h->worker = managers++ >= INSTALL_MANAGERS;
+	roles_choose(i);
 	checks_door_ports(i);
 	if (plan_firewalls(i, e))
 		return -1;
+	before = i->plan.n;
 	plan_upgrades(i);
-	plan_new_nodes(i);
-	return 0;
+	plan_peer_move(i);
+	plan_new_nodes(i, false);
+	return i->plan.n > before;
 }

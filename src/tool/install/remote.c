@@ -20,6 +20,7 @@
 #define SUDO_SILENT    "sudo -n "
 #define SUDO_FROM_PIPE "sudo -k -S -p '' sh -c 'echo " READY "; exec \"$@\"' - "
 #define SUDO_MS        120000
+#define REPORT_MS      15000
 #define POLL_MS        5
 #define NO_SESSION     "Session open refused by peer"
 #define SESSION_TRIES  5
@@ -123,6 +124,25 @@ static int feed(int to, struct str input, int file, struct err *e)
 	return n < 0 ? err_sys(e, "read the file") : 0;
 }
 
+/* A drain or a restore may take hours, and shows its progress on stderr. */
+static void await_end(pid_t pid, int errors)
+{
+	int64_t began_ms = clock_mono_ms();
+
+	for (int64_t due_ms = REPORT_MS; !has_ended(pid); clock_sleep_ms(POLL_MS)) {
+		auto_arena a = ARENA_INIT;
+		struct str rest, line, last = STR("still at work");
+
+		if (clock_mono_ms() - began_ms < due_ms)
+			continue;
+		for (rest = scratch_tail(&a, errors, COMPLAINT_MAX); str_next(&rest, '\n', &line);)
+			last = line.n ? table_clean(&a, line) : last;
+		fprintf(stderr, "      after %lld s: %.*s\n", (long long)due_ms / 1000,
+		        STR_ARG(last));
+		due_ms += REPORT_MS;
+	}
+}
+
 static int run(struct arena *a, const struct remote *r, const char *const *argv, struct str input,
                int file, struct str *output, struct err *e)
 {
@@ -142,6 +162,7 @@ static int run(struct arena *a, const struct remote *r, const char *const *argv,
 		unfed = await_sudo(pid, out, e);
 	unfed = unfed ?: feed(to, input, file, e);
 	fd_close(&to);
+	await_end(pid, errors);
 	status = subprocess_wait(pid);
 	*output = scratch_tail(a, out, REMOTE_OUTPUT_MAX);
 	return unfed ?: status ? complain(a, scratch_tail(a, errors, COMPLAINT_MAX), status, e) : 0;

@@ -9,10 +9,13 @@
 
 #include <arpa/inet.h>
 #include <netdb.h>
+#include <unistd.h>
 
 struct summary {
 	struct str datacenter, operator_, account, context, url;
 	struct strs done, warnings, records, missing;
+	struct strs effects, remarks, old_records, problems;
+	struct str backup_key;
 };
 static const struct field summary_fields[] = {
 	FIELD(0, summary, datacenter, "datacenter", 0),
@@ -24,6 +27,11 @@ static const struct field summary_fields[] = {
 	FIELD(0, summary, warnings, "warnings", 0),
 	FIELD(0, summary, records, "dns_records", 0),
 	FIELD(0, summary, missing, "missing", 0),
+	FIELD(0, summary, effects, "effects", 0),
+	FIELD(0, summary, remarks, "remarks", 0),
+	FIELD(0, summary, old_records, "dns_records_to_delete", 0),
+	FIELD(0, summary, problems, "problems", 0),
+	FIELD(0, summary, backup_key, "backup_key", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -39,53 +47,71 @@ static struct str ssh_address(struct install *i, const struct host *h)
 	return arena_str(i->a, str_of(text));
 }
 
-static bool is_public_ipv4(struct str text)
-{
-	struct ip ip;
-
-	return ip_parse(text, &ip) && ip.family == 4 && !address_is_private(text) &&
-	       !str_starts(text, STR("127.")) && !str_starts(text, STR("169.254."));
-}
-
 /* Where this machine reaches the host is the best guess at where others do, unless that is over a
  * VPN. Without a public address, it is that guess all the same. */
-static struct str public_address(struct install *i, const struct host *h)
+struct str host_public_ip(struct install *i, const struct host *h)
 {
 	const struct node *n = survey_node(i, h);
 	struct str guess = ssh_address(i, h);
 
-	if (is_public_ipv4(guess))
+	if (address_is_public_ipv4(guess))
 		return guess;
-	if (is_public_ipv4(h->peer_ip))
+	if (address_is_public_ipv4(h->peer_ip))
 		return h->peer_ip;
-	for (size_t k = 0; n && k < n->other_ips.n; k++)
-		if (is_public_ipv4(n->other_ips.v[k]))
-			return n->other_ips.v[k];
-	return guess;
+	return n && address_is_public_ipv4(node_public_ip(n)) ? node_public_ip(n) : guess;
 }
 
-static void records_add(struct install *i, struct summary *s, struct str address)
+/* When the doors have changed, the records of all domains must follow. */
+static struct strs domains_of(struct install *i)
 {
-	strs_add(i->a, &s->records,
-	         arena_printf(i->a, "%s. A %.*s", i->flags.domain, STR_ARG(address)));
-	strs_add(i->a, &s->records,
-	         arena_printf(i->a, "*.%s. A %.*s", i->flags.domain, STR_ARG(address)));
-	if (!is_public_ipv4(address))
-		strs_add(i->a, &s->missing,
-		         arena_printf(i->a,
-		                      "a public address in place of %.*s in the DNS records, "
-		                      "or a public CA cannot issue certificates",
-		                      STR_ARG(address)));
+	const struct pairs *known = &i->dc.domains.domains;
+	struct strs all = { 0 };
+
+	if (i->flags.domain)
+		strs_add(i->a, &all, str_of(i->flags.domain));
+	for (size_t k = 0; (i->has_new_nodes || i->leavers.n) && i->dc.door.enabled && k < known->n;
+	     k++)
+		if (!strs_has(&all, known->v[k].key))
+			strs_add(i->a, &all, known->v[k].key);
+	return all;
+}
+
+static void records_add(struct install *i, struct strs *records, struct str address)
+{
+	struct strs domains = domains_of(i);
+
+	for (size_t k = 0; k < domains.n; k++) {
+		struct str record =
+			arena_printf(i->a, "%.*s. A %.*s", STR_ARG(domains.v[k]), STR_ARG(address));
+
+		strs_add(i->a, records, record);
+		strs_add(i->a, records, arena_printf(i->a, "*.%s", record.p));
+	}
 }
 
 static void records_find(struct install *i, struct summary *s)
 {
+	struct strs doors = { 0 };
+
 	if (i->dc.door.address.n)
-		records_add(i, s, i->dc.door.address);
+		strs_add(i->a, &doors, i->dc.door.address);
 	else
 		EACH_HOST (h, i)
 			if (!h->worker)
-				records_add(i, s, public_address(i, h));
+				strs_add(i->a, &doors, host_public_ip(i, h));
+	for (size_t k = 0; k < doors.n; k++) {
+		records_add(i, &s->records, doors.v[k]);
+		if (s->records.n && !address_is_public_ipv4(doors.v[k]))
+			strs_add(i->a, &s->missing,
+			         arena_printf(
+					 i->a,
+					 "a public address in place of %.*s in the DNS records, "
+					 "or a public CA cannot issue certificates",
+					 STR_ARG(doors.v[k])));
+	}
+	EACH_LEAVER (l, i)
+		if (l->address.n && !i->dc.door.address.n && !strs_has(&doors, l->address))
+			records_add(i, &s->old_records, l->address);
 }
 
 /* `triton alert list` would show only those of root. */
@@ -120,14 +146,15 @@ static struct strs missing_of(struct install *i)
 	if (s->backup.restoring.n)
 		need(i, &all, "its data, before you remove the old nodes",
 		     "restore --data DEST --key FILE");
-	if (s->state.voters < INSTALL_MANAGERS)
+	if (i->dc.nodes.n < INSTALL_MANAGERS)
 		strs_add(i->a, &all, STR("three managers, so that one may fail: name more hosts"));
 	if (s->nodes.n > 1 && !str_is(s->encryption, "on"))
 		need(i, &all, "encryption between nodes, whose kernels must have WireGuard",
 		     "datacenter set encryption on");
-	if (!s->backup.last_good.ns)
-		need(i, &all, "backups, with AWS_* set and a FILE from `openssl rand -hex 32`",
-		     "backup schedule s3://BUCKET --key FILE");
+	if (!s->backup.last_good.ns && !i->flags.backup)
+		strs_add(i->a, &all,
+		         STR("backups: repeat this command with --backup s3://BUCKET, and AWS_* "
+		             "set"));
 	if (!has_alerts(i))
 		need(i, &all, "alerts", "alert add URL");
 	for (size_t k = 0; k < s->nodes.n; k++)
@@ -154,7 +181,8 @@ static struct str setup_url(struct install *i)
 static void print_unnamed_doors(struct install *i)
 {
 	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
-		if (!d->node.worker && !survey_is_named(i, &d->node))
+		if (!d->node.worker && !str_is(d->node.state, "lost") &&
+		    !survey_is_named(i, &d->node))
 			printf("  and the same for node %s\n",
 			       arena_cstr(i->a, table_clean(i->a, d->node.name)));
 }
@@ -179,7 +207,8 @@ static void print_text(struct install *i, const struct summary *s)
 	if (s->context.n)
 		printf("or, for all shells:\n  docker context use %s\n", s->context.p);
 	if (s->account.n && nodes > 1)
-		puts("docker talks to one node. If that is lost, repeat this command without it.");
+		puts("docker talks to one node. If that is lost, `triton status` points the "
+		     "context at another.");
 	if (s->operator_.n)
 		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
 	if (s->url.n)
@@ -189,10 +218,18 @@ static void print_text(struct install *i, const struct summary *s)
 	print_list(i, "Make these DNS records before you deploy a site:", s->records);
 	if (s->records.n && !i->dc.door.address.n)
 		print_unnamed_doors(i);
+	print_list(i, "Delete these DNS records:", s->old_records);
+	if (s->backup_key.n)
+		printf("\nKeep a copy of the backup key away from this machine, as in a password "
+		       "manager.\n"
+		       "Nothing can be restored without it:\n  %s\n",
+		       s->backup_key.p);
+	print_list(i, "Note:", s->remarks);
+	print_list(i, "These problems remain:", s->problems);
 	print_list(i, "Before you rely on it, it needs:", s->missing);
 }
 
-void summary_print(struct install *i)
+void summary_print(struct install *i, struct strs unmet)
 {
 	struct summary s = {
 		.datacenter = i->dc.status.datacenter,
@@ -202,11 +239,15 @@ void summary_print(struct install *i)
 		.url = setup_url(i),
 		.done = i->done,
 		.warnings = i->warnings,
+		.effects = i->announced,
+		.remarks = i->remarks,
+		.problems = unmet,
 		.missing = missing_of(i),
 	};
 
-	if (i->flags.domain)
-		records_find(i, &s);
+	if (i->flags.backup && access(backup_key_path(i), F_OK) == 0)
+		s.backup_key = str_of(backup_key_path(i));
+	records_find(i, &s);
 	if (i->flags.json)
 		admin_print_json(summary_fields, &s);
 	else

@@ -8,7 +8,8 @@
 
 #include <errno.h>
 
-#define PEER_PORT 2377
+#define PEER_PORT   2377
+#define ELECTION_MS 15000
 
 static int authority_read(struct install *i, struct host *h, struct err *e)
 {
@@ -19,6 +20,7 @@ static int authority_read(struct install *i, struct host *h, struct err *e)
 		*c = *c == '|' ? '\n' : *c;
 	if (x509_from_pem(i->a, str_of(pem), &der, e))
 		return err_wrap(e, "%s: ca/cert.pem in its data directory", h->name);
+	h->ca_pem = str_of(pem);
 	h->ca = x509_fingerprint(i->a, der);
 	return 0;
 }
@@ -56,7 +58,7 @@ static void programs_compare(struct install *i, struct host *h)
 	              (!hash.n || str_eq(host_fact(h, "installed_hash"), hash));
 }
 
-static int survey_host(struct install *i, struct host *h, struct err *e)
+int survey_host(struct install *i, struct host *h, struct err *e)
 {
 	struct str text, arch;
 	int64_t time;
@@ -72,6 +74,8 @@ static int survey_host(struct install *i, struct host *h, struct err *e)
 		               h->name);
 	programs_compare(i, h);
 	h->worker = host_fact(h, "worker").n;
+	h->has_left = i->flags.remove && host_fact(h, "retired").n;
+	h->replica = (struct state_status){ 0 };
 	h->state = !host_fact(h, "ca").n       ? HOST_FRESH
 	           : host_fact(h, "running").n ? HOST_RUNNING
 	                                       : HOST_STOPPED;
@@ -105,36 +109,51 @@ size_t survey_count(const struct install *i, enum host_state state)
 }
 
 /* A node that is known only from a backup has no server id. It takes no address and no vote. */
-static void restored_nodes_drop(struct datacenter *dc)
+static int nodes_read(struct install *i, struct err *e)
 {
-	size_t kept = 0;
+	struct datacenter *dc = &i->dc;
+	struct node_details all = { 0 };
+	struct str text;
 
-	for (size_t k = 0; k < dc->nodes.n; k++)
-		if (dc->nodes.v[k].node.server)
-			dc->nodes.v[kept++] = dc->nodes.v[k];
-	dc->nodes.n = kept;
+	if (manager_call(i, &text, e, "node", "list", "--json") ||
+	    json_decode_list(i->a, text, node_detail_fields, sizeof *all.v, &all, e))
+		return -1;
+	dc->nodes = (struct node_details){ 0 };
+	dc->old_nodes = (struct nodes){ 0 };
+	for (size_t k = 0; k < all.n; k++)
+		if (all.v[k].node.server)
+			ARENA_APPEND(i->a, &dc->nodes, all.v[k]);
+		else
+			ARENA_APPEND(i->a, &dc->old_nodes, all.v[k].node);
+	return 0;
 }
 
-int survey_datacenter(struct install *i, struct err *e)
+int survey_status(struct install *i, struct err *e)
+{
+	struct str text;
+
+	i->dc.status = (struct status){ 0 };
+	return host_call(i, i->manager, ARGV("status"), &text, e)
+	               ?: json_decode(i->a, text, status_fields, &i->dc.status, e);
+}
+
+int survey_volumes(struct install *i, struct volume_homes *out, struct err *e)
+{
+	struct str text;
+
+	*out = (struct volume_homes){ 0 };
+	return manager_call(i, &text, e, "volume", "list", "--all", "--json")
+	               ?: json_decode_list(i->a, text, volume_home_fields, sizeof *out->v, out, e);
+}
+
+static int settings_read(struct install *i, struct err *e)
 {
 	struct datacenter *dc = &i->dc;
 	struct str text;
 
-	*dc = (struct datacenter){ 0 };
-	if (host_call(i, i->manager, ARGV("status"), &text, e) ||
-	    json_decode(i->a, text, status_fields, &dc->status, e))
-		return -1;
-	if (!dc->status.quorum)
-		return err_set(e, EAGAIN,
-		               "%s: its data center has no quorum; name the other managers too, or "
-		               "see `triton status` there",
-		               i->manager->name);
-	if (manager_call(i, &text, e, "node", "list", "--json") ||
-	    json_decode_list(i->a, text, node_detail_fields, sizeof *dc->nodes.v, &dc->nodes, e) ||
-	    manager_call(i, &text, e, "account", "list", "--json") ||
+	if (manager_call(i, &text, e, "account", "list", "--json") ||
 	    json_decode_list(i->a, text, account_fields, sizeof *dc->accounts.v, &dc->accounts, e))
 		return -1;
-	restored_nodes_drop(dc);
 	if (manager_call(i, &text, NULL, "door", "status", "--json"))
 		return 0; /* The first releases have no door. */
 	return json_decode(i->a, text, door_status_fields, &dc->door, e) ||
@@ -144,19 +163,109 @@ int survey_datacenter(struct install *i, struct err *e)
 	               : 0;
 }
 
+/* The first with a quorum, or else one that does not know itself removed. Its status is read. */
+static int manager_choose(struct install *i, struct err *e)
+{
+	struct host *member = NULL;
+	struct status its = { 0 };
+
+	EACH_HOST (h, i) {
+		if (h->state != HOST_RUNNING || h->worker)
+			continue;
+		i->manager = h;
+		if (survey_status(i, e))
+			return -1;
+		if (i->dc.status.quorum)
+			return 0;
+		if (i->dc.status.state.removed)
+			continue;
+		h->replica = i->dc.status.state;
+		member = h;
+		its = i->dc.status;
+	}
+	if (!member)
+		return err_set(e, ENOENT,
+		               "%s was removed from its data center; name one of the managers",
+		               i->manager->name);
+	i->manager = member;
+	i->dc.status = its;
+	return 0;
+}
+
+static struct strs silent_managers(struct install *i)
+{
+	struct strs names = { 0 };
+
+	EACH_NODE (d, i)
+		if (!d->node.worker && !node_answers_manager(i, d->node.id))
+			strs_add(i->a, &names, d->node.name);
+	return names;
+}
+
+static int no_quorum(struct install *i, struct err *e)
+{
+	struct strs silent = silent_managers(i);
+
+	if (!silent.n)
+		return err_set(e, EAGAIN,
+		               "%s: its data center has no quorum; see `triton status` there",
+		               i->manager->name);
+	return err_set(e, EAGAIN,
+	               "%s: its data center has no quorum; start the other managers and name them "
+	               "too, or give --remove %s if they are gone for good",
+	               i->manager->name, arena_cstr(i->a, strs_join(i->a, &silent, ',')));
+}
+
+/* A node that has only just died is not called lost yet, and one that is back may still be. */
+static int64_t undecided_count(const struct install *i)
+{
+	int64_t count = 0;
+
+	EACH_LEAVER (l, i)
+		count += l->node && leaver_is_dead(l) == node_answers_manager(i, l->id);
+	return count;
+}
+
+/* Without a quorum, it succeeds only if a recovery is asked for. */
+static int members_read(struct install *i, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + ELECTION_MS;
+
+	for (struct patience p = { 0 };;) {
+		bool quorum;
+
+		if (manager_choose(i, e) || nodes_read(i, e))
+			return -1;
+		quorum = i->dc.status.quorum;
+		if (i->flags.remove)
+			leavers_find(i);
+		if (i->failures.n || (quorum ? !undecided_count(i) : leavers_were_majority(i)))
+			return 0;
+		if (!quorum && clock_mono_ms() > until_ms)
+			return no_quorum(i, e);
+		if (!patience_wait(i, &p, undecided_count(i) + !quorum,
+		                   "silent nodes to be declared lost"))
+			return err_set(e, EBUSY,
+			               "%s cannot reach a node that others still hear; mend the "
+			               "network, or switch that node off",
+			               i->manager->name);
+	}
+}
+
 int survey_all(struct install *i, struct err *e)
 {
 	i->manager = NULL;
-	EACH_HOST (h, i) {
+	i->dc = (struct datacenter){ 0 };
+	for (struct host *h = i->hosts.v; h < i->hosts.v + i->hosts.n; h++) {
 		if (survey_host(i, h, e))
 			return -1;
-		if (!i->manager && h->state == HOST_RUNNING && !h->worker)
+		if (!i->manager && h->state == HOST_RUNNING && !h->worker && !h->has_left)
 			i->manager = h;
 	}
 	/* Without the nodes that are to be started, there may be no quorum. */
 	if (!i->manager || survey_count(i, HOST_STOPPED))
 		return 0;
-	if (survey_datacenter(i, e))
+	if (members_read(i, e) || (i->dc.status.quorum && settings_read(i, e)))
 		return -1;
 	EACH_HOST (h, i)
 		if (survey_node(i, h))

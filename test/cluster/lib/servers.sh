@@ -174,8 +174,10 @@ server_cgroups_remove() { # I
 world_describe() {
 	local dir
 	grep acme "$C/outside/log" | tail -n 8
-	server 1 pgrep -a uacme || :
-	server 1 triton door status || :
+	if [ -d "$C/server1" ] && ! server_is_off 1; then
+		server 1 pgrep -a uacme || :
+		server 1 triton door status || :
+	fi
 	for dir in "$C"/server[0-9]; do
 		server "${dir: -1}" journalctl -q -u triton -p warning -n 3 -o cat || :
 	done

@@ -488,6 +488,42 @@ TEST(a_deploy_does_not_wait_for_the_global_task_of_a_lost_node)
 	CHECK_STR(p.message, "1 of 1 tasks run");
 }
 
+static void end_three_tasks(bool by_power_cuts)
+{
+	struct node n = { 0 };
+
+	open_datacenter(1);
+	time_set(NS_PER_MINUTE);
+	deploy();
+	REQUIRE(fixture_get(&f, key_make(&f.a, KEY_NODE, STR("node1")), node_fields, &n));
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
+	for (int serial = 1; serial <= 3; serial++) {
+		struct task t = task_with(serial);
+
+		run_for(t.container, 1, -1);
+		step();
+		if (by_power_cuts)
+			REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL),
+			           f.e);
+		fixture_exited(&f, t.container, 255);
+		step();
+		step();
+	}
+	started(4);
+}
+
+TEST(three_exits_of_a_task_are_a_crash_loop)
+{
+	end_three_tasks(false);
+	CHECK_LISTED("it is in a crash loop");
+}
+
+TEST(three_power_cuts_are_no_crash_loop)
+{
+	end_three_tasks(true);
+	CHECK_STR(listed(), "");
+}
+
 /* --- the end of a deploy --- */
 
 static struct str progress(void)

@@ -1,0 +1,13 @@
+/* Which of a node's addresses the Internet can reach. Pure. */
+#ifndef MODEL_NODE_ADDRESS_H
+#define MODEL_NODE_ADDRESS_H
+
+#include "model/image.h"
+
+bool address_is_private(struct str text); /* RFC 1918, or RFC 6598 as in some VPNs */
+bool address_is_public_ipv4(struct str text);
+
+struct str node_ip(const struct node *n);        /* where the other nodes reach it; may be empty */
+struct str node_public_ip(const struct node *n); /* or else node_ip() */
+
+#endif

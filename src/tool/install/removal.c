@@ -1,0 +1,397 @@
+/* The steps of --remove. The plan announces what `triton node remove --dry-run` foresees. Each step
+ * asks again before it removes, and stops if more would be lost than was announced. */
+#include "tool/install/install.h"
+
+#include "base/clock.h"
+#include "base/find.h"
+#include "model/storage_report.h"
+
+#include <errno.h>
+
+#define OBJECTS_SHOWN 20
+
+static int remove_call(struct install *i, const struct leaver *l, bool dry_run, bool force,
+                       struct node_removed *out, struct err *e)
+{
+	const char *words[8] = { "triton", "node", "remove", arena_cstr(i->a, l->id), "--json" };
+	size_t n = 5;
+	struct str text;
+
+	if (dry_run)
+		words[n++] = "--dry-run";
+	if (force)
+		words[n] = "--force";
+	*out = (struct node_removed){ 0 };
+	return host_call(i, i->manager, words, &text, e)
+	               ?: json_decode(i->a, text, node_removed_fields, out, e);
+}
+
+static int forecast(struct install *i, const struct leaver *l, struct node_removed *out,
+                    struct err *e)
+{
+	return remove_call(i, l, true, false, out, e);
+}
+
+int leaver_remove(struct install *i, const struct leaver *l, bool force, struct err *e)
+{
+	struct node_removed done;
+
+	if (leaver_note(i, l, e) || remove_call(i, l, false, force, &done, e))
+		return -1;
+	for (const struct volume_fate *f = done.saved.v; f < done.saved.v + done.saved.n; f++)
+		if (f->error.n)
+			install_remark(i, "volume %.*s/%.*s: %.*s", STR_ARG(f->account),
+			               STR_ARG(f->name), STR_ARG(f->error));
+	for (const struct volume_fate *f = done.deleted.v; f < done.deleted.v + done.deleted.n; f++)
+		install_remark(i, "volume %.*s/%.*s is deleted", STR_ARG(f->account),
+		               STR_ARG(f->name));
+	for (size_t k = 0; k < done.deleted_containers.n; k++)
+		install_remark(i, "container %.*s is deleted; create it again if you need it",
+		               STR_ARG(done.deleted_containers.v[k]));
+	return 0;
+}
+
+/* --- keeping to what was announced --- */
+
+static const struct volume_fate *fate_find(const struct volume_fates *all,
+                                           const struct volume_fate *of)
+{
+	for (const struct volume_fate *f = all->v; f < all->v + all->n; f++)
+		if (str_eq(f->account, of->account) && str_eq(f->name, of->name))
+			return f;
+	return NULL;
+}
+
+/* NULL if no volume fares worse now. */
+static const struct volume_fate *unannounced_loss(const struct node_removed *announced,
+                                                  const struct node_removed *now)
+{
+	for (const struct volume_fate *f = now->deleted.v; f < now->deleted.v + now->deleted.n; f++)
+		if (!fate_find(&announced->deleted, f))
+			return f;
+	for (const struct volume_fate *f = now->saved.v; f < now->saved.v + now->saved.n; f++) {
+		const struct volume_fate *was = fate_find(&announced->saved, f);
+
+		if (f->copy.n && !fate_find(&announced->deleted, f) &&
+		    (!was || !was->copy.n || f->copy_time.ns < was->copy_time.ns))
+			return f;
+	}
+	return NULL;
+}
+
+static int remove_as_announced(struct install *i, const struct leaver *l, struct err *e)
+{
+	const struct volume_fate *worse;
+	struct node_removed now;
+
+	if (forecast(i, l, &now, e))
+		return -1;
+	if ((worse = unannounced_loss(&l->announced, &now)))
+		return err_set(
+			e, EBUSY,
+			"node %.*s stays, since volume %.*s/%.*s would lose more than the plan "
+			"has said; the next plan shows how much",
+			STR_ARG(l->name), STR_ARG(worse->account), STR_ARG(worse->name));
+	return leaver_remove(i, l, i->flags.force && (l->announced.refusal.n || now.deleted.n), e);
+}
+
+static void removed_volumes_announce(struct install *i, const struct leaver *l, int64_t count)
+{
+	if (count)
+		install_announce(i, "%lld removed volume%s on %.*s can no longer be undeleted",
+		                 (long long)count, count == 1 ? "" : "s", STR_ARG(l->name));
+}
+
+/* --- dead nodes --- */
+
+bool leaver_is_dead(const struct leaver *l)
+{
+	return l->node && str_is(l->node->state, "lost");
+}
+
+static void dead_announce(struct install *i, const struct leaver *l)
+{
+	const struct node_removed *p = &l->announced;
+
+	for (const struct volume_fate *f = p->saved.v; f < p->saved.v + p->saved.n; f++)
+		if (f->copy.n)
+			install_announce(
+				i,
+				"volume %.*s/%.*s loses the writes since its last %.*s, "
+				"%.*s ago",
+				STR_ARG(f->account), STR_ARG(f->name),
+				STR_ARG((str_is(f->copy, "files") ? STR("move") : f->copy)),
+				STR_ARG(f->age));
+		else
+			install_announce(i, "volume %.*s/%.*s loses nothing", STR_ARG(f->account),
+			                 STR_ARG(f->name));
+	for (const struct volume_fate *f = p->deleted.v; f < p->deleted.v + p->deleted.n; f++)
+		install_announce(i, "volume %.*s/%.*s loses everything%s%.*s", STR_ARG(f->account),
+		                 STR_ARG(f->name), f->error.n ? ": " : "", STR_ARG(f->error));
+	for (size_t k = 0; k < p->deleted_containers.n; k++)
+		install_announce(i, "container %.*s is deleted",
+		                 STR_ARG(p->deleted_containers.v[k]));
+	removed_volumes_announce(i, l, p->removed_volumes);
+}
+
+static int objects_announce(struct install *i, struct err *e)
+{
+	LIST_OF(struct storage_problem) all = { 0 };
+	struct str text;
+
+	if (host_call(i, i->manager, ARGV("unreadable_objects"), &text, e) ||
+	    json_decode_list(i->a, text, storage_problem_fields, sizeof *all.v, &all, e))
+		return -1;
+	for (size_t k = 0; k < all.n && k < OBJECTS_SHOWN; k++)
+		install_announce(i, "object %.*s has no copy on a node that is up",
+		                 STR_ARG(all.v[k].path));
+	if (all.n > OBJECTS_SHOWN)
+		install_announce(i, "nor have %zu more objects, which `triton storage check` lists",
+		                 all.n - OBJECTS_SHOWN);
+	return 0;
+}
+
+/* Its volumes would be restored while clients still write to them. */
+static void check_is_off(struct install *i, const struct leaver *l)
+{
+	if (node_answers_laptop(i, l->node, i->manager->ca_pem))
+		install_fail(i, NULL,
+		             "node %.*s is lost to the others, but still answers; mend its network "
+		             "so that no write is lost, or switch it off for good",
+		             STR_ARG(l->name));
+}
+
+int removals_foresee(struct install *i, struct err *e)
+{
+	bool is_costly = false;
+
+	EACH_LEAVER (l, i) {
+		if (!leaver_is_dead(l))
+			continue;
+		check_is_off(i, l);
+		if (forecast(i, l, &l->announced, e))
+			return -1;
+		is_costly |= l->announced.refusal.n || l->announced.deleted.n;
+	}
+	return is_costly;
+}
+
+static int dead_remove(struct install *i, const struct step *step, struct err *e)
+{
+	if (survey_status(i, e))
+		return -1;
+	if (node_answers_manager(i, step->leaver->id))
+		return err_set(e, EBUSY, "node %.*s is back; the next plan moves its data instead",
+		               STR_ARG(step->leaver->name));
+	return remove_as_announced(i, step->leaver, e);
+}
+
+static int images_restore(struct install *i, const struct step *step, struct err *e)
+{
+	(void)step;
+	if (host_fact(i->manager, "backup").n &&
+	    manager_call(i, NULL, e, "system", "update", "--force"))
+		return -1;
+	if (manager_call(i, NULL, e, "backup", "schedule", "--restore-images"))
+		install_remark(i, "not all images are back: %s", e->msg);
+	return 0;
+}
+
+/* An image has two copies, and the restores may need the one with restic. */
+static void plan_lost_images(struct install *i)
+{
+	size_t dead = 0;
+
+	EACH_LEAVER (l, i)
+		dead += leaver_is_dead(l);
+	if (dead < 2)
+		return;
+	install_announce(i,
+	                 "images that only the lost nodes had come from the scheduled backup, or "
+	                 "else must be built or pulled again");
+	plan_add(i, (struct step){ .run = images_restore }, "restore the images that were lost");
+}
+
+static int objects_prune(struct install *i, const struct step *step, struct err *e)
+{
+	const struct storage_health *objects = &i->dc.status.storage;
+	struct patience p = { 0 };
+
+	(void)step;
+	if (manager_call(i, NULL, e, "storage", "prune"))
+		return -1;
+	if (manager_call(i, NULL, NULL, "storage", "check"))
+		return 0; /* other objects are lost too, which the summary says */
+	do {
+		if (survey_status(i, e))
+			return -1;
+	} while (objects->lost && patience_wait(i, &p, objects->lost, "parts to delete"));
+	return 0;
+}
+
+int plan_dead_nodes(struct install *i, struct err *e)
+{
+	const struct storage_health *objects = &i->dc.status.storage;
+
+	plan_lost_images(i);
+	EACH_LEAVER (l, i) {
+		if (!leaver_is_dead(l))
+			continue;
+		dead_announce(i, l);
+		if (l->announced.refusal.n && !i->flags.force)
+			install_fail(i, NULL, "%.*s", STR_ARG(l->announced.refusal));
+		else if (l->announced.refusal.n)
+			install_warn(i, NULL, "--force overrides this: %.*s",
+			             STR_ARG(l->announced.refusal));
+		plan_add(i, (struct step){ .run = dead_remove, .leaver = l },
+		         "remove the lost node %.*s%s", STR_ARG(l->name),
+		         l->announced.saved.n ? ", and restore its volumes on the others" : "");
+	}
+	if (!objects->unavailable && !objects->lost)
+		return 0;
+	if (i->flags.force)
+		plan_add(i, (struct step){ .run = objects_prune },
+		         "delete the snapshots and logs that are lost");
+	return objects_announce(i, e);
+}
+
+/* --- living nodes --- */
+
+/* No node can remove itself. */
+static int manager_replace(struct install *i, struct err *e)
+{
+	EACH_HOST (h, i)
+		if (host_is_leaving(i, i->manager) && !h->worker && !host_is_leaving(i, h)) {
+			i->manager = h;
+			return survey_host(i, h, e);
+		}
+	return 0;
+}
+
+static int drain(struct install *i, const struct step *step, struct err *e)
+{
+	return manager_replace(i, e)
+	               ?: manager_call(i, NULL, e, "node", "drain",
+	                               arena_cstr(i->a, step->leaver->id), "--move-data");
+}
+
+/* Waits for as long as the other nodes make progress. */
+static int await_objects(struct install *i, const struct leaver *l, struct err *e)
+{
+	for (struct patience p = { 0 };;) {
+		struct storage_report report = { 0 };
+		const struct storage_node *n;
+		struct str text;
+
+		if (manager_call(i, &text, e, "storage", "status", "--json") ||
+		    json_decode(i->a, text, storage_report_fields, &report, e))
+			return -1;
+		n = FIND_BY(&report.nodes, id, l->id);
+		if (!n || !n->only_copies)
+			return 0;
+		if (!patience_wait(i, &p, n->only_copies, "objects to copy"))
+			return err_set(e, EBUSY,
+			               "node %.*s still has the only copy of %lld objects; see "
+			               "whether the others have room, with `triton storage status`",
+			               STR_ARG(l->name), (long long)n->only_copies);
+	}
+}
+
+/* An image that was built there may have no other copy yet. */
+static int await_images(struct install *i, struct err *e)
+{
+	for (struct patience p = { 0 };;) {
+		if (survey_status(i, e))
+			return -1;
+		if (!i->dc.status.images_short_of_copies)
+			return 0;
+		if (!patience_wait(i, &p, i->dc.status.images_short_of_copies, "images to copy"))
+			return i->flags.force
+			               ? 0
+			               : err_set(e, EBUSY,
+			                         "%lld images are still short of copies; make room "
+			                         "on the other nodes, or risk "
+			                         "them with --force",
+			                         (long long)i->dc.status.images_short_of_copies);
+	}
+}
+
+static int living_remove(struct install *i, const struct step *step, struct err *e)
+{
+	if (await_objects(i, step->leaver, e) || await_images(i, e))
+		return -1;
+	return remove_as_announced(i, step->leaver, e);
+}
+
+/* The others may need its vote for the very change that takes it away. */
+static int stop(struct install *i, const struct step *step, struct err *e)
+{
+	struct patience p = { 0 };
+
+	while (survey_status(i, e) || !i->dc.status.quorum ||
+	       i->dc.status.state.members > (int64_t)i->dc.status.nodes.n)
+		if (!patience_wait(i, &p, 1, "votes to hand over"))
+			return err_set(e, EBUSY,
+			               "%s must stay on, since the others still need its vote; "
+			               "bring back the nodes that are down",
+			               step->host->name);
+	step->host->has_left = true;
+	return host_call(i, step->host, ARGV("retire"), NULL, e);
+}
+
+/* A drain that succeeds leaves only the parts of `scope=node` volumes. One that fails ends the run,
+ * so --force never deletes a volume whose move has failed. */
+static void living_volume_announce(struct install *i, struct leaver *l, const struct volume_home *v)
+{
+	if (!v->stays) {
+		install_announce(i, "volume %.*s/%.*s moves, and loses nothing",
+		                 STR_ARG(v->account), STR_ARG(v->name));
+		return;
+	}
+	install_announce(i, "volume %.*s/%.*s loses everything: it belongs to its node",
+	                 STR_ARG(v->account), STR_ARG(v->name));
+	ARENA_APPEND(i->a, &l->announced.deleted,
+	             (struct volume_fate){ .account = v->account, .name = v->name });
+	if (!i->flags.force)
+		install_fail(i, NULL,
+		             "node %.*s has volumes with scope=node, which cannot move; copy what "
+		             "you need, and give them up with --force",
+		             STR_ARG(l->name));
+}
+
+static int plan_living_node(struct install *i, struct leaver *l, struct err *e)
+{
+	struct volume_homes all;
+	struct node_removed now;
+
+	if (survey_volumes(i, &all, e) || forecast(i, l, &now, e))
+		return -1;
+	for (size_t k = 0; k < all.n; k++)
+		if (str_eq(all.v[k].node, l->name))
+			living_volume_announce(i, l, &all.v[k]);
+	removed_volumes_announce(i, l, now.removed_volumes);
+	plan_add(i, (struct step){ .run = drain, .leaver = l },
+	         "move the containers and volumes of node %.*s to the others", STR_ARG(l->name));
+	plan_add(i, (struct step){ .run = living_remove, .leaver = l },
+	         "remove node %.*s, once the others have its objects and images", STR_ARG(l->name));
+	if (!l->host)
+		install_warn(i, NULL,
+		             "triton keeps running on %.*s, whose host you have not named; name it "
+		             "too, or switch it off afterwards",
+		             STR_ARG(l->name));
+	return 0;
+}
+
+int plan_living_nodes(struct install *i, struct err *e)
+{
+	EACH_LEAVER (l, i) {
+		if (leaver_is_dead(l))
+			continue;
+		if (l->node && plan_living_node(i, l, e))
+			return -1;
+		if (l->host)
+			plan_add(i, (struct step){ .run = stop, .host = l->host },
+			         "stop triton for good");
+	}
+	return 0;
+}

@@ -1,0 +1,128 @@
+# shellcheck shell=bash
+# nodes 0
+# `triton install` retires, replaces and restores servers.
+# shellcheck disable=SC1091,SC2154
+. test/cluster/lib/life.sh
+
+test_seeded() {
+	life "${LIFE_SEED:-11}" "${LIFE_EVENTS:-2}"
+}
+
+test_a_server_is_retired_and_a_wiped_one_replaced() {
+	local out
+	life_begin 1
+	grep -q '^POST hooks.slack.com' "$C/outside/log"
+	is "$(stat -c %a "$LAPTOP/.triton/backup.key")" 600
+	converge --backup $BUCKET --alert https://hooks.slack.com/services/T/B/X
+	is "$(jq -c .done <<<"$result")" '[]'
+	refused 'there is no node "n9"' triton_install --yes --remove n9 $N1
+	refused "name a manager that stays" triton_install --yes --remove n1 $N1
+
+	servers_add 2 3
+	retire 1
+	has "$result" "volume deploy/files moves, and loses nothing"
+	end_state_holds
+
+	deploy volume create -o snapshot=off cache
+	deploy run --rm -v cache:/v -e constraint:node==n3 busybox touch /v/file
+	snapshots_now
+	servers_lose 3
+	servers_add 3
+	refused "--remove n3" triton_install --yes $N2 $N3
+	refused "volume deploy/cache loses everything" triton_install --yes --remove n3 $N2 $N3
+	deploy volume inspect cache
+	converge --force
+	end_state_holds
+	has "$(triton_install --remove n3 $N2 $N3)" "n3 has been replaced already" "There is nothing to do."
+}
+
+test_the_majority_is_lost() {
+	local out
+	life_begin 1
+	servers_add 2
+	converge
+	snapshots_now # both copies will be lost
+	servers_add 3
+	converge
+	end_state_holds
+	backup_now
+	snapshots_now
+
+	servers_lose 1
+	server 2 sh -c 'iptables -A INPUT -s 10.77.0.3 -j DROP'
+	until_is 20 false eval 'server 3 triton status --json | jq .quorum'
+	refused "Service task of account deploy: 0 of 1 tasks run" server 3 triton status
+	refused "node n2 still answers" triton_install --yes --remove n1,n2 $N3
+	servers_lose 2
+	refused "only copy of" triton_install --yes --remove n1,n2 $N3
+	has "$out" "recover the quorum" "volume deploy/files loses the writes since its last"
+	converge --force
+	end_state_holds
+}
+
+test_a_new_laptop_restores_a_backup() {
+	local out
+	life_begin 1
+	backup_now
+	servers_add 2 3
+	laptop_wipe
+	refused "needs the backup's key" triton_install --yes --restore $BUCKET $N2
+	refused "/etc/passwd is not the key of" triton_install --yes --restore $BUCKET --backup-key /etc/passwd $N2
+	refused "it is a node already" triton_install --yes --restore $BUCKET --backup-key "$C/backup.key" $N1
+	server 2 mount -t tmpfs -o size=8m small /var/lib/triton
+	refused "the restore needs" triton_install --yes --restore $BUCKET --backup-key "$C/backup.key" $N2
+	has "$out" "node n1 of the backup's data center still answers" "Nothing was changed."
+	server 2 umount /var/lib/triton
+	is "$(traces 2)" ''
+
+	servers_lose 1
+	restore
+	has "$result" "volume deploy/rows loses the writes since its last backup"
+	has "$(jq .dns_records_to_delete <<<"$result")" "A 198.51.100.1"
+	end_state_holds
+	restore
+	is "$(jq -c .done <<<"$result")" '[]'
+}
+
+context_host() { laptop docker context inspect -f '{{.Endpoints.docker.Host}}' triton-deploy; }
+
+test_the_laptop_follows_the_nodes() {
+	local out RELEASE
+	world_create 1 2 3 4
+	RELEASE=$(release_bare)
+	triton_install --yes $N1 $N2 $N3 root@198.51.100.4
+	t datacenter rotate
+	deploy ps
+	server 1 triton datacenter rotate
+	triton_install --yes $N1
+	deploy ps
+
+	t node remove n1
+	[[ $(context_host) = tcp://198.51.100.[23]:2376 ]]
+	deploy ps
+	has "$(t status)" 'run `triton node promote n4 --as admin`'
+	has "$(triton_install --yes $N2 $N3 root@198.51.100.4)" "make this worker a manager"
+	is "$(t status --json | jq .state.voters)" 3
+
+	server_off "$(context_host | sed 's/.*\.\(.\):.*/\1/')"
+	until_ok 20 t account list
+	until_ok 20 deploy ps
+
+	server 4 triton key remove deploy "$(server 4 triton key list deploy --json | jq -r '.[0].name')"
+	has "$(triton_install --yes root@198.51.100.4)" "Profile deploy: its key is no longer on the account"
+	rm -r "$LAPTOP/.triton/docker/deploy"
+	refused "was removed from account deploy" triton_install --yes root@198.51.100.4
+	is "$(server 4 triton key list deploy --json)" '[]'
+}
+
+test_a_node_does_not_grow_over_a_public_network_in_clear_text() {
+	local RELEASE
+	world_create 1 2
+	RELEASE=$(release_bare)
+	on 1 ip addr del 10.77.0.1/24 dev e0
+	triton_install --yes $N1
+	t datacenter set encryption off
+	until_is 20 off eval 't status --json | jq -r .encryption'
+	refused "only a public network, in clear text" triton_install --yes $N1 $N2
+	is "$(traces 2)" ''
+}
