@@ -88,6 +88,40 @@ configs: {page: {content: hello}}"
 	until_is 10 "" operator state dump --json f/
 }
 
+write_site() { # RELEASE NODE
+	cat >"$C/compose.yaml" <<END
+version: "3.8"
+services:
+  web:
+    image: bb:1
+    stop_grace_period: 0s
+    command: sh -c 'echo $1 >/tmp/index.html; exec httpd -f -h /tmp'
+    environment: ["constraint:node==$2"]
+END
+}
+
+test_a_proxy_reaches_each_replacement_at_the_first_address() {
+	local client address node release clients=("$ROOT/build/cache/clients/bin/docker-compose")
+	[ -x "${clients[0]}" ] || skip "no current compose (packaging/deps test needs micromamba)"
+	[ ! -x /usr/bin/docker-compose ] || clients+=(/usr/bin/docker-compose)
+	ann_begin
+	for client in "${clients[@]}"; do
+		release=0
+		write_site $release n1
+		compose "$client" up -d
+		as ann run -d --name proxy --network shop_default -e constraint:node==n1 bb:1 sleep 1000
+		address=$(as ann inspect -f '{{.NetworkSettings.Networks.shop_default.IPAddress}}' \
+			"$(copies '{{.ID}}')")
+		for node in n1 n2 n3 n1; do
+			write_site $((++release)) $node
+			compose "$client" up -d
+			until_is 10 $release as ann exec proxy busybox timeout 2 busybox wget -qO- "http://$address/"
+		done
+		as ann rm -f proxy
+		compose "$client" down
+	done
+}
+
 test_copied_files_survive_a_dead_node_or_tie_the_container() {
 	local name flags=(--restart always --stop-timeout 0 -e 'constraint:node==~n3' -u 7:8)
 	local look='cd /tmp; stat -c "%n %a %u:%g" in/* in/*/*; cat in/*/* in/key | busybox md5sum' before

@@ -2,6 +2,7 @@
  * them so and reports (cmd/node.c). */
 #include "codec/rec.h"
 #include "model/package.h"
+#include "store/address_handover.h"
 #include "store/booking.h"
 #include "store/cmd.h"
 #include "store/failover.h"
@@ -50,7 +51,7 @@ static int begin_start(struct command_env *c, struct container *ct, struct err *
 		return -1;
 	if (reach.home_is_down)
 		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
-	if (booking_start(c, ct, e))
+	if (booking_start(c, ct, e) || addresses_inherit(c, ct, e))
 		return -1;
 	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;

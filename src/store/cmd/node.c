@@ -5,6 +5,7 @@
 #include "model/encryption.h"
 #include "model/listeners.h"
 #include "store/service/backend.h"
+#include "store/address_handover.h"
 #include "store/booking.h"
 #include "store/cmd.h"
 #include "store/failover.h"
@@ -339,7 +340,7 @@ COMMAND(cmd_node_report)
 		return -1;
 	/* A removal needs its wish: --rm has it from the exit, a forced one from the command. */
 	if (r->removed && ct.want == WANT_REMOVED)
-		return stale_addresses_release(c, ct.node, ct.id, e) || container_forget(c, &ct, e) ? -1 : 0;
+		return stale_addresses_release(c, ct.node, ct.id, e) || addresses_hand_over(c, &ct, e) || container_forget(c, &ct, e) ? -1 : 0;
 	return container_save(c, &ct, e);
 }
 
