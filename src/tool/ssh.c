@@ -29,7 +29,8 @@ const char ssh_keys_usage[] =
 	"`triton ssh-command`. For OpenSSH, in sshd_config:\n"
 	"  Match User root\n"
 	"    AuthorizedKeysCommand /usr/bin/triton ssh-keys\n"
-	"    AuthorizedKeysCommandUser root\n";
+	"    AuthorizedKeysCommandUser root\n"
+	"If `command -v triton` prints another path, such as /usr/local/bin/triton, use that.\n";
 
 const char ssh_command_usage[] =
 	"usage: triton ssh-command [--key FINGERPRINT]\n"
