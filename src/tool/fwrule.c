@@ -185,7 +185,14 @@ static int disable(struct admin *c, char **word, struct err *e)
 
 static int guard(struct admin *c, char **word, struct err *e)
 {
-	return change(c, "PUT", CONTAINERS "/", word[0], "", e);
+	if (change(c, "PUT", CONTAINERS "/", word[0], "", e))
+		return -1;
+	if (!c->json)
+		fputs("triton fwrule: a container that replaces this one is guarded only if it has "
+		      "the label " LABEL_FIREWALL
+		      "=on; add that to the service or the Compose file\n",
+		      stderr);
+	return 0;
 }
 
 static int unguard(struct admin *c, char **word, struct err *e)

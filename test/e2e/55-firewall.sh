@@ -29,7 +29,8 @@ test_a_rule_admits_one_tag() {
 	fwrule unguard db
 	wait_for 10 has_no_filter shop
 	reaches batch
-	fwrule guard db
+	exits 0 fwrule guard db
+	has "$out" "replaces this one is guarded only if it has the label"
 	wait_for 10 is_blocked batch
 	fwrule remove "$id"
 	docker rm -f web batch db
