@@ -238,6 +238,13 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	is "$(in_service app "$look")" "$before"
 	is "$(docker compose ps -aq)" ""
 	is "$(planned)" "db unchanged, app unchanged"
+
+	refused "already runs this as service taken_*docker stack rm taken" docker compose up -d
+	is "$(docker compose ps -aq)" ""
+	docker stack rm taken
+	wait_for 30 docker compose up -d
+	is "$(docker compose exec -T app cat /named/f)" kept
+	docker compose down
 }
 
 # limit test_builds_private_images_networks_and_modes 120

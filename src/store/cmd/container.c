@@ -6,6 +6,7 @@
 #include "store/booking.h"
 #include "store/service/backend.h"
 #include "store/cmd.h"
+#include "store/deployed.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/node_volume.h"
@@ -264,7 +265,7 @@ COMMAND(cmd_container_create)
 	struct container_create *q = in;
 	struct container *ct = &q->c;
 
-	if (failover_check_label(c, ct, e))
+	if (failover_check_label(c, ct, e) || deployed_refuse_copy(c, ct, e))
 		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);

@@ -9,6 +9,7 @@
 #define TOOL_DEPLOY_PLAN_H
 
 #include "codec/json_tree.h"
+#include "model/deploy.h"
 
 #define STACK_LABEL     "com.docker.stack.namespace"
 #define COMPOSE_PROJECT "com.docker.compose.project"
@@ -16,7 +17,7 @@
 
 /* Paths in a spec. */
 #define CONTAINER     "TaskTemplate/ContainerSpec/"
-#define SPEC_KEY      "Labels/deploy.triton.service" /* its name in the file */
+#define SPEC_KEY      "Labels/" LABEL_DEPLOY_SERVICE /* its name in the file */
 #define SPEC_AFTER    "Labels/deploy.triton.after"   /* the services that it depends on */
 #define SPEC_HOSTS    "Labels/deploy.triton.hosts"   /* NAME:PORT of each --host */
 #define SPEC_PREPARES "Labels/deploy.triton.for"     /* a hash of those that wait for this job */
