@@ -68,8 +68,10 @@ int service_exec_in_task(struct admin *c, const struct stream_flags *flags, int 
 	if (services_find(c, word[0], &names, e))
 		return -1;
 	name = names.n == 1 ? names.v[0].p : word[0];
+	if (!strs_has(&names, str_of(name))) /* a main service is often called as its project is */
+		name = arena_printf(a, "%s_%s", name, name).p;
 	if (!strs_has(&names, str_of(name)))
-		return err_set(e, EINVAL, "%s is a stack; name one of %s", name,
+		return err_set(e, EINVAL, "%s is a stack; name one of %s", word[0],
 		               arena_cstr(a, strs_join(a, &names, ' ')));
 	tasks = get(c, "/tasks?filters=", json_format(a, "{'service':['%s']}", name).p, e);
 	if (!tasks)

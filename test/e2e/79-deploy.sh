@@ -118,7 +118,7 @@ test_a_second_deploy_is_refused_and_a_repeat_finishes_the_first() {
 		    image: busybox
 		    command: sh -c 'echo >>/data/runs; echo begun; until [ -e /data/go ]; do sleep 0.1; done'
 		    volumes: [data:/data]
-		  web:
+		  twice:
 		    <<: *idle
 		    volumes: [data:/data]
 		    depends_on: {migrate: {condition: service_completed_successfully}}
@@ -135,7 +135,7 @@ test_a_second_deploy_is_refused_and_a_repeat_finishes_the_first() {
 	kill -KILL $first
 	docker run --rm -v twice_data:/data busybox touch /data/go
 	deploy
-	is "$(in_service web 'wc -l </data/runs')" 1
+	is "$(in_service twice 'wc -l </data/runs')" 1
 }
 
 test_a_version_that_does_not_listen_gives_way_to_one_whose_deploy_was_interrupted() {
