@@ -3,7 +3,7 @@
 #include "codec/crypto/sha256.h"
 #include "firewall/log.h"
 #include "firewall/rule.h"
-#include "model/door.h"
+#include "model/route_labels.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -112,7 +112,7 @@ void fw_compiler_add(struct fw_compiler *c, const struct container *ct, bool gua
 	m->filter_out = guarded && local;
 	/* Only the node where a published port or a door is entered sees the client's address. */
 	m->filter_in = guarded && (local || ct->ports.n || ct->task.id.n ||
-	                           pairs_get(&ct->config.labels, STR(LABEL_HTTP_HOST)));
+	                           route_labels_present(&ct->config.labels));
 	add_address(c, m, ip_or_none(ct->own.ip), STR_NONE, OWN);
 	add_address(c, m, ip_or_none(ct->own.ip6), STR_NONE, OWN);
 	for (size_t i = 0; i < ct->endpoints.n; i++)

@@ -84,3 +84,24 @@ TEST(the_size_of_a_filter_is_limited)
 	CHECK_OK(compile_with_containers(10), e);
 	CHECK_ERR(compile_with_containers(250), e, "too many addresses");
 }
+
+static bool is_filtered_on_other_nodes(const char *label)
+{
+	struct endpoint_settings ep = { .network_id = STR("net"), .ip = STR("10.0.0.2") };
+	struct container ct = { .endpoints = { &ep, 1 } };
+	auto_fw_compiler c = { 0 };
+	struct fw_filter f;
+
+	pairs_set(&a, &ct.config.labels, str_of(label), STR("shop.example.com"));
+	fw_compiler_init(&c, (struct fwrules){ 0 });
+	fw_compiler_add(&c, &ct, true, false);
+	REQUIRE_OK(fw_compile(&c, &a, STR("net"), (struct strs){ 0 }, &f, &e), e);
+	return f.table[0].in.guarded.n > 0;
+}
+
+TEST(every_door_filters_for_a_guarded_container_with_a_route)
+{
+	CHECK(is_filtered_on_other_nodes("triton.http.host"));
+	CHECK(is_filtered_on_other_nodes("triton.http.admin.host"));
+	CHECK(!is_filtered_on_other_nodes("host"));
+}
