@@ -112,7 +112,7 @@ static const struct applet applets[] = {
 	APPLET_GROUP("On a node only"),
 	NODE_APPLET("serve",   role_serve,   "run this machine as a node; the first start makes a data center", serve_usage, NULL),
 	NODE_APPLET("check",   tool_check,   "try whether this machine can be a node", check_usage, NULL),
-	NODE_APPLET("restore", tool_restore, "a new data directory from such a file", restore_usage, restore_options),
+	NODE_APPLET("restore", tool_restore, "make a new data directory from a backup", restore_usage, restore_options),
 	NODE_APPLET("recover", tool_recover, "make a survivor the only voter when the majority is gone", recover_usage, recover_options),
 	NODE_APPLET("ssh-keys", tool_ssh_keys, "let accounts use triton over SSH, from macOS and Windows too", ssh_keys_usage, ssh_keys_options),
 
