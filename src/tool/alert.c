@@ -61,12 +61,19 @@ static int seconds_parse(const char *text, int64_t *seconds, struct err *e)
 	return 0;
 }
 
+/* Returns the flag as a hint repeats it, or "" if it was not given. */
+static const char *flag_shown(struct admin *c, const char *flag, const char *value)
+{
+	return value ? arena_printf(&c->arena, " %s %s", flag, value).p : "";
+}
+
 static int add(struct admin *c, char **word, struct err *e)
 {
 	struct alert_receiver to = { .name = str_of(c->alert.name),
 		                     .url = str_of(word[0]),
 		                     .heartbeat = c->alert.heartbeat };
 	const char *period = to.heartbeat ? c->alert.every : c->alert.after;
+	const char *as = flag_shown(c, "--as", c->as); /* a request fills in the default */
 
 	if (to.heartbeat ? c->alert.after : c->alert.every)
 		return err_set(e, EINVAL,
@@ -79,8 +86,8 @@ static int add(struct admin *c, char **word, struct err *e)
 	if (post(c, STR(ROUTE), alert_receiver_fields, &to, e))
 		return -1;
 	to.name = table_clean(&c->arena, to.name);
-	admin_report(c, "Added receiver %s. Try it with `triton alert test %s`.", to.name.p,
-	             to.name.p);
+	admin_report(c, "Added receiver %s. Try it with `triton alert test %s%s%s`.", to.name.p,
+	             to.name.p, as, flag_shown(c, "--account", c->owner));
 	return 0;
 }
 

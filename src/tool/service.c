@@ -289,6 +289,9 @@ int tool_service(int argc, char **argv)
 			o.streams.tty = true;
 		}
 	words = options_parse(service_options, "service", argc, argv, &o, &e);
+	if (words < 0 && (strcmp(argv[1], "exec") == 0 || strcmp(argv[1], "run") == 0) &&
+	    str_starts(str_of(e.msg), STR("unknown flag")))
+		err_wrap(&e, "put -- before a command that has flags");
 	if (words < 0)
 		return admin_misuse("service", e.msg);
 	wrong = misuse(&o, words, str_of(words ? argv[1] : ""));

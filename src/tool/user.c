@@ -24,6 +24,11 @@ const char user_usage[] =
 	"A removed user's keys stop working at once. The services that the user has\n"
 	"deployed keep running.\n";
 
+static const char host_caveat[] =
+	"--host protects only services that have another host name. This user can still change\n"
+	"those without one, such as a database, and reach every volume and secret. To keep\n"
+	"projects apart, give each an account.\n";
+
 struct user_flags {
 	struct admin admin;
 	const char *role, *host;
@@ -42,12 +47,18 @@ const struct option user_options[] = {
 	OPTION_END,
 };
 
-static struct str private_key_of(struct str public_path)
+/* A guess, quoted for the shell. ssh-keygen puts its default files, id_TYPE, into ~/.ssh. */
+static struct str private_key_of(struct arena *a, struct str public_path)
 {
 	const struct str suffix = STR(".pub");
 	struct str name = str_drop(public_path, (size_t)(str_rfind(public_path, '/') + 1));
+	bool in_ssh = str_starts(name, STR("id_")) ||
+	              str_ends(str_head(public_path, public_path.n - name.n), STR(".ssh/"));
 
-	return str_ends(name, suffix) ? str_head(name, name.n - suffix.n) : STR("PRIVATE_KEY");
+	if (!str_ends(name, suffix))
+		return STR("PRIVATE_KEY");
+	return arena_printf(a, "%s%s", in_ssh ? "~/.ssh/" : "",
+	                    shell_quote(a, str_head(name, name.n - suffix.n)).p);
 }
 
 /* The address by which the caller reaches the data center is likelier to work than the node's. */
@@ -66,7 +77,7 @@ static int add(struct admin *c, struct user_request *q, struct err *e)
 {
 	struct arena *a = &c->arena;
 	struct user_summary user = { 0 };
-	struct str key = shell_quote(a, private_key_of(str_of(c->key))), url;
+	struct str key = private_key_of(a, str_of(c->key)), url;
 
 	if (key_file_read(c, c->key, &q->key, e) ||
 	    admin_send(c, "POST", admin_query(c, STR(ROUTE), "account", c->owner),
@@ -75,11 +86,12 @@ static int add(struct admin *c, struct user_request *q, struct err *e)
 		return -1;
 	url = shell_quote(a, setup_url(c, &user));
 	admin_report(c,
-	             "User %.*s has the role %.*s. To connect with the private key, run:\n"
+	             "User %.*s has the role %.*s. To connect, run this with the path of the "
+	             "private key:\n"
 	             "  triton setup -k %.*s -a %.*s %.*s\n"
-	             "  eval \"$(triton env)\"\n",
+	             "  eval \"$(triton env)\"\n%s",
 	             STR_ARG(user.name), STR_ARG(q->role), STR_ARG(key), STR_ARG(user.account),
-	             STR_ARG(url));
+	             STR_ARG(url), q->hosts.n ? host_caveat : "");
 	return 0;
 }
 
