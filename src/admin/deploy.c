@@ -1,25 +1,84 @@
 #include "admin/deploy.h"
 
+#include "api/auth/access.h"
 #include "api/create_steps.h"
 #include "api/handler.h"
 #include "api/labels.h"
+#include "api/object/blobs.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
 #include "model/cns.h"
 #include "model/route_labels.h"
+#include "store/gate/judge.h"
 #include "store/service/endpoint_trial.h"
 
 #include <errno.h>
 
-struct verdict {
+struct spec_verdict {
 	struct strs refusals, warnings;
+	struct str removal_refusal;
 };
 static const struct field verdict_fields[] = {
-	FIELD(0, verdict, refusals, "refusals", 0),
-	FIELD(0, verdict, warnings, "warnings", 0),
+	FIELD(0, spec_verdict, refusals, "refusals", 0),
+	FIELD(0, spec_verdict, warnings, "warnings", 0),
+	FIELD(0, spec_verdict, removal_refusal, "removal_refusal", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
+
+/* --- the rights of a user, as the gate will judge them --- */
+
+static struct judge judge_of(struct req *r, struct view_txn *t)
+{
+	const struct principal *p = who(r);
+
+	return (struct judge){ object_tree_of(t, &r->arena), p->login, p->user_id, p->roles,
+		               api_policy_request(r) };
+}
+
+static int effects_check(struct req *r, const struct container *c, struct err *e)
+{
+	auto_view t = { 0 };
+	struct judge j;
+
+	if (!who(r)->user.n)
+		return 0;
+	if (api_view(r, &t, e))
+		return -1;
+	j = judge_of(r, &t);
+	return judge_written(&j, c, e);
+}
+
+/* Judges an action on the service that has this name now, if there is one. */
+static int action_check(struct req *r, const char *action, struct str name, struct err *e)
+{
+	struct task_template template = { 0 };
+	auto_view t = { 0 };
+	const struct service *s;
+	struct services all;
+	struct effects has;
+	struct judge j;
+
+	if (!who(r)->user.n)
+		return 0;
+	if (api_view(r, &t, e) || services_read(r, &t, &all, e))
+		return -1;
+	if (!(s = FIND_BY(&all, spec.name, name)))
+		return 0;
+	if (view_get(&t, &r->arena, task_template_key(&r->arena, s, s->spec.template),
+	             task_template_fields, &template, e) < 0)
+		return -1;
+	has = effects_of(&r->arena, &template.container);
+	j = judge_of(r, &t);
+	return judge_service(&j, action, s, e) ?: judge_site_change(&j, action, s, &has, e);
+}
+
+static int present_check(struct req *r, struct service_request *q, struct err *e)
+{
+	return action_check(r, "updateservice", q->spec.name, e);
+}
+
+/* --- the spec --- */
 
 static int spec_labels_check(struct req *r, struct service_request *q, struct err *e)
 {
@@ -46,7 +105,7 @@ static int container_check(struct req *r, struct service_request *q, struct err 
 	if (api_container_plan(r, STR_NONE, STR_NONE, &create, &plan, e))
 		return -1;
 	q->create.warnings = create.warnings;
-	return 0;
+	return effects_check(r, &plan.c, e);
 }
 
 static int files_check(struct req *r, struct service_request *q, struct err *e)
@@ -62,7 +121,7 @@ static int routes_check(struct req *r, struct service_request *q, struct err *e)
 	struct container c = { .config = q->create.config };
 
 	route_labels_inherit(&r->arena, &q->spec.labels, &c.config.labels);
-	return door_route_check(r, &c, &q->create.warnings, e);
+	return door_route_check(r, &c, &q->create.warnings, e) ?: effects_check(r, &c, e);
 }
 
 /* A service of the same name hands on its ports and its address. */
@@ -86,9 +145,10 @@ static int ports_check(struct req *r, struct service_request *q, struct err *e)
 int admin_service_check(struct req *r, struct err *e)
 {
 	static int (*const checks[])(struct req *, struct service_request *, struct err *) = {
-		spec_labels_check, container_check, files_check, routes_check, ports_check,
+		spec_labels_check, container_check, files_check,
+		routes_check,      ports_check,     present_check,
 	};
-	struct verdict verdict = { 0 };
+	struct spec_verdict verdict = { 0 };
 	struct service_request q;
 	struct str body;
 	struct err why;
@@ -99,6 +159,8 @@ int admin_service_check(struct req *r, struct err *e)
 		if (checks[i](r, &q, &why))
 			strs_add(&r->arena, &verdict.refusals,
 			         arena_str(&r->arena, str_of(why.msg)));
+	if (action_check(r, "deleteservice", q.spec.name, &why))
+		verdict.removal_refusal = arena_str(&r->arena, str_of(why.msg));
 	verdict.warnings = q.create.warnings;
 	return reply(r, 200, verdict_fields, &verdict, e);
 }

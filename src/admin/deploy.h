@@ -5,7 +5,8 @@
 #include "api/api.h"
 
 /* Takes Docker's ServiceSpec, and answers with the "refusals" and "warnings" that creating it would
- * get. Its image, networks, secrets and configs need not exist yet. */
+ * get, or updating the service of its name. "removal_refusal" says why the caller may not remove
+ * that service. The spec's image, networks, secrets and configs need not exist yet. */
 int admin_service_check(struct req *r, struct err *e);
 
 /* Takes "data", and answers with a keyed hash of it. A secret can be named after that, where a

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # `triton user`. The page on CI is followed in test/cluster/28-jobs.sh.
 . test/e2e/lib/user.sh
+. test/e2e/lib/deploy.sh
 
 user() { "$TRITON" user "$@" --account me --run-dir "$RUN"; }
 users() { user list --json | jq -r '.[] | [.name, .roles[], .hosts[]] | join(":")' | xargs; }
@@ -72,6 +73,45 @@ test_a_user_with_other_rules_gets_a_role_that_goes_with_it() {
 	user remove job
 	user remove viewer
 	is "$(records)" "$before"
+}
+
+# shellcheck disable=SC2154
+test_hints_work_as_they_are_printed() {
+	users_begin
+	mkdir -p "$TMP/al/.ssh"
+	ssh-keygen -q -t ed25519 -N '' -f "$TMP/al/.ssh/id_ed25519"
+	exits 0 user add al --role deploy --host a.example.test --key "$TMP/al/.ssh/id_ed25519.pub"
+	has "$out" "can still change?those without one, such as a database"
+	typed_by al "$(grep '^  ' <<<"$out") && docker service ls"
+
+	exits 0 "$TRITON" alert add http://127.0.0.1:8099/ --name chat --after 24h --as me
+	"$TRITON" alert remove chat --as me
+	has "$out" "triton alert test chat --as me"
+}
+
+# limit test_a_deploy_that_lacks_a_right_changes_nothing 120
+test_a_deploy_that_lacks_a_right_changes_nothing() {
+	local job="cd ../live; DOCKER_CONFIG=$TMP/docker V=2 triton deploy --yes"
+	folder_begin live
+	cd "$ROOT" || return
+	users_begin
+	trap 'docker stack rm live; "$TRITON" account domain remove me example.test --run-dir "$RUN"; users_end' EXIT
+	"$TRITON" account domain add me example.test --run-dir "$RUN"
+	colleague job --role deploy --host stage.example.test
+	(cd "$TMP/live" && compose_file && V=1 deploy --host live.example.test=web:80) <<-'END'
+		services:
+		  db: {<<: *idle, environment: [V], volumes: [data:/data]}
+		  web: {<<: *idle, command: httpd -f, environment: [V], depends_on: [db]}
+		volumes: {data: }
+	END
+	refused "web: *usehostname*other.example.test*nothing has changed" \
+		typed_by job "$job -p stage --host other.example.test=web:80"
+	refused "web: *usehostname*live.example.test*nothing has changed" typed_by job "$job"
+	refused "web: *usehostname*live.example.test*nothing has changed" typed_by job "$job --host live.example.test="
+	typed_by job "$job --dry-run -p stage --host stage.example.test=web:80"
+	sed -i /web:/d "$TMP/live/compose.yaml"
+	refused "web cannot be removed: *usehostname*nothing has changed" typed_by job "$job"
+	is "$(docker service ps -q live_db | wc -l) $(docker service ls -q | wc -l)" "1 2"
 }
 
 test_a_refused_user_leaves_nothing_behind() {

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#define CHECK_PATH STR("/triton/v1/services/check")
 #define ANSWER_MAX (128 << 20)
 #define OUTAGE_MS  60000
 #define RETRY_MS   500
@@ -169,11 +170,25 @@ static void refusal_add(struct deploy *d, const char *key, const char *why)
 		refuse(&d->findings, "%s: %s", key, why);
 }
 
+static int removal_check(struct deploy *d, const struct json *spec, struct err *e)
+{
+	struct json *named = json_make(d->a, "{'Name':'%s'}", json_text(spec, "Name"));
+	const struct json *verdict;
+
+	json_put(d->a, named, CONTAINER "Image", json_at(spec, CONTAINER "Image"));
+	if (!(verdict = deploy_send(d, "POST", CHECK_PATH, named, e)))
+		return -1;
+	if (json_has(verdict, "removal_refusal"))
+		refuse(&d->findings, "%s cannot be removed: %s", spec_key(spec),
+		       json_text(verdict, "removal_refusal"));
+	return 0;
+}
+
 int release_check(struct deploy *d, const struct json *release, struct err *e)
 {
 	JSON_EACH (spec, release) {
-		const struct json *verdict = deploy_send(
-			d, "POST", STR("/triton/v1/services/check"), checkable(d, spec), e);
+		const struct json *verdict =
+			deploy_send(d, "POST", CHECK_PATH, checkable(d, spec), e);
 
 		if (!verdict && e->code != EIO)
 			return -1;
@@ -184,5 +199,9 @@ int release_check(struct deploy *d, const struct json *release, struct err *e)
 		JSON_EACH (warning, json_at(verdict, "warnings"))
 			note(&d->findings, "%s: %s", spec_key(spec), warning->text);
 	}
+	JSON_EACH (service, d->stack.services)
+		if (!json_member(release, service->name) &&
+		    removal_check(d, json_at(service, "Spec"), e))
+			return -1;
 	return 0;
 }
