@@ -98,10 +98,12 @@ test_a_failure_takes_the_whole_stack_back() {
 	is "$(in_service db 'echo $V; wc -l </data/runs' | xargs)" "1 3"
 	is "$(in_service web 'cat /code/start')" "sleep 1000"
 	"$TRITON" service wait back_web
+	has "$("$TRITON" service wait back_migrate)" "back_migrate: idle"
 	echo 'sleep 1000' >code/start
 	is "$(V=1 planned)" "db unchanged, migrate unchanged, once unchanged, web unchanged"
 
 	has "$("$TRITON" service logs back)" "back_once.1*prepared*back_web.1*out of order"
+	refused "put -- before a command*unknown flag -l" "$TRITON" service exec db ls -l
 	exits 5 in_service db 'exit 5'
 	is "$(echo in | "$TRITON" service exec -i db -- cat)" in
 	refused "back is a stack; name one of back_db" in_service back true
@@ -235,6 +237,7 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 
 	exits 0 deploy
 	has "$out" "takes over from*Open to the world: port 18080/tcp (app:80)?Note*triton forward taken_app:81"
+	has "$out" "Snapshots first: *(app:/anonymous)"
 	is "$(in_service app "$look")" "$before"
 	is "$(docker compose ps -aq)" ""
 	is "$(planned)" "db unchanged, app unchanged"
@@ -327,6 +330,37 @@ test_changes_by_hand_and_renamed_services() {
 	is "$(docker service ls --format '{{.Name}}')" names_new
 	deploy --rollback
 	is "$(docker service ls --format '{{.Name}} {{.Replicas}}')" "names_old 2/2"
+}
+
+# limit test_an_update_names_what_it_costs_and_waits_for_dependencies 120
+test_an_update_names_what_it_costs_and_waits_for_dependencies() {
+	folder_begin chain
+	compose_file <<-'END'
+		services:
+		  app:
+		    <<: *idle
+		    command: sh -c 'sleep 2; echo $V >/data/version; exec httpd -f -h /data'
+		    expose: [80]
+		    volumes: [data:/data]
+		    deploy: {update_config: {monitor: 2s}}
+		  proxy:
+		    <<: *idle
+		    command: sh -c 'echo $V $$(wget -qO- app/version) >/seen; sleep 1000'
+		    depends_on: [app]
+		volumes: {data: }
+	END
+	V=1 deploy
+	"$TRITON" fwrule guard "$(docker ps -qf name=chain_proxy)" --as me
+	echo 'services: {proxy: {labels: [com.triton.firewall=on]}, app: {deploy: {update_config: {order: start-first}}}}' >mended.yaml
+	V=2 exits 0 deploy --dry-run -f compose.yaml -f mended.yaml
+	has_not "$out" Note:
+
+	V=2 exits 0 deploy
+	has "$out" "Note: app: connections fail*502*order: start-first"
+	has "$out" "Note: proxy: the firewall will not guard its new tasks"
+	has "$(grep -Em1 '^(app: (up;|ready)|proxy: updating)' <<<"$out")" app:
+	wait_for 10 in_service proxy 'test -s /seen'
+	is "$(in_service proxy 'cat /seen')" "2 2"
 }
 
 test_sync_names_or_spares_what_a_container_has_changed() {

@@ -121,6 +121,10 @@ static void describe_job(const struct service *s, const struct survey *seen,
 	p->settled = state != RUN_ACTIVE;
 	p->failed = state == RUN_FAILING || state == RUN_FAILED;
 	p->message = p->failed ? s->run.error : seen->obstacle;
+	if (state == RUN_SUCCEEDED && s->spec.mode == MODE_REPLICATED_JOB && !s->spec.replicas) {
+		p->state = STR("idle");
+		p->message = STR("it has no task to run");
+	}
 	p->last_run = s->run.began;
 	p->next_run.ns = s->spec.schedule.n ? s->run.next.ns : 0;
 }

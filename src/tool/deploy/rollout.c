@@ -354,6 +354,13 @@ static bool may_yet_recover(const struct rollout *r, const struct run *run,
 	return false;
 }
 
+static void monitor_begin(struct rollout *r, struct run *run)
+{
+	if (run->phase == BEGUN && run->sent)
+		deploy_say(r->d, "%s: up; watching that it stays up", run->key);
+	run->phase = READY;
+}
+
 static void service_watch(struct rollout *r, struct run *run, const struct json *services)
 {
 	const struct json *service = json_member(services, run->step->name.p);
@@ -379,7 +386,7 @@ static void service_watch(struct rollout *r, struct run *run, const struct json 
 	} else {
 		if (c.running && c.running >= json_int(service, "ServiceStatus/DesiredTasks") &&
 		    c.running >= json_int(service, "ServiceStatus/RunningTasks"))
-			run->phase = READY;
+			monitor_begin(r, run);
 		time_check(r, run, service, message);
 	}
 }

@@ -4,14 +4,16 @@
 #include "base/clock.h"
 #include "model/binds.h"
 #include "model/door.h"
+#include "model/firewall.h"
 
 #include <arpa/inet.h>
 #include <sys/param.h>
 
-#define LOG_MAX        (64 << 20)
-#define FRAME_HEAD     8
-#define CERTIFICATE_MS 30000
-#define POLL_MS        250
+#define LOG_MAX          (64 << 20)
+#define FRAME_HEAD       8
+#define CERTIFICATE_MS   30000
+#define ANONYMOUS_DIGITS 64
+#define POLL_MS          250
 
 void deploy_say(const struct deploy *d, const char *format, ...)
 {
@@ -43,6 +45,16 @@ void show_refusals(struct deploy *d)
 
 /* --- the plan --- */
 
+static bool stops_all_tasks_first(const struct step *step)
+{
+	const struct json *spec = step->spec;
+
+	return step->replaces_tasks && !spec_is_job(spec) &&
+	       !json_is(spec, "UpdateConfig/Order", "start-first") &&
+	       json_int(spec, "Mode/Replicated/Replicas") <=
+	               (json_int(spec, "UpdateConfig/Parallelism") ?: INT64_MAX);
+}
+
 static const char *effect_of(struct deploy *d, const struct step *step)
 {
 	const struct json *spec = step->spec;
@@ -56,9 +68,7 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 		return "";
 	if (step->in_the_way)
 		return "pauses, since it is created anew";
-	if (!step->replaces_tasks || json_is(spec, "UpdateConfig/Order", "start-first") ||
-	    json_int(spec, "Mode/Replicated/Replicas") >
-	            (json_int(spec, "UpdateConfig/Parallelism") ?: INT64_MAX))
+	if (!stops_all_tasks_first(step))
 		return "no pause";
 	return spec_writes(spec)
 	               ? arena_printf(d->a, "pauses, since it writes to %s", spec_writes(spec)).p
@@ -91,9 +101,69 @@ static struct strs public_of(struct arena *a, const struct plan *plan)
 	return all;
 }
 
+/* The door holds only the requests that it sends to a service itself. */
+static void pauses_note(struct deploy *d, const struct plan *plan)
+{
+	struct strs keys = { 0 };
+
+	for (size_t i = 0; i < plan->steps.n; i++) {
+		const struct step *step = &plan->steps.v[i];
+
+		if (stops_all_tasks_first(step) && !spec_hosts(d->a, step->spec).n)
+			strs_add(d->a, &keys, str_of(spec_key(step->spec)));
+	}
+	if (keys.n)
+		note(&d->findings,
+		     "%s: connections fail during the pause, so a proxy such as nginx answers 502. "
+		     "If two versions can run at once (never those of a database), set "
+		     "`order: start-first` under deploy.update_config",
+		     words_join(d->a, keys));
+}
+
+/* A user who may not list the guarded containers gets no note. */
+static void guards_note(struct deploy *d, const struct plan *plan)
+{
+	struct err ignored;
+	const struct json *guarded =
+		deploy_get(d, d->a, STR("/triton/v1/firewall/containers"), &ignored);
+
+	for (size_t i = 0; i < plan->steps.n; i++) {
+		const struct step *step = &plan->steps.v[i];
+
+		if (!(step->replaces_tasks || step->in_the_way || step->action == ACTION_RESTART) ||
+		    step->action == ACTION_REMOVE ||
+		    json_has(step->spec, CONTAINER "Labels/" LABEL_FIREWALL))
+			continue;
+		JSON_EACH (task, json_at(step->present, "Tasks"))
+			if (json_is(task, "DesiredState", "running") &&
+			    json_find(guarded, "id",
+			              json_text(task, "Status/ContainerStatus/ContainerID")))
+				note(&d->findings,
+				     "%s: the firewall will not guard its new tasks; to keep the "
+				     "guard, "
+				     "add the label " LABEL_FIREWALL "=on",
+				     spec_key(step->spec));
+	}
+}
+
+/* The name of an anonymous volume says nothing, so its service and path are added. */
+static struct str volume_shown(struct arena *a, const struct plan *plan, struct str name)
+{
+	for (size_t i = 0; i < plan->steps.n && str_is_hex(name, ANONYMOUS_DIGITS); i++) {
+		const struct json *spec = plan->steps.v[i].spec;
+		const struct json *mount =
+			json_find(json_at(spec, CONTAINER "Mounts"), "Source", name.p);
+
+		if (mount)
+			return arena_printf(a, "%.12s (%s:%s)", name.p, spec_key(spec),
+			                    json_text(mount, "Target"));
+	}
+	return name;
+}
+
 void show_plan(struct deploy *d, const struct plan *plan)
 {
-	struct strs reached = public_of(d->a, plan);
+	struct strs reached = public_of(d->a, plan), volumes = { 0 };
 	int width = 0;
 
 	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name, d->admin.as,
@@ -110,10 +180,14 @@ void show_plan(struct deploy *d, const struct plan *plan)
 
 		deploy_say(d, "  %.*s", STR_ARG(str_trim(line)));
 	}
-	if (plan->snapshots.n)
-		deploy_say(d, "Snapshots first: %s", words_join(d->a, plan->snapshots));
+	for (size_t i = 0; i < plan->snapshots.n; i++)
+		strs_add(d->a, &volumes, volume_shown(d->a, plan, plan->snapshots.v[i]));
+	if (volumes.n)
+		deploy_say(d, "Snapshots first: %s", words_join(d->a, volumes));
 	if (reached.n)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, reached));
+	pauses_note(d, plan);
+	guards_note(d, plan);
 	for (size_t i = 0; i < d->findings.notes.n; i++)
 		deploy_say(d, "Note: %s", d->findings.notes.v[i].p);
 }
