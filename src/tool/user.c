@@ -25,8 +25,8 @@ const char user_usage[] =
 	"deployed keep running.\n";
 
 static const char host_caveat[] =
-	"--host protects only services that have another host name. This user can still change\n"
-	"those without one, such as a database, and reach every volume and secret. To keep\n"
+	"--host protects only services and deployed projects that have another host name. This\n"
+	"user can still change all others, and reach every volume and secret. To keep\n"
 	"projects apart, give each an account.\n";
 
 struct user_flags {

@@ -81,7 +81,7 @@ test_hints_work_as_they_are_printed() {
 	mkdir -p "$TMP/al/.ssh"
 	ssh-keygen -q -t ed25519 -N '' -f "$TMP/al/.ssh/id_ed25519"
 	exits 0 user add al --role deploy --host a.example.test --key "$TMP/al/.ssh/id_ed25519.pub"
-	has "$out" "can still change?those without one, such as a database"
+	has "$out" "can still change all others"
 	typed_by al "$(grep '^  ' <<<"$out") && docker service ls"
 
 	exits 0 "$TRITON" alert add http://127.0.0.1:8099/ --name chat --after 24h --as me
@@ -109,6 +109,8 @@ test_a_deploy_that_lacks_a_right_changes_nothing() {
 	refused "web: *usehostname*live.example.test*nothing has changed" typed_by job "$job"
 	refused "web: *usehostname*live.example.test*nothing has changed" typed_by job "$job --host live.example.test="
 	typed_by job "$job --dry-run -p stage --host stage.example.test=web:80"
+	refused "usehostname*live.example.test" typed_by job "docker service rm live_db"
+	refused "usehostname*live.example.test" typed_by job "docker service scale -d live_db=0"
 	sed -i /web:/d "$TMP/live/compose.yaml"
 	refused "web cannot be removed: *usehostname*nothing has changed" typed_by job "$job"
 	is "$(docker service ps -q live_db | wc -l) $(docker service ls -q | wc -l)" "1 2"

@@ -1,8 +1,10 @@
 #include "store/gate/gate.h"
 
+#include "codec/rec.h"
 #include "model/author.h"
 #include "model/binds.h"
 #include "model/build.h"
+#include "model/deploy.h"
 #include "model/migration.h"
 #include "model/rbac.h"
 #include "model/route_labels.h"
@@ -180,6 +182,41 @@ static int template_read(struct object_tree state, const struct service *s, stru
 	return found < 0 ? -1 : 0;
 }
 
+/* Empty unless `triton deploy` has made the service. */
+static struct str project_of(const struct service *s)
+{
+	if (!pairs_value(&s->spec.labels, LABEL_DEPLOY_SERVICE).n)
+		return STR_NONE;
+	return pairs_value(&s->spec.labels, LABEL_STACK);
+}
+
+/* A project is one site, so its database is guarded by the host names of its web service. */
+static int project_check(struct gate *g, const char *action, const struct service *s, struct err *e)
+{
+	struct object_tree state = g->judge.state;
+	struct str prefix = key_prefix(state.a, KEY_SERVICE, s->account), from = prefix;
+	struct pair next;
+	int found;
+
+	if (!project_of(s).n)
+		return 0;
+	while ((found = state.first(state.txn, prefix, from, &next, e)) > 0) {
+		auto_arena scratch = ARENA_INIT;
+		struct service other = { 0 };
+		struct container its;
+
+		from = key_join(state.a, next.key, KEY_JUST_AFTER);
+		if (rec_decode(&scratch, next.val, service_fields, &other, e))
+			return -1;
+		if (other.removed || str_eq(other.id, s->id) ||
+		    !str_eq(project_of(&other), project_of(s)))
+			continue;
+		if (template_read(state, &other, &its, e) || site_check(g, action, s, &its, e))
+			return -1;
+	}
+	return found;
+}
+
 struct service_change {
 	struct service before, after;
 	struct container had, has; /* their templates; only `had` for a removal */
@@ -223,8 +260,14 @@ static int service_check(struct gate *g, const struct change *change, struct err
 
 	if (service_change_read(g, change, &s, e))
 		return -1;
+	if (s.is_removal)
+		return site_check(g, "deleteservice", &s.before, &s.had, e)
+		               ?: project_check(g, "deleteservice", &s.before, e);
 	if (!s.is_update)
-		return s.is_removal ? site_check(g, "deleteservice", &s.before, &s.had, e) : 0;
+		return 0;
+	if (!str_eq(project_of(&s.before), project_of(&s.after)) &&
+	    project_check(g, "createservice", &s.after, e))
+		return -1;
 	if (names_of_service(g->judge.state, &s.before, &s.had, &had_names, e) ||
 	    names_of_service(g->judge.state, &s.after, &s.has, &has_names, e) ||
 	    names_check(g, had_names, has_names, s.after.id, e))
@@ -232,7 +275,8 @@ static int service_check(struct gate *g, const struct change *change, struct err
 	if (!s.before.id.n)
 		return written_check(g, &s.has, e);
 	if (!only_secrets_differ(&s.before, &s.after) &&
-	    site_check(g, "updateservice", &s.before, &s.had, e))
+	    (site_check(g, "updateservice", &s.before, &s.had, e) ||
+	     project_check(g, "updateservice", &s.before, e)))
 		return -1;
 	if (has_new_template(&s) && written_check(g, &s.has, e))
 		return -1;
