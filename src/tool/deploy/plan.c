@@ -223,13 +223,25 @@ static void removal_add(struct arena *a, struct plan *plan, const struct json *s
 
 /* --- snapshots --- */
 
+/* The files of a volume with `o=bind` are in the tree, as those of a bind mount are. */
+static const char *volume_behind(const struct stack *s, const struct json *mount)
+{
+	const char *source = json_text(mount, "Source");
+
+	JSON_EACH (v, s->volumes)
+		if (json_is(v, "Name", source) && strstr(json_text(v, "Options/o"), "bind"))
+			return BIND_TREE;
+	if (strstr(json_text(mount, "VolumeOptions/DriverConfig/Options/o"), "bind"))
+		return BIND_TREE;
+	return json_is(mount, "Type", "bind") ? BIND_TREE : source;
+}
+
 /* A volume with a type or on each node has none, and `snapshot=off` asks for none. */
 static void snapshots_add(struct arena *a, const struct stack *s, const struct json *spec,
                           struct strs *out)
 {
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts")) {
-		const char *source =
-			json_is(mount, "Type", "bind") ? BIND_TREE : json_text(mount, "Source");
+		const char *source = volume_behind(s, mount);
 		size_t fixed = strcspn(source, "{");
 		struct str pattern =
 			arena_printf(a, "%.*s%s", (int)fixed, source, source[fixed] ? "*" : "");

@@ -243,3 +243,17 @@ TEST(deploy_snapshots_expire_and_no_others)
 	s.name = STR("before-deploy.20270101");
 	CHECK(!deploy_snapshot_has_expired(&s, 8 * NS_PER_DAY));
 }
+
+TEST(deploy_takes_a_snapshot_of_the_tree_for_a_volume_that_is_a_bind)
+{
+	struct stack s = deployed(release_for(parsed("{'old':{}}"), &empty, NULL));
+	const struct json *release = release_for(
+		parsed("{'db':{'volumes':[{'type':'volume','source':'data','target':'/d'}]}}"), &s,
+		NULL);
+	struct plan plan;
+
+	s.volumes = parsed("[{'Name':'data','Options':{'type':'none','o':'bind'}},"
+	                   "{'Name':'triton-binds'}]");
+	plan = release_plan(&a, &s, release, false);
+	CHECK_STR(strs_join(&a, &plan.snapshots, ' '), "triton-binds");
+}
