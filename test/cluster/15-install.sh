@@ -194,7 +194,9 @@ renewal_urge() { # CERTIFICATE
 the_defaults_of_serve_hold() {
 	local port
 	server 1 test -d /var/lib/triton/state -a -S /run/triton/docker.sock
-	for port in 2376 2377 8443 8444 9163; do has "$(server 1 ss -Hltn "sport = $port")" "0.0.0.0:$port"; done
+	for port in 2376 2377 8443 8444 9163; do
+		server 1 ss -Hltn "sport = $port" | grep -F -e "0.0.0.0:$port" -e "*:$port"
+	done
 	is "$(server 1 triton node list --json | jq -r '.[].node.name')" n1
 	has "$(server 1 find /sys/fs/cgroup -maxdepth 2 -name '*triton*')" main
 	server 1 pgrep -u 64000 triton
