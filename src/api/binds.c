@@ -104,14 +104,6 @@ static int confine_one(struct arena *a, struct mount_point *m, struct err *e)
 			return 0;
 		}
 	}
-	if (str_is(m->source, "/dev/shm")) { /* it is bound to get more than --shm-size */
-		*m = (struct mount_point){ .type = STR("tmpfs"),
-			                   .destination = m->destination,
-			                   .rw = m->rw,
-			                   .mode = STR("exec"),
-			                   .tmpfs_mode = 01777 };
-		return 0;
-	}
 	m->type = STR("volume");
 	m->name = STR(BIND_TREE);
 	m->subpath = m->source;
@@ -304,7 +296,9 @@ static int check_sources(struct req *r, struct container *c, struct strs *warnin
 			continue;
 		if (fd >= 0 && sync_ask(&stream, &found, NULL, NULL, e))
 			return -1;
-		if (!found.mode && str_eq(m->source, m->destination) && is_system_path(m->source)) {
+		/* A tree has no devices, though a bind of /dev/shm gives it a /dev. */
+		if ((!found.mode || str_is(m->source, "/dev")) &&
+		    str_eq(m->source, m->destination) && is_system_path(m->source)) {
 			strs_add(
 				&r->arena, warnings,
 				arena_printf(&r->arena,

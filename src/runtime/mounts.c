@@ -2,6 +2,7 @@
  * walked as such, what lies inside one is the account's; host paths are an operator's to name. */
 #include "runtime/parts.h"
 #include "runtime/build.h"
+#include "base/find.h"
 #include "model/binds.h"
 #include "model/messages.h"
 #include "os/mount.h"
@@ -32,10 +33,10 @@ static int subpath_open(int data, struct arena *a, const struct runtime_mount *m
 	return err_set(e, ENOENT, MSG_NO_BIND_SOURCE ": %.200s; " BIND_REMEDY, path);
 }
 
-/* As on any machine, all users may write to these two directories of an account's tree. */
+/* As on any machine, all users may write to these directories of an account's tree. */
 static bool is_tmp_of_tree(const struct runtime_mount *m)
 {
-	return str_ends(m->source, STR("/" BIND_TREE)) && (str_is(m->subpath, "/tmp") || str_is(m->subpath, "/var/tmp"));
+	return str_ends(m->source, STR("/" BIND_TREE)) && str_lists(STR("/tmp /var/tmp /dev/shm"), ' ', m->subpath);
 }
 
 static int volume_open(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e)
