@@ -187,6 +187,28 @@ struct json *json_copy(struct arena *a, const struct json *j)
 	return copy;
 }
 
+void json_sort(struct json *j)
+{
+	struct json *unsorted = json_first(j);
+
+	JSON_EACH (child, j)
+		json_sort(child);
+	if (!unsorted || j->type != JSON_OBJECT)
+		return;
+	j->first = NULL;
+	while (unsorted) {
+		struct json *member = unsorted, **link = &j->first;
+
+		unsorted = member->next;
+		while (*link && strcmp((*link)->name, member->name) <= 0)
+			link = &(*link)->next;
+		member->next = *link;
+		*link = member;
+		if (!member->next)
+			j->last = member;
+	}
+}
+
 /* A removed member keeps its `next`, so a loop over the members may remove the one that it is at.
  */
 static void member_remove(struct json *object, const char *name)

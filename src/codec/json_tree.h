@@ -50,6 +50,8 @@ bool json_alike(const struct json *x, const struct json *y);
 struct json *json_string(struct arena *a, const char *text);
 struct json *json_number(struct arena *a, int64_t n);
 struct json *json_copy(struct arena *a, const struct json *j);
+/* Sorts the members of every object in it by their names. */
+void json_sort(struct json *j);
 
 /* The value NULL removes the member. */
 struct json *json_set(struct arena *a, struct json *object, const char *name,

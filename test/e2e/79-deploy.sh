@@ -377,3 +377,26 @@ test_sync_names_or_spares_what_a_container_has_changed() {
 	has "$out" "Overwriting $PWD/changed*--keep-changed*Overwriting $PWD/made"
 	has_not "$out" plain
 }
+
+test_a_label_added_with_docker_replaces_no_task() {
+	local task
+	folder_begin relabel
+	compose_file <<-'END'
+		services:
+		  db:
+		    <<: *idle
+		    restart: always
+		    environment: {B: 1, A2: 2, A: 3}
+		    healthcheck: {test: "true", interval: 1s}
+		    extra_hosts: [b=192.0.2.2, a=192.0.2.1]
+		    volumes: [rows:/a, logs:/a/b, /c]
+		volumes: {rows: , logs: }
+	END
+	deploy
+	task=$(docker service ps -q relabel_db)
+	docker service update -d --label-add note=1 relabel_db
+	has "$(deploy)" "labels; no pause"
+	is "$(docker service ps -q relabel_db)" "$task"
+	in_service relabel_db 'touch /a/b/inner'
+	is "$(docker run --rm -v relabel_logs:/v busybox ls /v)" inner
+}

@@ -145,6 +145,10 @@ static bool tasks_differ(struct arena *a, const struct json *present, const stru
 {
 	struct json *rest = json_copy(a, spec);
 
+	/* Their order alone is no reason for an update, but it counts once there is one. */
+	for (const struct part *l = lists; l < lists + sizeof lists / sizeof *lists; l++)
+		if (!json_alike(json_at(present, l->path), json_at(spec, l->path)))
+			return true;
 	json_set(a, rest, "TaskTemplate", json_at(present, "TaskTemplate"));
 	JSON_EACH (label, json_at(spec, "Labels"))
 		if (str_starts(str_of(label->name), STR("triton.")))

@@ -131,6 +131,9 @@ static void translate(struct translation *t)
 	translate_networks(t);
 	translate_ports(t);
 	translate_policies(t);
+	/* As the docker command sends it back: the order of labels and options counts as a change.
+	 */
+	json_sort(t->spec);
 }
 
 /* Adds the containers of those that wait for the job, also through other jobs. */

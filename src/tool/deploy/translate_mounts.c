@@ -217,6 +217,27 @@ static void tmpfs_translate(struct translation *t, const char *text)
 				: json_make(t->a, "['%.*s']", STR_ARG(name)));
 }
 
+static int mount_order(const void *one, const void *other)
+{
+	return strcmp(json_text(one, "Source"), json_text(other, "Source"))
+	               ?: strcmp(json_text(one, "Target"), json_text(other, "Target"));
+}
+
+/* Every `docker service update` sorts the mounts, and another order would replace the tasks. */
+static void mounts_sort(struct translation *t)
+{
+	LIST_OF(struct json) mounts = { 0 };
+
+	JSON_EACH (mount, json_at(t->spec, MOUNTS))
+		ARENA_APPEND(t->a, &mounts, *mount);
+	if (mounts.n < 2)
+		return;
+	qsort(mounts.v, mounts.n, sizeof *mounts.v, mount_order);
+	json_put(t->a, t->spec, MOUNTS, NULL);
+	for (size_t i = 0; i < mounts.n; i++)
+		json_append(t->a, t->spec, MOUNTS, &mounts.v[i]);
+}
+
 void translate_mounts(struct translation *t)
 {
 	struct json *versions = json_make(t->a, "{}");
@@ -243,4 +264,5 @@ void translate_mounts(struct translation *t)
 	JSON_EACH (volume, json_at(t->image, "Config/Volumes"))
 		if (!is_mounted(t, volume->name) && strcmp(volume->name, CGROUP_MOUNT) != 0)
 			anonymous_add(t, volume->name, false);
+	mounts_sort(t);
 }

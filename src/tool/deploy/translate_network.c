@@ -101,7 +101,7 @@ static void host_parse(struct json *hosts, struct str text, struct findings *f)
 /* They are sorted, so that repeating a flag changes nothing. */
 struct json *hosts_resolve(const struct project *p, const struct stack *s, struct findings *f)
 {
-	struct json *hosts = json_make(f->a, "{}"), *sorted = json_make(f->a, "{}");
+	struct json *hosts = json_make(f->a, "{}");
 
 	JSON_EACH (service, s->services) {
 		const struct json *spec = json_at(service, "Spec");
@@ -112,20 +112,15 @@ struct json *hosts_resolve(const struct project *p, const struct stack *s, struc
 	}
 	for (size_t i = 0; i < p->hosts.n; i++)
 		host_parse(hosts, p->hosts.v[i], f);
-	for (const struct json *least; (least = hosts->first);
-	     json_set(f->a, hosts, least->name, NULL)) {
-		JSON_EACH (host, hosts)
-			least = strcmp(host->name, least->name) < 0 ? host : least;
-		json_set(f->a, sorted, least->name, least);
-	}
-	JSON_EACH (host, sorted)
+	json_sort(hosts);
+	JSON_EACH (host, hosts)
 		if (!json_member(json_at(p->compose, "services"), json_text(host, "service")))
 			refuse(f,
 			       "%s leads to the service %s, which the file lacks; name another "
 			       "with "
 			       "--host %s=SERVICE, or none with --host %s=",
 			       host->name, json_text(host, "service"), host->name, host->name);
-	return sorted;
+	return hosts;
 }
 
 /* --- ports --- */
