@@ -16,6 +16,9 @@ use_system_python() { # DIRECTORY: is added to PATH
 	[ -x /usr/bin/python3 ] && mkdir "$1" && ln -s /usr/bin/python3 "$1/" && PATH=$1:$PATH
 }
 
+# Unlike sed, awk ends the last line. A result that is joined to it would not be counted.
+details() { awk '{ print "# " $0 }' "$@"; } # [FILE]
+
 wanted() { # NAME [PART...]: true without parts
 	local part
 	[ $# = 1 ] && return 0

@@ -147,7 +147,7 @@ test_no_request_to_a_service_fails() {
 }
 
 test_a_move_replaces_the_tasks_of_a_service_that_runs_only_on_the_home() {
-	accounts_begin && account ann
+	[ -e "$A/ann" ] || { accounts_begin && account ann; }
 	ann network create -d overlay --attachable crowd
 	ann volume create --driver tritonnfs crowd
 	ann run --rm -e constraint:node==n1 -v crowd:/v bb:1 sh -c 'echo page >/v/index.html'
