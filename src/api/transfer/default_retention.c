@@ -31,7 +31,8 @@ static int64_t bytes_used(struct object_tree state)
 {
 	struct object_usage used = { 0 };
 
-	state_get(state, STR(KEY_STORED "/" EXPENDABLE_LOGIN), object_usage_fields, &used, NULL);
+	state_get(state, STR(KEY_STORED "/" EXPENDABLE_LOGIN), object_usage_fields, &used,
+	          &(struct err){ 0 });
 	return used.bytes;
 }
 
@@ -120,7 +121,8 @@ static enum disk_pressure parts_pressure(struct object_tree state, const struct 
 	for (size_t i = 0; worst < possible && i < parts->n; i++) {
 		struct blob b = { 0 };
 
-		state_get(state, blob_key(state.a, parts->v[i].id), blob_fields, &b, NULL);
+		state_get(state, blob_key(state.a, parts->v[i].id), blob_fields, &b,
+		          &(struct err){ 0 });
 		for (size_t k = 0; k < b.copies.holders.n; k++) {
 			const struct holder *h =
 				holders_find(&room->holders, b.copies.holders.v[k]);
@@ -184,13 +186,16 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 	expired = default_snapshots_expired(r->state.a, all, parts, agreed_known_ns());
 	for (size_t i = 0; i < all->n; i++) {
 		const struct volume_snapshot *s = &all->v[i];
-		enum disk_pressure yields_to =
-			present && i + 1 == all->n ? PRESSURE_HIGH : PRESSURE_LOW;
+		bool newest = present && i + 1 == all->n;
+		enum disk_pressure yields_to = newest ? PRESSURE_HIGH : PRESSURE_LOW;
 		int readable = snapshot_is_readable(r->state, s,
 		                                    (struct copy_query){ .patient = true }, e);
 
 		if (readable < 0)
 			return -1;
+		/* No other will be taken, and a holder that is down may come back. */
+		if (newest && node_is_lost(&r->site.home))
+			continue;
 		if (orphan || parts_pressure(r->state, r->room, &parts[i]) >= yields_to)
 			removal_add(r, s, true);
 		else if (!readable || FIND_BY(&expired, name, s->name) || is_abandoned(r, s))
