@@ -315,7 +315,7 @@ void fate_set_copy(struct arena *a, struct volume_fate *f, const struct volume_c
 }
 
 static bool container_would_survive(const struct removal_plan *p, struct view_txn *t,
-                                    const struct container *c)
+                                    struct trial *trial, const struct container *c)
 {
 	bool follows = false;
 
@@ -331,7 +331,28 @@ static bool container_would_survive(const struct removal_plan *p, struct view_tx
 	if (follows)
 		return reach_on(c, NULL, REACH_ELSEWHERE).cost <= REACH_MOVE;
 	return node_needs_rescue(&p->node) &&
-	       container_is_rescued(object_tree_of(t, &p->r->arena), c);
+	       container_is_rescued(object_tree_of(t, &p->r->arena), c) &&
+	       forecast_reschedule(trial, c, &(struct err){ 0 }) == 0;
+}
+
+static int deleted_containers_list(const struct removal_plan *p, struct strs *out, struct err *e)
+{
+	struct arena *a = &p->r->arena;
+	auto_view t = { 0 };
+	auto_trial *trial = NULL;
+
+	if (api_view(p->r, &t, e))
+		return -1;
+	trial = trial_new(&t, agreed_now_ns(), e);
+	if (!trial)
+		return -1;
+	for (size_t i = 0; i < p->containers.n; i++) {
+		const struct container *c = &p->containers.v[i];
+
+		if (!container_would_survive(p, &t, trial, c))
+			strs_add(a, out, qualified_name(a, c->account, c->name));
+	}
+	return 0;
 }
 
 int admin_node_removal_plan(struct req *r, struct err *e)
@@ -339,7 +360,6 @@ int admin_node_removal_plan(struct req *r, struct err *e)
 	struct removal_plan p = { .r = r, .force = req_query_bool(r, "force") };
 	struct node_removed out = { 0 };
 	struct arena *a = &r->arena;
-	auto_view t = { 0 };
 	struct err why;
 
 	if (removal_plan_read(&p, e))
@@ -355,16 +375,8 @@ int admin_node_removal_plan(struct req *r, struct err *e)
 			fate_set_copy(a, &f, &it->copy);
 		ARENA_APPEND(a, list, f);
 	}
-	if (api_view(r, &t, e))
+	if (deleted_containers_list(&p, &out.deleted_containers, e))
 		return -1;
-	for (size_t i = 0; i < p.containers.n; i++) {
-		const struct container *c = &p.containers.v[i];
-
-		if (!container_would_survive(&p, &t, c))
-			strs_add(a, &out.deleted_containers,
-			         qualified_name(a, c->account, c->name));
-	}
-	view_end(&t);
 	out.removed_volumes = p.removed_volumes;
 	return reply(r, 200, node_removed_fields, &out, e);
 }

@@ -6,6 +6,7 @@
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/drbd_volume.h"
+#include "store/failover.h"
 #include "store/restore.h"
 #include "store/service/task.h"
 
@@ -114,6 +115,21 @@ int forecast_node_removal(struct trial *t, struct arena *a, const struct node_up
 	c.operator_ = true;
 	return trial_rewind(t, e)
 	               ?: command_nest(&c, CMD_NODE_REMOVE, node_update_fields, q, NULL, e);
+}
+
+int forecast_reschedule(struct trial *t, const struct container *ct, struct err *e)
+{
+	auto_arena scratch = ARENA_INIT;
+	struct command_env c = trial_env(t, &scratch, ct->account);
+	struct txn_mark mark;
+
+	if (books_open(&c, e))
+		return -1;
+	mark = txn_mark(c.t);
+	if (failover_reschedule(&c, ct, e) == 0)
+		return 0;
+	txn_undo(c.t, mark, NULL);
+	return -1;
 }
 
 int forecast_command(struct trial *t, struct arena *a, struct str account, int cmd,

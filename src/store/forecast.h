@@ -17,6 +17,10 @@ int forecast_restart(struct trial *t, struct arena *a, const struct service *s,
 int forecast_node_removal(struct trial *t, struct arena *a, const struct node_update *q,
                           struct str asked, struct err *e);
 
+/* Fails as the rescheduling of a lost node's container would. Unlike the others it does not rewind,
+ * so each container takes its room from those that follow. */
+int forecast_reschedule(struct trial *t, const struct container *ct, struct err *e);
+
 /* Fails as that command of the account would. */
 int forecast_command(struct trial *t, struct arena *a, struct str account, int cmd,
                      const struct field *f, const void *in, struct err *e);
