@@ -85,6 +85,10 @@ static void schedule_follow(struct arena *a, struct rollout *r, const struct cro
 	int64_t latest =
 		cron_next(cron, ahead > 0 && ahead <= SET_BACK_MAX_NS ? run->began.ns : now);
 
+	if (ahead > SET_BACK_MAX_NS && job_run_is_open(run)) {
+		run->began.ns = now;
+		r->due_ns = now; /* the next plan counts its timeout from here */
+	}
 	if (!run->next.ns || run->next.ns > latest)
 		run->next.ns = latest;
 	if (run->next.ns > now) {

@@ -617,6 +617,20 @@ TEST(a_run_that_times_out_fails_and_begins_no_more_tasks)
 	CHECK(w.s.run.state == RUN_SUCCEEDED && !w.s.run.error.n);
 }
 
+TEST(a_run_that_began_at_a_wrong_time_still_times_out)
+{
+	begin_scheduled(MODE_REPLICATED_JOB, 50, "17 0 * * *");
+	w.s.spec.timeout_ns = 5 * S;
+	run(1);
+	time_set(400 * NS_PER_DAY);
+	run(2);
+	CHECK_INT(w.s.run.state, RUN_ACTIVE);
+	time_set(2000 * S);
+	run(15);
+	CHECK_INT(w.s.run.state, RUN_FAILED);
+	CHECK(str_contains(w.s.run.error, LABEL_RUN_TIMEOUT));
+}
+
 /* A second passes. No minute has a second run, and no run has a task beside one of another. */
 static void run_checked(int64_t *last_minute)
 {
