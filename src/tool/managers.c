@@ -167,6 +167,12 @@ static int connect_any(struct admin *c, const struct profile *p, struct err *e)
 	return 0;
 }
 
+static void profiles_follow(struct admin *c, const struct profile *from)
+{
+	fprintf(stderr, "triton: using %.*s from now on\n", STR_ARG(admin_endpoint(c)));
+	contexts_follow(c, from, true);
+}
+
 bool managers_leave(struct admin *c)
 {
 	struct profile p;
@@ -177,9 +183,21 @@ bool managers_leave(struct admin *c)
 	http_client_release(&c->http);
 	if (!try_others(c, &p))
 		return false;
-	fprintf(stderr, "triton: using %.*s from now on\n", STR_ARG(admin_endpoint(c)));
-	contexts_follow(c, &p, true);
+	profiles_follow(c, &p);
 	return true;
+}
+
+void managers_forget_removed(struct admin *c)
+{
+	struct strs left;
+	struct profile p;
+
+	if (!c->as || profile_load(&c->arena, c->as, &p, NULL) ||
+	    str_eq(profile_host(&c->arena, &p), c->http.host))
+		return;
+	http_client_release(&c->http);
+	if (managers_fetch(&c->http, &c->arena, &left) && !strs_has(&left, p.docker_host))
+		profiles_follow(c, &p);
 }
 
 int managers_connect(struct admin *c, struct err *e)

@@ -18,6 +18,10 @@ int managers_connect(struct admin *c, struct err *e);
  * profiles that lead there follow for good. False if no other manager answers. */
 bool managers_leave(struct admin *c);
 
+/* After the removal of a node: if the profile's node has not answered and is no manager any more,
+ * this machine's profiles that lead there stay with the one that has answered instead. */
+void managers_forget_removed(struct admin *c);
+
 enum profile_health { PROFILE_WORKS, PROFILE_REJECTED, PROFILE_UNANSWERED };
 
 /* Asks only the profile's own node. If that works, p->managers is up to date. */

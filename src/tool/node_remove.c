@@ -2,9 +2,10 @@
 #include "tool/volume.h"
 
 #include "codec/json.h"
+#include "model/admin.h"
 #include "model/door.h"
 #include "model/node_removal.h"
-#include "tool/profile.h"
+#include "tool/managers.h"
 #include "tool/tty.h"
 
 #include <errno.h>
@@ -211,6 +212,18 @@ static void dns_remind(struct admin *c)
 		puts("If DNS records of your sites have its address, delete them.");
 }
 
+/* The status lists no problem for this, since a data center may be meant to have two nodes. */
+static void voters_remind(struct admin *c)
+{
+	struct node_details all = { 0 };
+	struct err ignored;
+
+	if (admin_get_list(c, STR("/triton/v1/nodes"), node_detail_fields, &all, &ignored) == 0 &&
+	    all.n == 2)
+		puts("Of the two nodes that are left only one votes, and its loss would stop all "
+		     "changes. Add a third.");
+}
+
 int node_remove(struct admin *c, char **word, struct err *e)
 {
 	const char *query = c->force ? "?progress=1&force=1" : "?progress=1";
@@ -226,6 +239,7 @@ int node_remove(struct admin *c, char **word, struct err *e)
 	               e) ||
 	    answer_read(c, &out, e))
 		return e->code == EIO || e->code == EBUSY ? explain_refusal(c, word[0]) : -1;
+	managers_forget_removed(c);
 	if (c->json) {
 		admin_print_json(node_removed_fields, &out);
 		return 0;
@@ -248,5 +262,6 @@ int node_remove(struct admin *c, char **word, struct err *e)
 		printf("%lld removed volume%s went with it, and cannot be undeleted.\n",
 		       (long long)out.removed_volumes, out.removed_volumes == 1 ? "" : "s");
 	dns_remind(c);
+	voters_remind(c);
 	return 0;
 }

@@ -99,6 +99,19 @@ test_a_site_returns_with_the_command_of_the_alert() {
 	has "$(laptop status)" "No problems."
 }
 
+test_a_laptop_leaves_the_lost_node_that_it_has_removed() {
+	local far=(on 2 env HOME="$C/laptop" "$TRITON") said
+	safety_begin 3
+	operator_profile_add
+	has "$("${far[@]}" alert add http://10.77.0.2:8099/hook --name chat --as admin)" \
+		'`triton alert test chat --as admin`'
+	power_off 1
+	until_ok 60 says "n1: .*without the writes since" "${far[@]}" status --as admin
+	said=$("${far[@]}" node remove n1 --as admin)
+	has "$said" "only one votes"
+	says "DOCKER_HOST=.*10.77.0.[23]:2376" "${far[@]}" env -a ann
+}
+
 test_default_snapshots_follow_changes_cost_nothing_and_go_with_the_volume() {
 	local since
 	safety_begin 2

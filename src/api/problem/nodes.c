@@ -35,7 +35,8 @@ void check_node_down(struct arena *a, const struct node_status *n, struct proble
 		p->text = arena_printf(
 			a,
 			"%.*s%sit is lost; bring it back, or run `triton node remove "
-			"%.*s` if it is gone for good, which restores its volumes on other nodes",
+			"%.*s` if it is gone for good, which restores its volumes on other nodes "
+			"without the writes since their newest copies",
 			STR_ARG(why), why.n ? "; " : "", STR_ARG(n->name));
 	} else {
 		p->text = arena_printf(a, "%.*s; check its network, and `triton log` on that node",
