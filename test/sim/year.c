@@ -28,7 +28,8 @@ struct year year;
 
 static struct {
 	uint64_t seed;
-	int trace; /* 2: refusals too; 3: copies too */
+	const char *way; /* the name of this run */
+	int trace;       /* 2: refusals too; 3: copies too */
 	struct simdisk history, chance;
 	struct str directory; /* of the state */
 	struct db db;
@@ -84,9 +85,8 @@ void year_fail(const char *fmt, ...)
 	year.failed = true;
 	if (had_failed || self.silent)
 		return;
-	printf("# seed %llu%s at %lld s: %.*s", (unsigned long long)self.seed,
-	       year.without_sleep ? " without sleep" : "", (long long)year.now_ms / 1000,
-	       STR_ARG(self.context));
+	printf("# seed %llu, %s, at %lld s: %.*s", (unsigned long long)self.seed, self.way,
+	       (long long)year.now_ms / 1000, STR_ARG(self.context));
 	va_start(ap, fmt);
 	vprintf(fmt, ap);
 	va_end(ap);
@@ -371,7 +371,7 @@ static void step_begin(int step)
 
 static void look_at_status(void)
 {
-	if (year.without_sleep)
+	if (year.replay)
 		return;
 	check_promises();
 	if (year_roll(6) == 0)
@@ -396,6 +396,21 @@ static void history_play(void)
 	sim_init(&self.history, self.seed << 8 | (STEPS_MAX + 1));
 }
 
+static void history_run(const char *way)
+{
+	self.way = way;
+	self.directory = arena_printf(&year.lasting, "%s/%s", self.directory.p, way);
+	year_trace("=== %s", way);
+	sim_init(&self.history, self.seed);
+	sim_init(&self.chance, ~self.seed);
+	state_open();
+	year.now_ms = TICK_MS;
+	chores_begin();
+	apps_create();
+	history_play();
+	faults_end();
+}
+
 struct run {
 	bool without_sleep;
 	struct outcome *outcome; /* in shared memory */
@@ -405,17 +420,8 @@ static void run(const void *argument)
 {
 	const struct run *r = argument;
 
-	year.without_sleep = r->without_sleep;
-	self.directory = arena_printf(&year.lasting, "%s/%s", self.directory.p,
-	                              r->without_sleep ? "awake" : "asleep");
-	sim_init(&self.history, self.seed);
-	sim_init(&self.chance, ~self.seed);
-	state_open();
-	year.now_ms = TICK_MS;
-	chores_begin();
-	apps_create();
-	history_play();
-	faults_end();
+	year.replay = year.without_sleep = r->without_sleep;
+	history_run(r->without_sleep ? "without sleep" : "as tasks");
 	check_recovery();
 	*r->outcome = data_outcome();
 	if (r->without_sleep)
@@ -428,24 +434,55 @@ static void run(const void *argument)
 	check_removal();
 }
 
-bool year_run_seed(uint64_t seed)
+static bool passes_with_and_without_sleep(void)
 {
 	struct outcome *outcomes = mmap(NULL, 2 * sizeof *outcomes, PROT_READ | PROT_WRITE,
 	                                MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	arena_keep_blocks(true);
-	self.seed = seed;
-	self.trace = (int)strtol(getenv("TRACE") ?: "0", NULL, 10);
-	self.directory =
-		arena_printf(&year.lasting, "%s/%llu", getenv("SIM_DIR"), (unsigned long long)seed);
-	mkdir(self.directory.p, 0700);
 	if (!passes_in_child(run, &(struct run){ false, &outcomes[0] }))
 		return false;
 	if (!outcomes[0].acknowledged) /* no service that sleeps has written anything */
 		return true;
-	year_trace("the same history without sleep");
 	if (!passes_in_child(run, &(struct run){ true, &outcomes[1] }))
 		return false;
 	check_same_data(outcomes[0], outcomes[1]);
 	return !year.failed;
+}
+
+static void replay_as_tasks(const void *unused)
+{
+	(void)unused;
+	history_run("as tasks without options");
+	check_recovery();
+	lose_home_for_good();
+}
+
+static void replay_as_containers(const void *unused)
+{
+	(void)unused;
+	year.plain = true;
+	history_run(year.without_options ? "as containers without options" : "as containers");
+	check_compose_recovery();
+	lose_home_for_good();
+	check_compose_recovery();
+}
+
+static bool replays_pass(void)
+{
+	year.replay = true;
+	year.without_options = self.seed % 2;
+	return passes_in_child(replay_as_containers, NULL) &&
+	       (!year.without_options || passes_in_child(replay_as_tasks, NULL));
+}
+
+bool year_run_seed(uint64_t seed)
+{
+	arena_keep_blocks(true);
+	self.seed = seed;
+	self.way = "between its runs";
+	self.trace = (int)strtol(getenv("TRACE") ?: "0", NULL, 10);
+	self.directory =
+		arena_printf(&year.lasting, "%s/%llu", getenv("SIM_DIR"), (unsigned long long)seed);
+	mkdir(self.directory.p, 0700);
+	return passes_with_and_without_sleep() && replays_pass();
 }

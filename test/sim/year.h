@@ -8,6 +8,7 @@
  *   year_node.c       the node role and the doors
  *   year_transfers.c  the drivers of moves, snapshots and restores
  *   year_apps.c       the services of a seed, and whether one is whole
+ *   year_compose.c    the same services as plain containers, and their checks
  *   year_events.c     what users and operators do to services, and what goes wrong
  *   year_chores.c     what else they do meanwhile
  *
@@ -98,7 +99,10 @@ struct app {
 
 extern struct year {
 	bool failed;
+	bool replay; /* the history has been played before, with the checks that need copies */
 	bool without_sleep;
+	bool plain;           /* its services are plain containers, as Compose makes them */
+	bool without_options; /* they use nothing that Docker lacks */
 	int64_t now_ms, elected_ms;
 	int64_t clock_error_ms; /* of the leader */
 	struct host hosts[HOSTS_MAX];
@@ -233,7 +237,7 @@ bool app_release(struct app *app, enum flaw flaw); /* a new version */
 struct app *app_named(struct str name);
 struct service service_of(const struct app *app);
 struct tasks tasks_of(const struct service *s);
-struct task_template template_of(const struct service *s);
+struct task_template app_template(const struct app *app);
 struct release release_of(const struct app *app); /* the one that the service has now */
 bool app_is_job(const struct app *app);
 bool app_is_on(const struct app *app, const struct host *h); /* with a task or a volume */
@@ -244,6 +248,16 @@ const char *trait_name(int trait);
 void apps_demand(void);
 bool app_is_whole(const struct app *app);
 void app_describe(const struct app *app);
+
+/* --- year_compose.c --- */
+
+bool compose_up(const struct app *app);
+void compose_down(const struct app *app);
+void compose_serve(void);
+struct container compose_container(const struct app *app); /* its first, or a zeroed one */
+void compose_give_up(struct str id); /* if that container has just been deleted, it was allowed */
+void check_compose_members(void);
+void check_compose_recovery(void);
 
 /* --- year_events.c; each returns whether it was accepted --- */
 
@@ -274,7 +288,7 @@ struct outcome {
 };
 
 void data_request(struct app *app, int step);
-void data_write(struct app *app, const struct container *c);
+uint64_t data_write(struct app *app, const struct container *c); /* returns what it wrote */
 uint64_t data_of(struct str volume);
 uint64_t data_saved(struct str volume);
 void data_write_beside(struct str volume); /* a write that is no service's */
@@ -286,6 +300,7 @@ uint64_t data_of_removed(const struct volume *v);
 void data_expect_back(struct str volume); /* it is gone, but an undelete has begun */
 
 /* What loses data by the manual, or because a person insists. */
+uint64_t data_given_up(void);
 void data_give_up_volume(struct str volume);
 void data_give_up_host(const struct host *h);
 void data_give_up_anonymous(const struct app *app); /* its tasks are replaced */
@@ -299,7 +314,8 @@ void check_same_data(struct outcome with_sleep, struct outcome without);
 /* --- year_losses.c --- */
 
 bool removal_keeps_its_word(struct host *h, bool force); /* returns whether it was accepted */
-void check_compose_project(void);                        /* in a copy */
+void lose_home_for_good(void);
+void check_compose_project(void); /* in a copy */
 
 /* --- year_promises.c --- */
 

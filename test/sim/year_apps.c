@@ -70,7 +70,7 @@ static struct task_template template_make(const struct app *app)
 		                                   .target = STR("/settings") });
 	if (r->storage != NO_VOLUME)
 		ARENA_APPEND(a, &c->mounts, app_mount(app));
-	if (node)
+	if (node && !(year.plain && year.without_options)) /* only tasks have them in Docker */
 		pairs_set(a, &c->config.labels, STR(LABEL_CONSTRAINTS),
 		          arena_printf(a, "[\"node==%s\"]", node));
 	return t;
@@ -93,6 +93,8 @@ bool app_deploy(struct app *app)
 	AS_OWNER(NULL, CMD_IMAGE_PUT, image_put, { .image.id = put.template.container.image_id });
 	if (r->storage >= BIND_READ && !home_of(r->volume))
 		AS_OWNER(NULL, CMD_BIND_TREE_ENSURE, by_name, { r->volume });
+	if (year.plain)
+		return compose_up(app);
 	return told(year_send(NULL, OWNER, CMD_SERVICE_PUT, service_put_fields, &put));
 }
 
@@ -110,6 +112,8 @@ void app_choose_storage(struct app *app)
 	struct release *r = &app->file;
 
 	r->storage = (enum storage_kind)year_roll(STORAGES);
+	if (year.without_options && r->storage >= NODE_SCOPE && r->storage <= SHARED_FAILOVER)
+		r->storage = LOCAL;
 	r->volume = arena_printf(&year.lasting, "data%d%c", r->storage, 'a' + year_roll(2));
 	if (r->storage >= BIND_READ)
 		r->volume = STR(BIND_TREE);
@@ -123,6 +127,8 @@ static void choose_mode(struct app *app)
 	int kind = year_roll(10);
 
 	s->replicas = 1;
+	if ((year.without_options && kind < 5) || (year.plain && kind < 7))
+		return; /* one replica takes the place of a mode that is not to be had */
 	if (kind < 3) {
 		app->sleeps = true;
 		s->scale = (struct scale_policy){ year.without_sleep, 1, 10, 3 * NS_PER_SECOND };
@@ -150,7 +156,7 @@ static void app_create(struct app *app)
 	s->update.monitor_ns = s->restart.delay_ns = s->grace_ns = 5 * NS_PER_SECOND;
 	s->rollback = s->update;
 	s->update.failure_action = year_roll(3);
-	app->attached = year_roll(2);
+	app->attached = year_roll(2) && !year.plain;
 	if (app->attached)
 		ARENA_APPEND(&year.lasting, &s->networks,
 		             (struct service_network){ .id = year.network });
@@ -165,7 +171,7 @@ static void app_create(struct app *app)
 	           (int)s->max_per_node, s->update.start_first ? "start" : "stop",
 	           (int)s->update.parallelism, (int)s->update.failure_action);
 	app_choose_storage(app);
-	if (!app_release(app, SOUND))
+	if (!app_release(app, SOUND) && !year.plain) /* only a task can wait for a node */
 		year_fail("a service cannot be created: %s", year.e.msg);
 }
 
@@ -207,11 +213,14 @@ struct tasks tasks_of(const struct service *s)
 	return all;
 }
 
-struct task_template template_of(const struct service *s)
+struct task_template app_template(const struct app *app)
 {
+	struct service s = service_of(app);
 	LIST_OF(struct task_template) found;
 
-	year_list(task_template_key(&year.tick, s, s->spec.template).p, task_template_fields,
+	if (year.plain)
+		return template_make(app);
+	year_list(task_template_key(&year.tick, &s, s.spec.template).p, task_template_fields,
 	          sizeof *found.v, &found);
 	return found.v[0];
 }
@@ -222,6 +231,8 @@ struct release release_of(const struct app *app)
 	struct str flaw, version;
 	uint64_t number;
 
+	if (year.plain)
+		return app->file;
 	if (!str_cut(template_digest(service_of(app).spec.template), ':', &flaw, &version))
 		return (struct release){ 0 };
 	return str_to_u64(version, &number) ? app->releases.v[number] : (struct release){ 0 };
@@ -239,6 +250,8 @@ bool app_is_on(const struct app *app, const struct host *h)
 	struct tasks tasks = tasks_of(&s);
 	struct volumes volumes;
 
+	if (str_eq(compose_container(app).node, h->id))
+		return true;
 	EACH_IN (t, tasks) {
 		if (t->container.n && str_eq(t->node, h->id))
 			return true;

@@ -41,9 +41,10 @@ void chores_begin(void)
 	for (int n = 3 + year_roll(2); n; n--)
 		host_join();
 	OPERATOR_SENDS(CMD_ACCOUNT_PUT, account_put, { .account.login = STR(OWNER) });
-	OPERATOR_SENDS(CMD_DATACENTER_SET, datacenter_settings,
-	               { .on_partition = year_roll(3) ? STR("keep") : STR("stop"),
-	                 .default_snapshot = year.host_count % 2 ? STR("40s") : STR("") });
+	OPERATOR_SENDS(
+		CMD_DATACENTER_SET, datacenter_settings,
+		{ .on_partition = year_roll(3) || year.without_options ? STR("keep") : STR("stop"),
+	          .default_snapshot = year.host_count % 2 ? STR("40s") : STR("") });
 	OWNER_SENDS(CMD_SWARM_SET, swarm_set, { true });
 	year.network = network_create("backend");
 	year.config = config_create("settings");
@@ -61,9 +62,7 @@ static struct str image_put(int number)
 
 static struct str image_of(const struct app *app)
 {
-	struct service s = service_of(app);
-
-	return template_of(&s).container.image_id;
+	return app_template(app).container.image_id;
 }
 
 static void tag_and_remove_image(struct target at)
@@ -199,7 +198,12 @@ static void use_task(struct target at)
 {
 	struct service s = service_of(at.app);
 	struct tasks all = tasks_of(&s);
+	struct container plain = compose_container(at.app);
 
+	if (host_is_working(host_named(plain.node))) {
+		rec_copy(&year.lasting, container_fields, &plain, &plain);
+		return use_container(&plain);
+	}
 	EACH_IN (t, all) {
 		struct container c = container_with(t->container);
 
@@ -375,7 +379,7 @@ static void administer_owner(struct target at)
 	OWNER_SENDS(CMD_ACCOUNT_UPDATE, account_update, { .default_network = year.network });
 	told(year_send(NULL, OWNER, CMD_KEY_ADD, account_key_fields, &key));
 	told(year_send(NULL, OWNER, CMD_KEY_RM, account_key_fields, &key));
-	if (OPERATOR_SENDS(CMD_ACCOUNT_RM, by_name, { STR(OWNER) }))
+	if (!year.plain && OPERATOR_SENDS(CMD_ACCOUNT_RM, by_name, { STR(OWNER) }))
 		year_fail("an account with services could be removed");
 }
 

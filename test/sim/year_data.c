@@ -10,8 +10,8 @@ struct files {
 	struct str volume;
 	int64_t created_ns;
 	const struct host *host;
-	bool anonymous;
-	bool gone; /* its volume has been removed, and the node may still keep the files */
+	bool anonymous; /* and a task's, so it goes with that task */
+	bool gone;      /* its volume has been removed, and the node may still keep the files */
 	uint64_t writes;
 	uint64_t saved; /* what its last snapshot or restore had, and so a failover must bring */
 };
@@ -49,7 +49,7 @@ static struct files *files_of(struct str volume)
 	             (struct files){ .volume = arena_str(&year.lasting, volume),
 	                             .created_ns = v.created.ns,
 	                             .host = host_named(v.node),
-	                             .anonymous = v.anonymous });
+	                             .anonymous = v.anonymous && !year.plain });
 	return &all_files.v[all_files.n - 1];
 }
 
@@ -68,6 +68,11 @@ static struct files *files_at_home(struct str volume)
 static bool belongs_to(const struct files *f, struct str volume)
 {
 	return volume.n && str_starts(f->volume, volume); /* NAME.NODE is a part of NAME */
+}
+
+uint64_t data_given_up(void)
+{
+	return outcome.given_up;
 }
 
 void data_give_up_volume(struct str volume)
@@ -127,18 +132,19 @@ static bool is_undisturbed(const struct host *h)
 	return host_is_open(h) && !h->mend_ms && !h->stage;
 }
 
-void data_write(struct app *app, const struct container *c)
+uint64_t data_write(struct app *app, const struct container *c)
 {
 	struct service s = service_of(app);
 	uint64_t bit = app->request;
+	bool is_current = year.plain || str_starts(s.spec.template, c->config.image);
 	struct files *f;
 
-	if (!str_starts(s.spec.template, c->config.image) || c->status != STATUS_RUNNING ||
+	if (!is_current || c->status != STATUS_RUNNING ||
 	    (c->mounts.n && !host_is_working(home_of(c->mounts.v[0].name))))
-		return;
+		return 0;
 	app->request = 0;
 	if (!bit || !c->mounts.n || !c->mounts.v[0].rw)
-		return;
+		return 0;
 	follow_release(app);
 	f = files_at_home(c->mounts.v[0].name);
 	f->writes |= bit;
@@ -149,6 +155,7 @@ void data_write(struct app *app, const struct container *c)
 	if (f->anonymous && (!is_undisturbed(f->host) || !app_is_whole(app) ||
 	                     service_rolls_for_secret(&s) || s.status.state == UPDATE_RUNNING))
 		outcome.given_up |= bit;
+	return bit;
 }
 
 void data_write_beside(struct str volume)
@@ -219,6 +226,7 @@ static bool needs(const struct app *app, const struct files *f)
 
 void check_volumes(void)
 {
+	check_compose_members();
 	EACH_APP (app) {
 		follow_release(app);
 	}

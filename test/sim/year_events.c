@@ -11,6 +11,7 @@
 #include <signal.h>
 
 #define CHORES_PER_STEP 2
+#define MOVE_TICKS      30
 
 static const struct pair no_option;
 
@@ -49,10 +50,20 @@ static void scale(struct target at)
 	app_deploy(at.app);
 }
 
+static void deploy_former_file(struct app *app)
+{
+	if (app->releases.n < 2)
+		return;
+	app->file = app->releases.v[app->releases.n - 2];
+	app_release(app, app->file.flaw);
+}
+
 static void roll_back(struct target at)
 {
 	struct service s = service_of(at.app);
 
+	if (year.plain)
+		return deploy_former_file(at.app);
 	year_trace("docker service rollback %s", at.app->name.p);
 	data_give_up_anonymous(at.app);
 	told(AS_OWNER(NULL, CMD_SERVICE_PUT, service_put,
@@ -62,7 +73,9 @@ static void roll_back(struct target at)
 static void run_once(struct target at)
 {
 	struct service s = service_of(at.app);
-	struct service_put put = { .id = s.id, .version = s.version, .template = template_of(&s) };
+	struct service_put put = { .id = s.id,
+		                   .version = s.version,
+		                   .template = app_template(at.app) };
 	struct container made = { 0 };
 
 	year_trace("triton service run %s", at.app->name.p);
@@ -70,7 +83,9 @@ static void run_once(struct target at)
 	put.template.container.host.auto_remove = true;
 	put.template.container.config.attach_stdout = true;
 	strs_add(&year.tick, &put.template.container.config.cmd, STR(COMMAND_ONCE));
-	if (!told(year_send(NULL, OWNER, CMD_SERVICE_RUN, service_put_fields, &put)))
+	if (!told(year.plain ? AS_OWNER(NULL, CMD_CONTAINER_CREATE, container_create,
+	                                { .c = put.template.container })
+	                     : year_send(NULL, OWNER, CMD_SERVICE_RUN, service_put_fields, &put)))
 		return;
 	RESULT(container, made);
 	if (!told(AS_OWNER(NULL, CMD_CONTAINER_START, by_id, { made.id })))
@@ -84,6 +99,8 @@ static struct container newest_container(const struct app *app)
 	struct tasks all = tasks_of(&s);
 	const struct task *newest = NULL;
 
+	if (year.plain)
+		return compose_container(app);
 	EACH_IN (t, all) {
 		if (t->container.n && (!newest || t->serial > newest->serial))
 			newest = t;
@@ -114,9 +131,9 @@ static void meddle_with_task(struct target at)
 		told(AS_OWNER(NULL, plain[choice].cmd, by_id, { c.id }));
 	else if (choice == 3)
 		told(AS_OWNER(NULL, CMD_CONTAINER_KILL, container_kill, { c.id, SIGKILL }));
-	else
-		told(AS_OWNER(NULL, CMD_CONTAINER_REMOVE, container_remove,
-		              { c.id, .force = true }));
+	else if (told(AS_OWNER(NULL, CMD_CONTAINER_REMOVE, container_remove,
+	                       { c.id, .force = true })))
+		compose_give_up(c.id);
 }
 
 static void crash_task(struct target at)
@@ -153,6 +170,8 @@ static void prune_volumes(struct target at)
 	READ_ALL(KEY_VOLUME, volume, before);
 	told(api_handle(OWNER, volume_prune, STR_NONE,
 	                (struct pair){ STR("filters"), STR("{\"all\":[\"true\"]}") }));
+	if (year.plain) /* a Compose file keeps no volume; only a container does */
+		return;
 	EACH_APP (app) {
 		struct str name = release_of(app).volume;
 
@@ -166,8 +185,15 @@ static void prune_volumes(struct target at)
 
 static void prune_everything(struct target at)
 {
+	struct containers before;
+
 	year_trace("docker system prune --all");
+	READ_ALL(KEY_CONTAINER, container, before);
 	told(api_handle(OWNER, container_prune, STR_NONE, no_option));
+	EACH_IN (c, before) {
+		if (!container_is_running(c))
+			compose_give_up(c->id);
+	}
 	prune_images();
 	prune_volumes(at);
 }
@@ -212,6 +238,10 @@ static void service_remove(const struct app *app, int patience)
 	struct str id = arena_str(&year.lasting, service_of(app).id);
 	struct release r = release_of(app);
 
+	if (year.plain) {
+		compose_down(app);
+		return year_wait(patience / 4);
+	}
 	year_trace("docker service rm %s", app->name.p);
 	if (r.storage == NODE_SCOPE) /* the next service's task may be on another node */
 		data_give_up_volume(r.volume);
@@ -222,7 +252,7 @@ static void service_remove(const struct app *app, int patience)
 
 static void service_create_again(struct app *app)
 {
-	if (!app_release(app, SOUND))
+	if (!app_release(app, SOUND) && !year.plain)
 		year_fail("a service cannot be created again: %s", year.e.msg);
 	EACH_HOST (h) {
 		h->loads = ~0u; /* the doors report it under its new id */
@@ -235,11 +265,22 @@ static void remove_and_deploy(struct target at)
 	service_create_again(at.app);
 }
 
+/* A move that the volume's removal has overtaken ends by itself, and the refusal says to wait. */
+static bool owner_undeletes(struct str volume, int patience)
+{
+	year_trace("triton volume undelete %s", volume.p);
+	while (!told(api_handle(OWNER, admin_volume_undelete, volume, no_option))) {
+		if (!strstr(year.e.msg, "wait for that move") || !patience--)
+			return false;
+		year_tick();
+	}
+	return true;
+}
+
 /* A node that is lost keeps the files until it is back, and nothing else may refuse this. */
 static void undelete(struct str volume, bool was_in_reach)
 {
-	year_trace("triton volume undelete %s", volume.p);
-	if (told(api_handle(OWNER, admin_volume_undelete, volume, no_option))) {
+	if (owner_undeletes(volume, was_in_reach ? MOVE_TICKS : 0)) {
 		data_expect_back(volume);
 		year_wait(5);
 	} else if (was_in_reach) {
@@ -376,6 +417,8 @@ static void set_schedule(struct target at)
 {
 	struct volume q = { .name = at.app->file.volume };
 
+	if (year.without_options)
+		return;
 	pairs_add(&year.tick, &q.options, STR("snapshot"), STR("45s"));
 	year_trace("triton volume set %.*s snapshot=45s", STR_ARG(q.name));
 	told(year_send(NULL, OWNER, CMD_VOLUME_SET, volume_fields, &q));
@@ -421,7 +464,7 @@ bool operator_removes(struct host *h, bool force)
 {
 	year_trace("triton node remove %s%s", h->name.p, force ? " --force" : "");
 	data_disturb(h);
-	if (force)
+	if (force && !year.plain)
 		data_give_up_host(h);
 	return removal_keeps_its_word(h, force);
 }
@@ -562,6 +605,8 @@ static void happen(const struct year_event *table)
 		count++;
 	event = &table[year_roll(count)];
 	EACH_APP (app) {
+		if (year.plain) /* the pairs are counted for services */
+			break;
 		if (event->scope == ON_ALL ||
 		    (event->scope == ON_APP ? app == at.app : app_is_on(app, at.host)))
 			coverage_count_event(event, app_traits(app));

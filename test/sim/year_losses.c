@@ -55,12 +55,26 @@ static struct promises promises_of(const struct host *h, const struct node_remov
 	return out;
 }
 
+static void give_up_announced(struct node_removed *plan, struct containers before)
+{
+	EACH_IN (v, plan->deleted) {
+		data_give_up_volume(v->name);
+	}
+	EACH_IN (c, before) {
+		if (strs_has(&plan->deleted_containers,
+		             arena_printf(&year.tick, OWNER "/%.*s", STR_ARG(c->name))))
+			compose_give_up(c->id);
+	}
+}
+
 bool removal_keeps_its_word(struct host *h, bool force)
 {
 	const struct pair option = { STR("force"), force ? STR("1") : STR("0") };
 	struct node_removed plan = announcement(h, option);
 	struct promises promises = promises_of(h, &plan);
+	struct containers before;
 
+	READ_ALL(KEY_CONTAINER, container, before);
 	h->removed = true; /* it does nothing more while the request waits */
 	h->removed = told(api_handle(OPERATOR_ACCOUNT, admin_node_remove, h->id, option));
 	EACH_IN (p, promises) {
@@ -71,7 +85,33 @@ bool removal_keeps_its_word(struct host *h, bool force)
 		else if (!v.hold.n && p->writes & ~data_of(p->volume))
 			year_fail("volume %s has lost more than was announced", p->volume.p);
 	}
+	if (year.plain && h->removed)
+		give_up_announced(&plan, before);
 	return h->removed;
+}
+
+/* Few histories remove a node that has data, so each replay ends with that. */
+void lose_home_for_good(void)
+{
+	const struct app *app = &year.apps[year_roll(year.app_count)];
+	struct host *home = NULL;
+	int open = 0;
+
+	EACH_HOST (h) {
+		open += host_is_open(h);
+		if (host_is_open(h) && app_is_on(app, h))
+			home = h;
+	}
+	if (!home || open < 2 || year.failed)
+		return;
+	year_trace("%s dies", home->name.p);
+	data_disturb(home);
+	home->off = true;
+	home->stage = home->mend_ms = 0;
+	year_wait(LOST_TICKS);
+	if (!operator_removes(home, false))
+		operator_removes(home, true);
+	check_volumes();
 }
 
 /* --- plain containers without any option --- */

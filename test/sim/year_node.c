@@ -395,4 +395,5 @@ void hosts_work(void)
 	}
 	finish_due();
 	tasks_work();
+	compose_serve();
 }
