@@ -305,7 +305,8 @@ test_compose() {
 	END
 	WORD=desopmoc exits 0 "$compose" up --build
 	docker rm bk-app-1 >/dev/null
-	has "$out" "exporting to image*| composed"
+	# Compose can print a line before it has set the prefix, if the container exits at once.
+	has "$out" "exporting to image*Attaching to app-1*composed"
 	has_not "$out" "has no effect"
 }
 

@@ -288,7 +288,8 @@ counts_take() {
 	echo "cgroups $(LC_ALL=C find /sys/fs/cgroup -type d -path "*/triton-$NAME/*" ! -name 'spare-*' ! -name 'errands-*' 2>/dev/null | wc -l)" # the start pool's; an account's
 	echo "links $(inside grep -c : /proc/net/dev)"    # ip complains of namespaces that other instances are just making
 	# The node's IPv6 table stays from its first network with IPv6 on, as the IPv4 one does from the start: only what is in its maps counts.
-	echo "rules $(inside nft list ruleset 2>/dev/null | awk '/^table/ { six = $2 == "ip6" } /^\t[a-z]/ { map = $1 == "map" } !six || (map && /elements/)' | wc -l)"
+	# The set `door` holds the setting door-source from the first route on.
+	echo "rules $(inside nft list ruleset 2>/dev/null | sed '/^\tset door {/,/^\t}/d' | awk '/^table/ { six = $2 == "ip6" } /^\t[a-z]/ { map = $1 == "map" } !six || (map && /elements/)' | wc -l)"
 	echo "processes $(instance_processes | wc -l)"
 	echo "workloads $(namespace_processes | wc -l)"
 	echo "root-file-systems $(ls "$DATA/fs/containers" 2>/dev/null | wc -l)"
