@@ -3,6 +3,7 @@
 
 #include "admin/admin.h"
 #include "base/clock.h"
+#include "model/keys.h"
 #include "model/messages.h"
 #include "store/image_census.h"
 
@@ -10,7 +11,18 @@
 
 #define LOAD_MS (6 * 3600 * 1000) /* in all: the client pauses while restic seeks a layer */
 
-static bool is_unused_build_step(struct req *r, struct str id)
+/* Lost and drained nodes count too, and its maker need not have reported its copy yet. */
+static bool may_be_on_a_node(struct view_txn *t, struct arena *a, const struct image_census *census,
+                             const struct census_image *m)
+{
+	for (const struct node *n = census->nodes.v; n < census->nodes.v + census->nodes.n; n++)
+		if (str_eq(n->id, m->made_on) ||
+		    view_count(t, key_make(a, KEY_IMAGE_COPY, n->id, m->account, m->id)))
+			return true;
+	return !census->tracked;
+}
+
+static bool is_given_up(struct req *r, struct str id, const struct err *failure)
 {
 	struct image_census census;
 	auto_view t = { 0 };
@@ -21,12 +33,13 @@ static bool is_unused_build_step(struct req *r, struct str id)
 	for (const struct census_image *m = census.images.v; m < census.images.v + census.images.n;
 	     m++)
 		if (str_eq(m->id, id) && str_eq(m->account, who(r)->login))
-			return !m->wanted;
+			return !m->wanted || (failure->code == ENODATA &&
+			                      !may_be_on_a_node(&t, &r->arena, &census, m));
 	return false;
 }
 
 /* An unused build step has one copy, and is lost with its node. A backup is complete without it, as
- * it is without an image that has been removed. */
+ * it is without an image that has been removed, or whose last copy went with a removed node. */
 int backup_image_save(struct req *r, struct err *e)
 {
 	struct str id = req_var(r, "name");
@@ -35,9 +48,8 @@ int backup_image_save(struct req *r, struct err *e)
 		return -1;
 	if (image_save(r, e) == 0)
 		return 0;
-	if (is_unused_build_step(r, id))
-		return err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": no node has the build step %.*s",
-		               STR_ARG(id));
+	if (is_given_up(r, id, e))
+		return err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": no node has %.*s", STR_ARG(id));
 	return -1;
 }
 

@@ -184,9 +184,10 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 	} else if (b->error.n) {
 		p.wait = WAIT_NONE;
 		problem_reportf(s, p,
-		                "the last one failed: %.*s; to take another, repeat `triton backup "
+		                "the last one failed: %.*s; take another with `triton backup "
 		                "%s`",
-		                STR_ARG(b->error), backup_job(s) ? "schedule DEST" : "--data DEST");
+		                STR_ARG(b->error),
+		                backup_job(s) ? "schedule --now" : "--data DEST");
 	} else if (b->unfinished && backup_hold_ns(b, s->now_ns) == INT64_MAX) {
 		problem_reportf(s, p,
 		                "the last one was broken off; take another with `triton backup %s`",
