@@ -58,7 +58,7 @@ static int lowers_open(int layers, const struct strs *names, int *lower, struct 
 		lower[n] = path_open(layers, name, O_PATH | O_DIRECTORY, 0, e);
 		if (lower[n] < 0) {
 			lowers_close(lower, n);
-			return err_wrap(e, "image layer");
+			return err_wrap(e, "%simage layer", e->code == ENOENT ? "the image is lost, so deploy, build or pull it again: " : "");
 		}
 	}
 	return (int)n;

@@ -55,9 +55,59 @@ test_the_majority_is_lost() {
 	refused "node n2 still answers" triton_install --yes --remove n1,n2 $N3
 	servers_lose 2
 	refused "only copy of" triton_install --yes --remove n1,n2 $N3
-	has "$out" "recover the quorum" "volume deploy/files loses the writes since its last"
+	has "$out" "recover the quorum" "volume deploy/files loses the writes since its last" \
+		'`triton storage check --as admin`'
 	converge --force
 	end_state_holds
+}
+
+late_image_make() { deploy export plain | deploy import - late; }
+
+test_an_image_and_a_deploys_snapshot_go_with_the_majority() {
+	local out
+	life_begin 1
+	backup_now
+	servers_add 2
+	converge
+	at_manager volume snapshot rows before-deploy.20990101000000000 --account deploy
+	late_image_make
+	deploy service create -q --name late --init late sleep 1d
+	until_is 60 0 eval 't status --json | jq .images_short_of_copies'
+	servers_add 3
+	converge
+
+	servers_lose 1 2
+	refused "images were lost with the nodes" triton_install --yes --remove n1,n2 $N3
+	has "$out" "rows/before-deploy.20990101000000000 has no copy" "The change of servers is complete."
+	until_ok 60 eval 'problems | grep "the image is lost, so deploy"'
+	refused "images were lost with the nodes" triton_install --yes --remove n1,n2 $N3
+	backup_now
+	late_image_make
+	deploy service update -d --force --image late late
+	until_is 60 '' problems
+	converge
+	end_state_holds
+}
+
+test_a_retired_server_is_named_again() {
+	local out RELEASE
+	world_create 1 2 3
+	RELEASE=$(release_bare)
+	triton_install --yes $N1 $N2 $N3
+	triton_install --yes --remove n3 $N1 $N2 $N3
+	has "$(triton_install --remove n3 $N1 $N2 $N3)" "warning: $N3: it was removed" "There is nothing to do."
+	refused "$N3: it was removed" triton_install --yes $N1 $N2 $N3
+	refused "$N3: it was removed" triton_install --yes --remove n2 $N1 $N2 $N3
+	has "$out" "and empty /var/lib/triton" "Nothing was changed."
+	server 3 find /var/lib/triton -mindepth 1 -delete
+	has "$(triton_install --yes $N1 $N2 $N3)" "has 3 nodes"
+
+	server_off 1
+	triton_install --yes --remove n1 $N2 $N3
+	server_boot 1
+	until_ok 30 server 1 triton node list
+	refused "$N1: it was removed" triton_install --yes $N1 $N2 $N3
+	has "$out" '`systemctl disable triton`'
 }
 
 test_a_new_laptop_restores_a_backup() {

@@ -1,7 +1,9 @@
 /* The checks of the hosts, which come before any change. */
 #include "tool/install/install.h"
 
+#include "base/find.h"
 #include "model/check.h"
+#include "model/remedy.h"
 #include "tool/install/release.h"
 #include "tool/table.h"
 
@@ -54,10 +56,19 @@ void install_remark(struct install *i, const char *format, ...)
 	va_end(ap);
 }
 
+struct str install_advice(struct install *i, struct str text)
+{
+	for (const struct host *h = i->hosts.v; h < i->hosts.v + i->hosts.n; h++)
+		if (h->name && str_starts(text, arena_printf(i->a, "%s:", h->name)))
+			return text;
+	return remedy_add_flag(i->a, text, "triton ", "--as", str_of(i->operator_.name));
+}
+
 int failures_print(struct install *i, struct err *e)
 {
 	for (size_t k = 0; k < i->failures.n; k++)
-		fprintf(stderr, "failure: %.*s\n", STR_ARG(i->failures.v[k]));
+		fprintf(stderr, "failure: %s\n",
+		        arena_cstr(i->a, install_advice(i, i->failures.v[k])));
 	return i->failures.n ? err_set(e, EINVAL, "the checks have failed") : 0;
 }
 
@@ -71,6 +82,40 @@ static void check_distinct(struct install *i, const struct host *h)
 			             other->name);
 }
 
+/* Without a quorum, the list of nodes may merely be behind. */
+static bool was_removed(struct install *i, const struct host *h)
+{
+	struct leavers noted = leavers_noted(i);
+	struct str node = host_fact(h, "node");
+
+	if (host_fact(h, "retired").n)
+		return true;
+	return i->dc.nodes.n && !survey_node(i, h) &&
+	       (i->dc.status.quorum || FIND_BY(&noted, id, node));
+}
+
+/* A reboot ends the containers and mounts of a node that was not retired. */
+static const char *wipe_advice(struct install *i, const struct host *h)
+{
+	const char *data = arena_cstr(i->a, host_fact(h, "data"));
+	const char *stop =
+		host_fact(h, "retired").n ? "" : "run `systemctl disable triton`, reboot, ";
+
+	return arena_printf(i->a, "%ssave what you need from %s/fs/volumes, and empty %s", stop,
+	                    data, data)
+	        .p;
+}
+
+/* The repeat of a retirement names the retired host, and must succeed. */
+static void report_removed(struct install *i, const struct host *h)
+{
+	(host_is_leaving(i, h) ? install_warn : install_fail)(
+		i, h,
+		"it was removed from the data center, so leave it out; or, for it to join as a "
+		"new node, do this there first: %s",
+		wipe_advice(i, h));
+}
+
 static void check_member(struct install *i, const struct host *h, const struct host *first)
 {
 	struct str installed = host_fact(h, "installed");
@@ -80,10 +125,8 @@ static void check_member(struct install *i, const struct host *h, const struct h
 		             "it is a node of another data center than %s; leave it out, or "
 		             "uninstall triton and delete its data there",
 		             first->name);
-	else if (host_fact(h, "retired").n || (i->dc.status.quorum && !survey_node(i, h)))
-		install_fail(i, h,
-		             "it was removed from the data center; to add it again, uninstall "
-		             "triton and delete its data there");
+	else if (was_removed(i, h))
+		report_removed(i, h);
 	if (release_compare(installed, i->release) > 0)
 		install_fail(i, h, "it has %.*s, which is newer than this %s; use that release",
 		             STR_ARG(installed), i->release.p);
@@ -105,6 +148,9 @@ void checks_membership(struct install *i)
 		has_manager |= !h->worker;
 		check_member(i, h, first);
 	}
+	for (const struct host *h = i->hosts.v; h < i->hosts.v + i->hosts.n; h++)
+		if (h->has_left && (i->leavers.n || !first))
+			report_removed(i, h);
 	if (!first && i->flags.remove)
 		install_fail(i, NULL,
 		             "--remove needs a manager among the hosts; if none is left, use "

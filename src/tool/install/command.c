@@ -147,7 +147,7 @@ static void effects_print(struct install *i)
 	if (i->effects.n)
 		fputs("\nWhat this means for the data:\n", i->out);
 	for (size_t k = 0; k < i->effects.n; k++)
-		install_say(i, "  %.*s", STR_ARG(i->effects.v[k]));
+		install_say(i, "  %s", arena_cstr(i->a, install_advice(i, i->effects.v[k])));
 }
 
 static int plan_confirm(struct install *i, struct err *e)
@@ -221,7 +221,13 @@ static int install(struct install *i, const char **outcome, struct err *e)
 	if ((i->plan.n && survey_again(i, e)) || end_state_check(i, &unmet, e))
 		return -1;
 	summary_print(i, unmet);
-	return 0;
+	if (!i->lacks_images || !workloads_have_problems(i))
+		return 0;
+	fflush(stdout);
+	*outcome = "The change of servers is complete.";
+	return err_set(e, ENODATA,
+	               "images were lost with the nodes, and not everything runs; deploy each "
+	               "site that is down again from its folder, or build or pull its images");
 }
 
 int tool_install(int argc, char **argv)
@@ -253,6 +259,7 @@ int tool_install(int argc, char **argv)
 	setup_release(&i.operator_.setup);
 	setup_release(&i.ordinary.setup);
 	if (rc)
-		fprintf(stderr, "triton install: %s\n%s\n", e.msg, outcome);
+		fprintf(stderr, "triton install: %s\n%s\n",
+		        arena_cstr(&a, install_advice(&i, str_of(e.msg))), outcome);
 	return rc || fflush(stdout);
 }

@@ -3,7 +3,6 @@
 #include "tool/install/install.h"
 
 #include "base/clock.h"
-#include "model/remedy.h"
 #include "tool/docker_context.h"
 #include "tool/managers.h"
 
@@ -87,6 +86,17 @@ static void check_login(struct install *i, const struct login *l, struct strs *u
 		                      l->name));
 }
 
+bool workloads_have_problems(const struct install *i)
+{
+	const struct problems *all = &i->dc.status.problems;
+
+	for (const struct problem *p = all->v; p < all->v + all->n; p++)
+		if ((str_is(p->kind, "service") || str_is(p->kind, "container")) &&
+		    !str_eq(p->severity, problem_severity(PROBLEM_NOTICE)))
+			return true;
+	return false;
+}
+
 int end_state_check(struct install *i, struct strs *unmet, struct err *e)
 {
 	const struct problems *all = &i->dc.status.problems;
@@ -94,8 +104,7 @@ int end_state_check(struct install *i, struct strs *unmet, struct err *e)
 	if ((i->has_new_nodes || i->leavers.n) && await_copies(i, e))
 		return -1;
 	for (const struct problem *p = all->v; p < all->v + all->n; p++) {
-		struct str text = remedy_add_flag(i->a, p->text, "triton ", "--as",
-		                                  str_of(i->operator_.name));
+		struct str text = install_advice(i, p->text);
 
 		if (!str_eq(p->severity, problem_severity(PROBLEM_NOTICE)))
 			strs_add(i->a, unmet,

@@ -95,6 +95,7 @@ survey() {
 	echo "arch=$(uname -m)"
 	echo "hostname=$(uname -n)"
 	echo "free_kib=$(free_kib "$DATA")"
+	echo "data=$DATA"
 	echo "prefix=$PREFIX"
 	echo "firewall=$(firewall_kind)"
 	echo "peer=$(flag peer)"

@@ -13,6 +13,7 @@
 #include "model/migration.h"
 #include "model/node_address.h"
 #include "model/node_removal.h"
+#include "model/storage_report.h"
 #include "os/subprocess.h"
 #include "tool/install/remote.h"
 #include "tool/setup.h"
@@ -109,6 +110,7 @@ struct install {
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
 	bool has_new_nodes;
+	bool lacks_images;       /* that no backup could bring back */
 	bool firewalls_are_open; /* the plan has got that far */
 	struct strs failures, warnings, done;
 	struct strs effects;   /* of the plan on data */
@@ -183,6 +185,8 @@ void install_announce(struct install *i, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 void install_remark(struct install *i, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+/* Makes the commands in the text work on this machine, unless it begins with a host's name. */
+struct str install_advice(struct install *i, struct str text);
 int failures_print(struct install *i, struct err *e); /* fails if there are any */
 void checks_door_ports(struct install *i);            /* once it is known who is to be a worker */
 void checks_membership(struct install *i);
@@ -236,6 +240,17 @@ int leaver_remove(struct install *i, const struct leaver *l, bool force, struct 
 int restore_check(struct install *i, struct err *e);
 void plan_restored_data(struct install *i);
 
+/* --- lost_objects.c --- */
+
+struct lost_objects {
+	LIST_OF(struct storage_problem) all;
+	bool are_expendable; /* there are some, and none of them takes --force */
+};
+int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e);
+/* Is that removal refused only for expendable objects? */
+bool lost_objects_excuse(const struct lost_objects *lost, const struct node_removed *forecast);
+void plan_lost_objects(struct install *i, const struct lost_objects *lost);
+
 /* --- safeguards.c --- */
 
 int safeguards_check_flags(struct install *i, struct err *e);
@@ -255,6 +270,7 @@ struct patience { /* zeroed */
 bool patience_wait(struct install *i, struct patience *p, int64_t left, const char *what);
 /* Waits for the copies that the data center is making, and lists what is still wrong. */
 int end_state_check(struct install *i, struct strs *unmet, struct err *e);
+bool workloads_have_problems(const struct install *i); /* services or containers */
 struct str host_public_ip(struct install *i, const struct host *h);
 void summary_print(struct install *i, struct strs unmet);
 

@@ -202,7 +202,7 @@ static int await_voters(struct install *i, const struct step *step, struct err *
 	while (survey_status(i, e) || i->dc.status.state.voters < INSTALL_MANAGERS) {
 		if (clock_mono_ms() > until_ms)
 			return err_set(e, ETIMEDOUT,
-			               "not all managers vote; see `triton status` on %s",
+			               "%s: not all managers vote; see `triton status` there",
 			               i->manager->name);
 		clock_sleep_ms(POLL_MS);
 	}

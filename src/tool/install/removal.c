@@ -8,8 +8,6 @@
 
 #include <errno.h>
 
-#define OBJECTS_SHOWN 20
-
 static int remove_call(struct install *i, const struct leaver *l, bool dry_run, bool force,
                        struct node_removed *out, struct err *e)
 {
@@ -82,6 +80,7 @@ static const struct volume_fate *unannounced_loss(const struct node_removed *ann
 static int remove_as_announced(struct install *i, const struct leaver *l, struct err *e)
 {
 	const struct volume_fate *worse;
+	struct lost_objects lost = { 0 };
 	struct node_removed now;
 
 	if (forecast(i, l, &now, e))
@@ -92,7 +91,11 @@ static int remove_as_announced(struct install *i, const struct leaver *l, struct
 			"node %.*s stays, since volume %.*s/%.*s would lose more than the plan "
 			"has said; the next plan shows how much",
 			STR_ARG(l->name), STR_ARG(worse->account), STR_ARG(worse->name));
-	return leaver_remove(i, l, i->flags.force && (l->announced.refusal.n || now.deleted.n), e);
+	if (i->flags.force)
+		return leaver_remove(i, l, l->announced.refusal.n || now.deleted.n, e);
+	if (l->announced.refusal.n && lost_objects_read(i, &lost, e))
+		return -1;
+	return leaver_remove(i, l, lost_objects_excuse(&lost, &now), e);
 }
 
 static void removed_volumes_announce(struct install *i, const struct leaver *l, int64_t count)
@@ -134,23 +137,6 @@ static void dead_announce(struct install *i, const struct leaver *l)
 	removed_volumes_announce(i, l, p->removed_volumes);
 }
 
-static int objects_announce(struct install *i, struct err *e)
-{
-	LIST_OF(struct storage_problem) all = { 0 };
-	struct str text;
-
-	if (host_call(i, i->manager, ARGV("unreadable_objects"), &text, e) ||
-	    json_decode_list(i->a, text, storage_problem_fields, sizeof *all.v, &all, e))
-		return -1;
-	for (size_t k = 0; k < all.n && k < OBJECTS_SHOWN; k++)
-		install_announce(i, "object %.*s has no copy on a node that is up",
-		                 STR_ARG(all.v[k].path));
-	if (all.n > OBJECTS_SHOWN)
-		install_announce(i, "nor have %zu more objects, which `triton storage check` lists",
-		                 all.n - OBJECTS_SHOWN);
-	return 0;
-}
-
 /* Its volumes would be restored while clients still write to them. */
 static void check_is_off(struct install *i, const struct leaver *l)
 {
@@ -186,59 +172,59 @@ static int dead_remove(struct install *i, const struct step *step, struct err *e
 	return remove_as_announced(i, step->leaver, e);
 }
 
-static int images_restore(struct install *i, const struct step *step, struct err *e)
+static int images_fetch(struct install *i, const struct step *step, struct err *e)
 {
 	(void)step;
+	i->lacks_images = manager_call(i, NULL, e, "backup", "schedule", "--restore-images") != 0;
+	if (i->lacks_images)
+		install_remark(i, "not all images are back: %s", e->msg);
+	return 0;
+}
+
+static int images_restore(struct install *i, const struct step *step, struct err *e)
+{
 	if (host_fact(i->manager, "backup").n &&
 	    manager_call(i, NULL, e, "system", "update", "--force"))
 		return -1;
-	if (manager_call(i, NULL, e, "backup", "schedule", "--restore-images"))
-		install_remark(i, "not all images are back: %s", e->msg);
-	return 0;
+	return images_fetch(i, step, e);
 }
 
 /* An image has two copies, and the restores may need the one with restic. */
 static void plan_lost_images(struct install *i)
 {
-	size_t dead = 0;
+	size_t dead = 0, removed = 0;
 
-	EACH_LEAVER (l, i)
+	EACH_LEAVER (l, i) {
 		dead += leaver_is_dead(l);
-	if (dead < 2)
+		removed += !l->node;
+	}
+	if (dead < 2) {
+		if (dead + removed >= 2 && workloads_have_problems(i))
+			plan_add(i, (struct step){ .run = images_fetch },
+			         "restore any images that are still lost");
 		return;
+	}
 	install_announce(i,
 	                 "images that only the lost nodes had come from the scheduled backup, or "
 	                 "else must be built or pulled again");
 	plan_add(i, (struct step){ .run = images_restore }, "restore the images that were lost");
 }
 
-static int objects_prune(struct install *i, const struct step *step, struct err *e)
-{
-	const struct storage_health *objects = &i->dc.status.storage;
-	struct patience p = { 0 };
-
-	(void)step;
-	if (manager_call(i, NULL, e, "storage", "prune"))
-		return -1;
-	if (manager_call(i, NULL, NULL, "storage", "check"))
-		return 0; /* other objects are lost too, which the summary says */
-	do {
-		if (survey_status(i, e))
-			return -1;
-	} while (objects->lost && patience_wait(i, &p, objects->lost, "parts to delete"));
-	return 0;
-}
-
 int plan_dead_nodes(struct install *i, struct err *e)
 {
-	const struct storage_health *objects = &i->dc.status.storage;
+	struct lost_objects lost;
 
+	if (lost_objects_read(i, &lost, e))
+		return -1;
 	plan_lost_images(i);
 	EACH_LEAVER (l, i) {
 		if (!leaver_is_dead(l))
 			continue;
 		dead_announce(i, l);
-		if (l->announced.refusal.n && !i->flags.force)
+		if (lost_objects_excuse(&lost, &l->announced))
+			install_announce(
+				i, "a plain container that no other node can take is deleted");
+		else if (l->announced.refusal.n && !i->flags.force)
 			install_fail(i, NULL, "%.*s", STR_ARG(l->announced.refusal));
 		else if (l->announced.refusal.n)
 			install_warn(i, NULL, "--force overrides this: %.*s",
@@ -247,12 +233,8 @@ int plan_dead_nodes(struct install *i, struct err *e)
 		         "remove the lost node %.*s%s", STR_ARG(l->name),
 		         l->announced.saved.n ? ", and restore its volumes on the others" : "");
 	}
-	if (!objects->unavailable && !objects->lost)
-		return 0;
-	if (i->flags.force)
-		plan_add(i, (struct step){ .run = objects_prune },
-		         "delete the snapshots and logs that are lost");
-	return objects_announce(i, e);
+	plan_lost_objects(i, &lost);
+	return 0;
 }
 
 /* --- living nodes --- */

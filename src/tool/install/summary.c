@@ -240,13 +240,14 @@ void summary_print(struct install *i, struct strs unmet)
 		.done = i->done,
 		.warnings = i->warnings,
 		.effects = i->announced,
-		.remarks = i->remarks,
 		.problems = unmet,
 		.missing = missing_of(i),
 	};
 
 	if (i->flags.backup && access(backup_key_path(i), F_OK) == 0)
 		s.backup_key = str_of(backup_key_path(i));
+	for (size_t k = 0; k < i->remarks.n; k++)
+		strs_add(i->a, &s.remarks, install_advice(i, i->remarks.v[k]));
 	records_find(i, &s);
 	if (i->flags.json)
 		admin_print_json(summary_fields, &s);

@@ -163,7 +163,8 @@ static int settings_read(struct install *i, struct err *e)
 	               : 0;
 }
 
-/* The first with a quorum, or else one that does not know itself removed. Its status is read. */
+/* The first with a quorum, or else the newest that does not know itself removed. Its status is
+ * read. */
 static int manager_choose(struct install *i, struct err *e)
 {
 	struct host *member = NULL;
@@ -180,6 +181,8 @@ static int manager_choose(struct install *i, struct err *e)
 		if (i->dc.status.state.removed)
 			continue;
 		h->replica = i->dc.status.state;
+		if (member && h->replica.revision < member->replica.revision)
+			continue;
 		member = h;
 		its = i->dc.status;
 	}

@@ -1,0 +1,97 @@
+/* The objects that went with dead nodes. What triton keeps unasked is given up without --force:
+ * logs, and the default and deploy snapshots of volumes that still exist. */
+#include "tool/install/install.h"
+
+#include "model/deploy.h"
+
+#include <ctype.h>
+
+#define OBJECTS_SHOWN 20
+
+static bool is_dated(struct str name, struct str prefix)
+{
+	return str_starts(name, prefix) && name.n >= prefix.n + strlen("YYYYMMDDhhmmss") &&
+	       isdigit((unsigned char)name.p[prefix.n]);
+}
+
+static bool volume_exists(const struct volume_homes *all, struct str account, struct str name)
+{
+	for (const struct volume_home *v = all->v; v < all->v + all->n; v++)
+		if (str_eq(v->account, account) && str_eq(v->name, name))
+			return true;
+	return false;
+}
+
+static bool is_expendable(struct str path, const struct volume_homes *volumes)
+{
+	struct str snapshots = STR("stor/volume-snapshots/"), login, rest, volume, name;
+
+	if (!str_cut(str_drop(path, 1), '/', &login, &rest))
+		return false;
+	if (!str_starts(rest, snapshots))
+		return str_starts(rest, STR("reports/logs/"));
+	return str_cut(str_drop(rest, snapshots.n), '/', &volume, &name) &&
+	       (is_dated(name, STR("default-")) || is_dated(name, STR(DEPLOY_SNAPSHOT))) &&
+	       volume_exists(volumes, login, volume);
+}
+
+int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e)
+{
+	const struct storage_health *health = &i->dc.status.storage;
+	struct volume_homes volumes;
+	struct str text;
+
+	*out = (struct lost_objects){ 0 };
+	if (!health->unavailable && !health->lost)
+		return 0;
+	if (host_call(i, i->manager, ARGV("unreadable_objects"), &text, e) ||
+	    json_decode_list(i->a, text, storage_problem_fields, sizeof *out->all.v, &out->all,
+	                     e) ||
+	    survey_volumes(i, &volumes, e))
+		return -1;
+	out->are_expendable = out->all.n > 0;
+	for (size_t k = 0; k < out->all.n; k++)
+		out->are_expendable &= is_expendable(out->all.v[k].path, &volumes);
+	return 0;
+}
+
+/* The data center judges the volumes first, so this refusal hides none about them. */
+bool lost_objects_excuse(const struct lost_objects *lost, const struct node_removed *forecast)
+{
+	for (size_t k = 0; k < forecast->deleted.n; k++)
+		if (forecast->deleted.v[k].error.n)
+			return false;
+	return lost->are_expendable && str_contains(forecast->refusal, " has the only copy of ");
+}
+
+static int prune(struct install *i, const struct step *step, struct err *e)
+{
+	const struct storage_health *health = &i->dc.status.storage;
+	struct patience p = { 0 };
+
+	(void)step;
+	if (manager_call(i, NULL, e, "storage", "prune"))
+		return -1;
+	if (manager_call(i, NULL, NULL, "storage", "check"))
+		return 0; /* other objects are lost too, which the summary says */
+	do {
+		if (survey_status(i, e))
+			return -1;
+	} while (health->lost && patience_wait(i, &p, health->lost, "parts to delete"));
+	return 0;
+}
+
+void plan_lost_objects(struct install *i, const struct lost_objects *lost)
+{
+	const struct storage_health *health = &i->dc.status.storage;
+
+	if ((health->unavailable || health->lost) && (i->flags.force || lost->are_expendable))
+		plan_add(i, (struct step){ .run = prune },
+		         "delete the snapshots and logs that are lost");
+	for (size_t k = 0; k < lost->all.n && k < OBJECTS_SHOWN; k++)
+		install_announce(i, "object %.*s has no copy on a node that is up",
+		                 STR_ARG(lost->all.v[k].path));
+	if (lost->all.n > OBJECTS_SHOWN)
+		install_announce(i, "nor have %zu more objects, which `triton storage check` lists",
+		                 lost->all.n - OBJECTS_SHOWN);
+}
