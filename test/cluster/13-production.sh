@@ -24,7 +24,6 @@ laptop_connect() { # NODE
 }
 
 test_checklist() {
-	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	laptop_create me --operator
 	"$TRITON" account add ann --run-dir "$RUN/1"
 	docker_at 1 run --rm -v data:/data bb:1 sh -c 'echo precious >/data/file'
@@ -32,7 +31,7 @@ test_checklist() {
 		case $HOST:$1 in
 		9:*) on 9 "$TRITON" "$@" ;;
 		*:check) on 1 "$TRITON" "$@" --run-dir "$RUN/1" --data-dir "$C/1/data" ;;
-		*) on 1 "$TRITON" "${@/#\/mnt/$H}" --run-dir "$RUN/1" ;;
+		*) on 1 "$TRITON" "$@" --run-dir "$RUN/1" ;;
 		esac
 	}
 	follow_page "$ROOT/docs/install.md"

@@ -89,12 +89,7 @@ test_the_page_deploys_with_a_key_that_cannot_delete() {
 	echo sesame >password.txt
 	HOSTS[ci]=ci HOSTS[laptop]=laptop VALUES['<FINGERPRINT>']=$(fingerprint)
 	docker() { at_home "$HOST" docker "$@"; }
-	triton() {
-		case $1 in
-		setup | env) at_home "$HOST" "$TRITON" "$@" ;;
-		*) at_home "$HOST" "$TRITON" "$1" --as ann "${@:2}" ;;
-		esac
-	}
+	triton() { at_home "$HOST" "$TRITON" "$@"; }
 	follow_page "$ROOT/docs/ci.md"
 	HOST=ci
 	is "$(triton service run shop_web -- sh -c 'echo /data/*')" '/data/*' "the restore undid the migration"

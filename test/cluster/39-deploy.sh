@@ -8,25 +8,9 @@
 
 COMPOSE=$ROOT/build/cache/clients/bin/docker-compose
 SHOP=$LAPTOP/shop
-MODULES=/usr/lib/python3/dist-packages
 
 shop_deploy() { laptop env -C shop "$TRITON" deploy --yes "$@"; }
 version_set() { sed -i "s/^VERSION = .*/VERSION = $1/" "$SHOP/app/web.py"; }
-
-# The servers reach no mirror, so this stand-in has the packages of the Dockerfile already.
-debian_import() { # NAME
-	local applet library
-	library=/usr/lib/$(readlink /usr/bin/python3)
-	mkdir -p debian/{bin,etc} && mkdir -m 1777 debian/tmp
-	cp "$(command -v busybox)" debian/bin
-	for applet in sh chown mkdir rm sha256sum; do ln -s busybox "debian/bin/$applet"; done
-	echo '#!/bin/sh' | install /dev/stdin debian/bin/apt-get
-	printf '%s::/:/bin/sh\n' root:x:0:0 nobody:x:65534:65534 >debian/etc/passwd
-	layer debian /usr/bin/python3 "$MODULES"/psycopg2/*.so "$library"/lib-dynload/_{hashlib,ssl}.*
-	tar -C / -rf debian.tar --exclude={test,'config-*',distutils,lib2to3,pydoc_data,unittest} \
-		"${library#/}" "${MODULES#/}"/{psycopg2,waitress}
-	docker import debian.tar "$1"
-}
 
 # shellcheck disable=SC2034,SC2317
 shop_prepare() (
@@ -36,7 +20,7 @@ shop_prepare() (
 	ln -s "$COMPOSE" "${COMPOSE%compose}buildx" .docker/cli-plugins
 	cp -r "$ROOT/docs/examples/shop" .
 	! grep -ri triton shop || fail "the example is to be an ordinary project"
-	debian_import debian:trixie-slim
+	debian_tar && docker import debian.tar debian:trixie-slim
 	postgres_import postgres:17
 )
 
@@ -111,8 +95,7 @@ a_deploy_from_ci() {
 story() { # SERVER...
 	local i event customers
 	[ -x "$COMPOSE" ] || skip "no current Compose (packaging/deps test needs micromamba)"
-	[ -x "$PG/bin/postgres" ] && [ -d $MODULES/psycopg2 ] && [ -d $MODULES/waitress ] ||
-		skip "the shop's packages are missing (packaging/deps core installs them)"
+	skip_unless_shop_packages
 	world_create "$@"
 	echo 198.51.100.1 >"$C/outside/site"
 	triton_install --domain example.test --yes "${@/#/root@198.51.100.}"

@@ -3,12 +3,19 @@
 #
 # In a `console` block, "HOST# " or "HOST$ " starts a command. The lines below it must appear in its
 # output, in order. "..." matches anything; <NAME> matches a word, which later commands may use.
-# A command with the comment "# repeat until" is retried. A `yaml` block becomes compose.yaml.
+# A command with the comment "# repeat until" is retried, and one with "# this fails" must fail.
+# A `yaml` block becomes compose.yaml.
 # The line "<!-- test: COMMAND -->" does what the prose asks the reader to do by hand.
 
 declare -A HOSTS=([n1]=1 [n2]=2 [n3]=3 [server]=4 [laptop]=9) VALUES=()
 
 switch_off() { link_down "$1" && kill -KILL "$(serve_pid "$1")"; } # NODE
+
+shell_run() { eval "$1"; } # COMMAND: as typed at the prompt of $HOST
+
+ends_as_announced() { # COMMAND
+	if shell_run "$1"; then [[ $1 != *'# this fails' ]]; else [[ $1 == *'# this fails' ]]; fi
+}
 
 output_has() { # LINE...: in stdin
 	local want line pattern name
@@ -29,7 +36,7 @@ output_has() { # LINE...: in stdin
 type_command() { # "PROMPT COMMAND" LINE...
 	local typed=${1#* } HOST=${HOSTS[${1%%[#\$]*}]} deadline=$((SECONDS + 30 * PATIENCE)) name
 	for name in "${!VALUES[@]}"; do typed=${typed//"$name"/${VALUES[$name]}}; done
-	until eval "$typed" >"$C/output" 2>&1 </dev/null && output_has "${@:2}" <"$C/output"; do
+	until ends_as_announced "$typed" >"$C/output" 2>&1 </dev/null && output_has "${@:2}" <"$C/output"; do
 		[[ $typed == *'# repeat until'* && $SECONDS -lt $deadline ]] ||
 			fail "$(tail -n 25 "$C/output"; printf '%s\n' '--- the page says:' "$@")"
 		sleep 0.5

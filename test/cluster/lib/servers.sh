@@ -190,7 +190,7 @@ world_destroy() {
 	for dir in "$C"/server[0-9]; do
 		[ ! -d "$dir" ] || { server_off "${dir: -1}" && rm -rf "$dir"; }
 	done
-	kill "$(cat "$C/outside/pid")"
+	xargs kill <"$C/outside/pid"
 	place_remove 8 && place_remove 9
 	rm -rf "$LAPTOP" "$C"/outside/{log,closed,tls,slow,tokenless,sorted}
 }

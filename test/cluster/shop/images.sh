@@ -2,6 +2,7 @@
 # public ones: a shared base, repeated empty layers, a dangling resolv.conf, logs linked to stdout.
 
 PG=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
+MODULES=/usr/lib/python3/dist-packages
 
 layer() { # NAME PATH...: $H/NAME.tar of the directory $H/NAME, these paths and their libraries
 	tar -C "$H/$1" -cf "$H/$1.tar" .
@@ -65,7 +66,7 @@ images_publish() {
 }
 
 # The nodes reach no registry, so this machine's PostgreSQL stands in for the public image.
-postgres_import() { # NAME
+postgres_tar() {
 	local applet
 	mkdir -p postgres/{bin,etc,var/run/postgresql}
 	cp "$(command -v busybox)" postgres/bin
@@ -83,7 +84,30 @@ postgres_import() { # NAME
 	layer postgres /usr/bin/setpriv "$PG"/bin/{postgres,initdb,psql,pg_isready,pg_dump} \
 		"$PG"/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC \
 		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*}
+}
+
+postgres_import() { # NAME
+	postgres_tar
 	docker import -c 'CMD ["sh", "-e", "/start"]' -c 'STOPSIGNAL SIGINT' \
 		-c "ENV PATH=/bin:$PG/bin PGDATA=/var/lib/postgresql/data TZ=UTC" \
 		-c 'VOLUME /var/lib/postgresql/data' postgres.tar "$1"
+}
+
+# The servers reach no mirror, so this stand-in has the example shop's packages already.
+debian_tar() {
+	local applet library
+	library=/usr/lib/$(readlink /usr/bin/python3)
+	mkdir -p debian/{bin,etc} && mkdir -m 1777 debian/tmp
+	cp "$(command -v busybox)" debian/bin
+	for applet in sh chown mkdir rm sha256sum; do ln -s busybox "debian/bin/$applet"; done
+	echo '#!/bin/sh' | install /dev/stdin debian/bin/apt-get
+	printf '%s::/:/bin/sh\n' root:x:0:0 nobody:x:65534:65534 >debian/etc/passwd
+	layer debian /usr/bin/python3 "$MODULES"/psycopg2/*.so "$library"/lib-dynload/_{hashlib,ssl}.*
+	tar -C / -rf debian.tar --exclude={test,'config-*',distutils,lib2to3,pydoc_data,unittest} \
+		"${library#/}" "${MODULES#/}"/{psycopg2,waitress}
+}
+
+skip_unless_shop_packages() {
+	[ -x "$PG/bin/postgres" ] && [ -d $MODULES/psycopg2 ] && [ -d $MODULES/waitress ] ||
+		skip "the shop's packages are missing (packaging/deps core installs them)"
 }

@@ -1,0 +1,50 @@
+# shellcheck shell=bash
+# A reader of the README or the guide, at the laptop of servers.sh, and what the world has for them.
+# shellcheck disable=SC1091,SC2034
+. test/cluster/lib/manual.sh
+. test/cluster/lib/install.sh
+
+CLIENTS=$ROOT/build/cache/clients/bin
+RELEASE_URL=http://$OUTSIDE:8000
+
+dns_points_at() { echo "198.51.100.$1" >"$C/outside/site"; } # I
+
+# Before world_create: puts an image into the default registry.
+registry_add() { # NAME:TAG TAR <CONFIGURATION
+	install -D "$2" "$C/outside/images/$1.tar"
+	cat >"$C/outside/images/$1.json"
+}
+
+# Serves the release at RELEASE_URL until the world ends.
+release_publish() {
+	cp -rl "$C/release" "$C/published"
+	mv "$C/published/triton" "$C/published/triton-linux-$(uname -m)"
+	"$ROOT/packaging/installer" "$C/published" "$RELEASE_URL"
+	nsenter --net="/run/netns/$NS-8" timeout 3600 busybox httpd -f -p 8000 -h "$C/published" &>/dev/null &
+	echo $! >>"$C/outside/pid"
+	until_ok 10 on 9 curl -sfI "$RELEASE_URL/install.sh"
+}
+
+compose_install() { # HOME
+	mkdir -p "$1/.docker/cli-plugins"
+	[ ! -x "$CLIENTS/docker-compose" ] || ln -s "$CLIENTS"/docker-{compose,buildx} "$1/.docker/cli-plugins"
+	HOME=$1 docker compose version || skip "no current Compose (packaging/deps core needs micromamba)"
+}
+
+# Runs a command on a terminal of the laptop, answers its questions with yes, and prints what stays
+# on the screen.
+on_terminal() { # COMMAND...
+	laptop python3 -c 'import os, pty, sys
+def show(fd):
+    text = os.read(fd, 4096)
+    if text.lower().endswith(b"[y/n] "):
+        os.write(fd, b"y\n")
+    return text
+sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:], show)))' "$@" |
+		sed 's/\r*$//; s/.*\r//; s/\x1b\[[0-9;?]*[a-zA-Z]//g'
+}
+
+page_follow() { # PAGE [SCRIPT OF SED THAT SELECTS A PART]
+	sed -e 's/192\.0\.2\./198.51.100./g; s/example\.com/example.test/g' -e "${2:-}" "$ROOT/$1" >"$C/page.md"
+	follow_page "$C/page.md"
+}
