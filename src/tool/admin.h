@@ -40,7 +40,7 @@ struct admin {                                        /* zeroed */
 
 #define ADMIN_INIT ((struct admin){ 0 })
 #define ADMIN_TARGET_AT(type, run_dir, as) \
-	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the only account that is set up)"), \
+	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the account that docker uses, or the only one)"), \
 	OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
 #define ADMIN_TARGET_OPTIONS(type) ADMIN_TARGET_AT(type, admin.run_dir, admin.as) /* for a struct with a member `admin` */
 #define ADMIN_OPTIONS \

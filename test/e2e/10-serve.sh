@@ -283,7 +283,7 @@ test_state_dump_shows_records() {
 }
 
 test_help_and_version() {
-	has "$("$TRITON" help)" $'For every account:\n  triton setup'
+	has "$("$TRITON" help)" $'as in the guide:\n  triton install' $'More for every account:\n  triton sync'
 	has "$("$TRITON" help)" $'On a node only:\n  triton serve'
 	refused "there is no command" "$TRITON" ""
 	refused "flags such as --as go after the command" "$TRITON" --as admin status
