@@ -70,7 +70,8 @@ test_a_restored_data_center_takes_no_backups_until_it_is_told_to() {
 	schedule_begin
 	docker_at 1 run --rm -v data:/v bb:1 sh -c 'echo rows >/v/table'
 	schedule dest --key key --every 5s --keep 1
-	until_is 120 succeeded shown .state
+	# Not `.state`: if a backup takes longer than the interval, the next one begins at once.
+	until_ok 120 good_after "$(date -u -d '1 second' +%FT%T)"
 	schedule --off
 	place_create 4
 	link_down 4
