@@ -94,6 +94,7 @@ enum {
 	RECORDS_DEFAULT_IPV6 = 12,                    /* IPv6 that nobody asked for: older nodes would resolve names to it */
 	RECORDS_DEFAULT_SNAPSHOTS = 12,               /* the setting default-snapshot: older nodes would take none, and bill them */
 	RECORDS_NODE_RESCUE = 12,                     /* a lost node's removal restores its volumes: older leaders would delete them */
+	RECORDS_LATE_MD5 = 12,                        /* a snapshot's packs have no MD5: older leaders would refuse them */
 	RECORDS_AUTHORS = 12,                         /* every container and template names its author: older nodes send none */
 };
 extern const int triton_records;

@@ -223,6 +223,7 @@ static int found_blob(struct command_env *c, void *in, struct err *e)
 		.object = { .blob = told.blob,
 		            .size = told.size,
 		            .md5 = told.md5,
+		            .parts_etag = told.parts_etag,
 		            .copies = told.copies,
 		            .meta.type = told.meta.type },
 		.conditions.none_match = STR("*"),

@@ -68,7 +68,7 @@ static struct blob_label label_of(struct objects o, struct str id, const struct 
 	struct err ignored;
 
 	for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++)
-		for (size_t i = 0; i < lists[k]->n && !label.md5.n; i++)
+		for (size_t i = 0; i < lists[k]->n && !label.path.n; i++)
 			blob_label_read(o, lists[k]->v[i], id, &label, &ignored);
 	return label;
 }

@@ -91,6 +91,8 @@ static int adopt(struct objects o, const struct blob_label *label, struct str id
 		.sealed = view_newest(o.api->view),
 	};
 
+	if (!label->md5.n)
+		in.object.parts_etag = late_md5_etag(o.a);
 	in.object.copies = label->copies;
 	in.object.meta.type = label->type;
 	for (int nested = 1; nested >= 0; nested--) {
@@ -117,7 +119,7 @@ static int check_orphan(struct scrubber *s, struct objects o, const struct blob_
 
 	if (blob_label_read(o, self, file->id, &label, e) && e->code != EUCLEAN)
 		return -1;
-	if (label.md5.n && !str_eq(label.generation, s->storage.generation) &&
+	if (label.path.n && !str_eq(label.generation, s->storage.generation) &&
 	    !str_starts(label.path, STR("/" EXPENDABLE_LOGIN "/")))
 		return adopt(o, &label, file->id, e);
 	if (wait_ms <= 0)

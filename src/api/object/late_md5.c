@@ -5,6 +5,7 @@
 #include "base/budget.h"
 #include "base/cond.h"
 #include "base/map.h"
+#include "base/rand.h"
 #include "os/proc.h"
 
 #define QUEUE_MAX 4096
@@ -17,6 +18,11 @@ static bool has_worker;
 bool late_md5_is_due(const struct object *obj)
 {
 	return obj->parts_etag.n && !obj->md5.n;
+}
+
+struct str late_md5_etag(struct arena *a)
+{
+	return arena_printf(a, "%s-1", rand_hex(a, 32).p);
 }
 
 void md5_read_begin(struct str path)

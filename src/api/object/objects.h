@@ -62,6 +62,9 @@ struct object_write {
 	/* S3's; may be NULL. It is read once the source has ended, whose trailer may bring it. */
 	const struct str *checksum;
 	bool parents; /* make missing ones */
+	/* For a part of an upload: its MD5 is left until somebody asks for it (RECORDS_LATE_MD5).
+	 */
+	bool late_md5;
 };
 
 /* Stores all of `from` (see source_of_fd); success means that the copies are synced. Checks parent,
@@ -118,6 +121,8 @@ int upload_abort(struct objects o, struct str path, struct err *e);
 
 /* --- the MD5 of a joined object (late_md5.c); all calls are thread safe --- */
 
+/* The `parts_etag` of an object that has no MD5 until somebody asks, and no parts' MD5s either. */
+struct str late_md5_etag(struct arena *a);
 bool late_md5_is_due(const struct object *obj);
 /* Has it computed in the background. The queue is bounded and dies with the process, so whoever
  * finds the MD5 missing asks again. */

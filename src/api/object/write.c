@@ -110,9 +110,11 @@ static ssize_t take(struct put *p, char *to, size_t n, struct err *e)
 
 	if (got < 0)
 		return -1;
-	budget_work();
-	br_md5_update(&p->md5, to, (size_t)got);
-	budget_rest();
+	if (!p->w->late_md5) {
+		budget_work();
+		br_md5_update(&p->md5, to, (size_t)got);
+		budget_rest();
+	}
 	p->change->object.size += got;
 	return size_check(p, p->change->object.size, e) ? -1 : got;
 }
@@ -123,7 +125,10 @@ static int content_check(struct put *p, struct err *e)
 	char *sum = arena_alloc(p->o.a, br_md5_SIZE);
 
 	br_md5_out(&p->md5, sum);
-	obj->md5 = str_make(sum, br_md5_SIZE);
+	if (p->w->late_md5)
+		obj->parts_etag = late_md5_etag(p->o.a);
+	else
+		obj->md5 = str_make(sum, br_md5_SIZE);
 	obj->checksum = p->w->checksum ? *p->w->checksum : STR_NONE;
 	if (p->w->size >= 0 && obj->size != p->w->size)
 		return err_set(e, EBADMSG, "%lld bytes were announced, but %lld came",

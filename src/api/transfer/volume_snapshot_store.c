@@ -2,10 +2,11 @@
  * the start, and the upload's commit makes the snapshot. */
 #include "api/transfer/volume_snapshot_store.h"
 
+#include "api/handler.h"
 #include "api/object/archive.h"
 #include "api/object/blobs.h"
 #include "api/transfer/volume_snapshots.h"
-#include "base/rand.h"
+#include "base/version.h"
 
 #include <errno.h>
 
@@ -105,11 +106,14 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 	auto_arena a = ARENA_INIT;
 	struct object_write w = { .size = pack.size };
 	struct object part;
+	struct err none;
 
 	if (!pack.id && p->unchanged && s->link_id.n)
 		return source_drain(bytes, SIZE_MAX, e) < 0 ? -1 : 0;
 	if ((s->admit && s->admit(s, pack.size, e)) || (!s->upload.n && upload_open(s, e)))
 		return -1;
+	/* The manifest has a SHA-256 of each block, and an MD5 would cost more than that. */
+	w.late_md5 = !records_need(p->transfer.r, RECORDS_LATE_MD5, "packs without MD5", &none);
 	w.path = arena_printf(&a, "%.*s/%zu", STR_ARG(s->upload), s->parts.n - s->shared);
 	if (object_put((struct objects){ .api = objects_of(s).api, .a = &a }, &w, bytes, &part, e))
 		return -1;
@@ -163,8 +167,7 @@ static int commit(struct snapshot_store *s, struct err *e)
 		pairs_add(o.a, &c.object.meta.headers, headers->v[i].key, headers->v[i].val);
 	pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_ADDED_HEADER),
 	          arena_printf(o.a, "%lld", (long long)added));
-	/* It has no MD5 until somebody asks for that, like an object that S3 has joined. */
-	c.object.parts_etag = arena_printf(o.a, "%s-1", rand_hex(o.a, 32).p);
+	c.object.parts_etag = late_md5_etag(o.a);
 	if (object_command(o, s->upload.n ? CMD_UPLOAD_END : CMD_OBJECT_LINK, &c, NULL, e) == 0)
 		return 0;
 	return e->code == ENOLINK
