@@ -55,7 +55,7 @@ SIM   := $(sort $(wildcard src/cluster/*.c src/replica/*.c src/store/db.c test/s
 # One stamp for all libraries, named by the content of what makes them: copying build/ between trees stays valid.
 VENDOR := $B/vendor/.made-$(shell cd vendor && cat packages.txt SHA256SUMS build.mk raft-edits *.c *.h \
 	include/*.h | sha256sum | cut -c 1-16)
-LIBS  := $(patsubst %,$B/vendor/lib%.a,nghttp2 nanopb raft nl lmdb bearssl signify zstd lzma bz2 z)
+LIBS  := $(patsubst %,$B/vendor/lib%.a,xxhash nghttp2 nanopb raft nl lmdb bearssl signify zstd lzma bz2 z)
 
 # --- flags ------------------------------------------------------------------------------------------
 

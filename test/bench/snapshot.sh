@@ -31,8 +31,8 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss // 1024, file=sys.s
 	echo "$(($(now_ms) - begin)) $(tail -n 1 "$C/said" | jq .data_added) $(<"$C/peak")"
 }
 
-snapshot_memory() { # until $C/over exists: the peak MiB of the copy process and the api role together
-	python3 - "$C/over" "$(role_pid 4 node)" "$(role_pid 4 api)" <<-'END'
+snapshot_memory() { # NODE; until $C/over exists: the peak MiB of the copy process and the api role together
+	python3 - "$C/over" "$(role_pid "$1" node)" "$(role_pid "$1" api)" <<-'END'
 		import os, sys, time
 		def kib(pid):
 		    try:
@@ -69,7 +69,7 @@ snapshot_costs() { # MIB: in files of up to 1 GiB, as a database has them
 	files=("$(snapshot_files sized)"/*)
 	RESTIC_PASSWORD=bench restic -r "$C/restic" --no-cache init -q
 	rm -f "$C/over"
-	snapshot_memory >"$C/memory" &
+	snapshot_memory 4 >"$C/memory" &
 	sampler=$!
 	read -r first _ < <(snapshot_once sized)
 	read -r their_first _ peak < <(snapshot_restic sized)
@@ -106,7 +106,7 @@ snapshot_many() { # THOUSANDS of files of 100 bytes
 	sync -f "$C/4/data"
 	sleep 1
 	rm -f "$C/over"
-	snapshot_memory >"$C/memory" &
+	snapshot_memory 4 >"$C/memory" &
 	sampler=$!
 	read -r first _ < <(snapshot_once many)
 	read -r ms _ < <(snapshot_once many)

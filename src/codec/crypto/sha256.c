@@ -76,6 +76,13 @@ static bool have_sha(void) { return false; }
 static void blocks_sha(uint32_t h[8], const unsigned char *p, size_t n) { (void)h, (void)p, (void)n, (void)K; }
 #endif
 
+const uint32_t *const sha256_round_constants = K;
+
+bool sha256_has_instructions(void)
+{
+	return have_sha();
+}
+
 void sha256_init(struct sha256 *s)
 {
 	br_sha256_init(&s->soft);

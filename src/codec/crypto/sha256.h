@@ -20,6 +20,10 @@ void sha256_init(struct sha256 *s);
 void sha256_add(struct sha256 *s, const void *p, size_t n);
 void sha256_end(const struct sha256 *s, unsigned char out[32]); /* what was added so far; more may follow */
 
+/* For sha256_many.c. */
+extern const uint32_t *const sha256_round_constants;
+bool sha256_has_instructions(void);
+
 /* "sha256:<hex>", NUL-terminated. */
 void sha256_digest(const struct sha256 *s, char out[DIGEST_TEXT + 1]);
 void sha256_digest_of(struct str bytes, char out[DIGEST_TEXT + 1]);

@@ -20,6 +20,13 @@ int copy_report(struct copy *c, struct err *e)
 	return c->report(c, e);
 }
 
+struct block_reader *copy_reader(struct copy *c)
+{
+	if (!c->reader)
+		c->reader = block_reader_new();
+	return c->reader;
+}
+
 /* An estimate: what cannot be read is left for the scan to complain about. */
 static int measure(struct copy *c, int dir, int depth, struct copy_frame *f, struct err *e)
 {
@@ -126,4 +133,6 @@ void copy_release(struct copy *c)
 	for (size_t i = 0; i < c->count; i++)
 		copy_node_release(&c->trees[i].index);
 	copy_stream_release(&c->stream);
+	block_reader_free(c->reader);
+	c->reader = NULL;
 }

@@ -46,6 +46,7 @@ struct copy {
 	bool (*await_writes)(struct copy *c, int fd);
 	struct copy_progress progress;
 	int64_t reported_ms;
+	struct block_reader *reader;       /* made when it is first needed */
 	unsigned char digest[COPY_DIGEST]; /* after a pass */
 };
 

@@ -50,27 +50,32 @@ static int scratch_empty(int fd, struct err *e)
 
 /* --- packs --- */
 
-/* Sends `head`, and then `fd` from `from` to its end, as one pack. */
+/* Sends `head`, and then `fd` from `from` to its file offset, as one pack. */
 static int send_file(struct packer *p, uint64_t id, struct str head, int fd, int64_t from,
                      struct err *e)
 {
-	struct copy_frame f = { .type = COPY_PACK, .rdev = id };
+	const int64_t to = lseek(fd, 0, SEEK_CUR);
+	struct copy_frame f = { .type = COPY_PACK,
+		                .rdev = id,
+		                .size = (int64_t)head.n + to - from };
 	struct copy_stream *s = &p->copy->stream;
-	ssize_t n = 0;
 
-	f.size = (int64_t)head.n + lseek(fd, 0, SEEK_END) - from;
 	if (copy_stream_put(s, &f, e))
 		return -1;
 	f = (struct copy_frame){ .type = COPY_DATA, .data = head };
-	do {
-		if (f.data.n && copy_stream_put(s, &f, e))
+	if (head.n && copy_stream_put(s, &f, e))
+		return -1;
+	for (; from < to; from += (int64_t)f.data.n) {
+		f.data = str_make(p->block, (size_t)MIN(COPY_BLOCK, to - from));
+		if (pread(fd, p->block, f.data.n, from) != (ssize_t)f.data.n)
+			return scratch_failed(e);
+		if (copy_stream_put(s, &f, e))
 			return -1;
-		n = pread(fd, p->block, COPY_BLOCK, from += n);
-		f.data = str_make(p->block, (size_t)n);
-	} while (n > 0);
-	return n ? scratch_failed(e) : copy_stream_flush(s, e);
+	}
+	return copy_stream_flush(s, e);
 }
 
+/* The next pack overwrites this one, whose pages the kernel then need not allocate again. */
 static int pack_send(struct packer *p, struct err *e)
 {
 	const struct pack_use *open = p->open;
@@ -78,7 +83,7 @@ static int pack_send(struct packer *p, struct err *e)
 	p->open = NULL;
 	if (open && send_file(p, open->pack.id, STR_NONE, p->files.spool, 0, e))
 		return -1;
-	return scratch_empty(p->files.spool, e);
+	return lseek(p->files.spool, 0, SEEK_SET) ? scratch_failed(e) : 0;
 }
 
 bool packer_can_keep(const struct packer *p, const struct manifest_block *b)
@@ -104,7 +109,7 @@ static struct manifest_block *known_slot(const struct packer *p, const struct ma
 }
 
 /* A file that was renamed or copied is found by the hashes of its blocks. */
-int packer_place(struct packer *p, struct manifest_block *b, struct err *e)
+int packer_place(struct packer *p, struct manifest_block *b, const char *data, struct err *e)
 {
 	const struct manifest_block *twin = known_slot(p, b);
 	struct pack *pack;
@@ -120,7 +125,7 @@ int packer_place(struct packer *p, struct manifest_block *b, struct err *e)
 	b->pack = pack->id;
 	b->at = pack->size;
 	for (int64_t start = 0, end; manifest_block_run(b, p->size, &start, &end); start = end) {
-		if (fd_write_all(p->files.spool, p->block + start, (size_t)(end - start)))
+		if (fd_write_all(p->files.spool, data + start, (size_t)(end - start)))
 			return scratch_failed(e);
 		pack->size += end - start;
 	}
@@ -348,6 +353,7 @@ static int finish(struct packer *p, struct err *e)
 		    s, &(struct copy_frame){ .type = COPY_BLOCKS, .data = buf_as_str(&used) }, e) ||
 	    copy_stream_put(s, &end, e) || copy_stream_put(&p->out, &begin, e))
 		return -1;
+	lseek(p->files.manifests[0], 0, SEEK_END);
 	return send_file(p, 0, buf_as_str(&p->out.out), p->files.manifests[0], body_at, e);
 }
 

@@ -18,51 +18,32 @@
 
 /* --- contents --- */
 
-struct contents {
-	int fd;
-	int64_t base;       /* where the file begins in `fd` */
-	int64_t start, end; /* the next extent; it starts at the file's size after the last */
-};
-
-static int extent_find(struct packer *p, struct contents *c, int64_t from, struct err *e)
+static struct manifest_block block_describe(const struct file_block *from)
 {
-	int64_t start = from < p->size ? lseek(c->fd, c->base + from, SEEK_DATA) : 0;
-	int64_t end = from < p->size && start >= 0 ? lseek(c->fd, start, SEEK_HOLE) : start;
+	struct manifest_block b = { .offset = from->offset };
 
-	if (end < 0 && errno != ENXIO)
-		return err_sys(e, "look for holes");
-	c->start = end > 0 ? MIN(start - c->base, p->size) : p->size;
-	c->end = end > 0 ? MIN(end - c->base, p->size) : p->size;
-	return 0;
+	for (int64_t start = 0, end; file_block_run(from, &start, &end); start = end)
+		for (int64_t page = start / MANIFEST_PAGE; page * MANIFEST_PAGE < end; page++)
+			b.pages |= UINT64_C(1) << page;
+	memcpy(b.hash, from->hash, COPY_HASH);
+	return b;
 }
 
-/* Reads the block at b->offset, and places it unless `old` has the same bytes. */
-static int block_read(struct packer *p, struct contents *c, struct manifest_block *b,
-                      const struct manifest_block *old, struct err *e)
+/* Gives the reader's current block a place: that of `old`, if it has the same bytes. */
+static int block_place(struct packer *p, struct file_block *from, const struct manifest_block *old,
+                       struct manifest_block *out, struct err *e)
 {
-	int64_t length = MIN(COPY_BLOCK, p->size - b->offset), limit = b->offset + length;
-
-	memset(p->block, 0, (size_t)length);
-	while (c->start < limit) {
-		int64_t from = c->start - b->offset, to = MIN(c->end, limit) - b->offset;
-
-		if (lseek(c->fd, c->base + c->start, SEEK_SET) < 0 ||
-		    fd_read_full(c->fd, p->block + from, (size_t)(to - from)) < 0)
-			return err_sys(e, "read");
-		for (int64_t page = from / MANIFEST_PAGE; page * MANIFEST_PAGE < to; page++)
-			b->pages |= UINT64_C(1) << page;
-		c->start = b->offset + to;
-		if (c->start >= c->end && extent_find(p, c, c->start, e))
+	if (!file_block_is_zeros(from)) {
+		if (old->offset == from->offset && memcmp(old->hash, from->hash, COPY_HASH) == 0 &&
+		    packer_can_keep(p, old)) {
+			*out = *old;
+			return 0;
+		}
+		if (block_reader_load(p->copy->reader, from, e))
 			return -1;
 	}
-	if (!p->block[0] && memcmp(p->block, p->block + 1, (size_t)length - 1) == 0)
-		return 0;
-	copy_hash(str_make(p->block, (size_t)length), b->hash);
-	if (old->offset != b->offset || memcmp(old->hash, b->hash, COPY_HASH) != 0 ||
-	    !packer_can_keep(p, old))
-		return packer_place(p, b, e);
-	*b = *old;
-	return 0;
+	*out = block_describe(from);
+	return file_block_is_zeros(from) ? 0 : packer_place(p, out, from->data, e);
 }
 
 static int block_put(struct packer *p, const struct manifest_block *b, struct err *e)
@@ -72,24 +53,40 @@ static int block_put(struct packer *p, const struct manifest_block *b, struct er
 }
 
 /* `had`: p->old is at the entry of this file. */
-static int blocks_read(struct packer *p, struct contents c, bool had, struct err *e)
+static int blocks_read(struct packer *p, struct block_range range, bool had, struct err *e)
 {
-	struct manifest_block old = { .offset = -1 };
-	int more = had;
+	struct manifest_block old = { .offset = -1 }, b;
+	struct file_block *from;
+	int more = had, rc;
 
-	if ((had && manifest_begin_blocks(&p->old, e)) || extent_find(p, &c, 0, e))
+	if (had && manifest_begin_blocks(&p->old, e))
 		return -1;
-	while (c.start < p->size) {
-		struct manifest_block b = { .offset = c.start - c.start % COPY_BLOCK };
-
-		while (more > 0 && old.offset < b.offset)
+	range.to = p->size;
+	block_reader_start(copy_reader(p->copy), range);
+	while ((rc = block_reader_next(p->copy->reader, &from, e)) > 0) {
+		while (more > 0 && old.offset < from->offset)
 			more = manifest_next_block(&p->old, &old, e);
-		if (more < 0 || block_read(p, &c, &b, &old, e) || block_put(p, &b, e))
+		if (more < 0 || block_place(p, from, &old, &b, e) || block_put(p, &b, e))
 			return -1;
 	}
-	while (more > 0)
+	while (!rc && more > 0)
 		more = manifest_next_block(&p->old, &old, e);
-	return more;
+	return rc ?: more;
+}
+
+/* `out` stays as it is if the block has become a hole. */
+static int block_read_again(struct packer *p, int fd, const struct manifest_block *old,
+                            struct manifest_block *out, struct err *e)
+{
+	const struct block_range range = { .fd = fd,
+		                           .from = old->offset,
+		                           .to = MIN(old->offset + COPY_BLOCK, p->size) };
+	struct file_block *from;
+	int rc;
+
+	block_reader_start(copy_reader(p->copy), range);
+	rc = block_reader_next(p->copy->reader, &from, e);
+	return rc > 0 ? block_place(p, from, old, out, e) : rc;
 }
 
 /* With a `name`, those whose packs are gone or retired are read from that file again. If it has
@@ -106,14 +103,12 @@ static int blocks_keep(struct packer *p, int dir, const char *name, struct err *
 
 		if (name && !packer_can_keep(p, &old) && old.offset < p->size) {
 			int rc = fd < 0 ? copy_reopen(dir, name, &st, &fd, e) : 0;
-			struct contents c = { .fd = fd };
 
 			p->changes++;
 			b = (struct manifest_block){ .offset = old.offset };
 			if (rc == VANISHED)
 				name = NULL;
-			else if (rc || extent_find(p, &c, b.offset, e) ||
-			         block_read(p, &c, &b, &old, e))
+			else if (rc || block_read_again(p, fd, &old, &b, e))
 				return -1;
 		}
 		if (block_put(p, &b, e))
@@ -205,7 +200,7 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 		return -1;
 	if (postponed)
 		return had ? blocks_keep(p, -1, NULL, e) : 0;
-	return blocks_read(p, (struct contents){ .fd = fd }, had, e);
+	return blocks_read(p, (struct block_range){ .fd = fd, .file = st }, had, e);
 }
 
 /* --- entries --- */
@@ -368,8 +363,8 @@ int packer_walk(struct packer *p, struct err *e)
 int packer_rewrite(struct packer *p, struct err *e)
 {
 	while (p->old.frame.type == COPY_ENTRY) {
-		const struct contents clone = { .fd = p->files.clones,
-			                        .base = p->old.frame.offset };
+		const struct block_range clone = { .fd = p->files.clones,
+			                           .base = p->old.frame.offset };
 		struct copy_frame f = p->old.frame;
 		int rc;
 

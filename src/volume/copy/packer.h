@@ -44,8 +44,8 @@ int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct er
 int packer_put_block(struct packer *p, const struct manifest_block *b, struct err *e);
 /* Whether the next manifest may refer to that block's place. */
 bool packer_can_keep(const struct packer *p, const struct manifest_block *b);
-/* Sets the place of `b`, whose bytes are in p->block. */
-int packer_place(struct packer *p, struct manifest_block *b, struct err *e);
+/* Sets the place of `b`, whose bytes are `data`. */
+int packer_place(struct packer *p, struct manifest_block *b, const char *data, struct err *e);
 
 /* Both read p->old to its end, and put all entries. */
 int packer_walk(struct packer *p, struct err *e);

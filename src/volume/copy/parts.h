@@ -3,6 +3,7 @@
 #define VOLUME_COPY_PARTS_H
 
 #include "base/map.h"
+#include "volume/copy/block_reader.h"
 #include "volume/copy/copy.h"
 
 #include <sys/stat.h>
@@ -24,19 +25,32 @@ int copy_attrs_write(struct arena *a, struct copy_inode at, const struct copy_fr
 /* Opens what `st` describes, and refreshes `st`. */
 int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err *e);
 
-enum copy_touch { COPY_UNTOUCHED, COPY_TOUCHED_ATTRS, COPY_TOUCHED_DATA };
+/* What the receiver has changed in an inode since its last scan. */
+enum copy_touch {
+	COPY_UNTOUCHED,
+	COPY_TOUCHED_ATTRS,
+	COPY_TOUCHED_BLOCKS, /* its size, and the blocks that have a key of their own */
+	COPY_TOUCHED_DATA,   /* any of it */
+};
+
+struct copy_block_key {
+	uint64_t inode;
+	int64_t offset;
+};
 
 struct copy_scan_options {
-	const struct map
-		*touched; /* the receiver's: inode number -> enum copy_touch; NULL: the sender */
-	bool sync;        /* what was touched */
-	bool last;        /* no scan follows */
+	/* The receiver's: inode number or struct copy_block_key -> enum copy_touch. NULL: the
+	 * sender. */
+	const struct map *touched;
+	bool sync; /* what was touched */
+	bool last; /* no scan follows */
 };
 
 /* Brings the indexes and the digest up to date. The sender also sends the differences. */
 int copy_scan(struct copy *c, struct copy_scan_options options, struct err *e);
 /* Adds the trees' disk space and inodes to f->size and f->count. */
 int copy_measure(struct copy *c, struct copy_frame *f, struct err *e);
+struct block_reader *copy_reader(struct copy *c);
 int copy_report(struct copy *c, struct err *e); /* calls c->report if that is due */
 /* ENOSPC unless the disk can spare so much more. */
 int copy_check_room(const struct copy *c, int64_t bytes, int64_t inodes, struct err *e);

@@ -11,7 +11,9 @@
 #define CHECK_BYTES (8 << 20) /* between two looks at the free space */
 #define DIRTY_BYTES (8 << 20) /* of a file, before their writeback starts */
 #define FSYNC_MAX   64        /* inodes; for more, one syncfs(2) is faster */
+#define SMALL_BYTES (1 << 20) /* such a file is read back whole */
 #define NOTE_MAX    64
+#define TOUCHED_MAX (1 << 17) /* keys; beyond them, whole files are read back */
 
 /* As for images: a twentieth of the disk, up to these amounts, is left to what runs on the node. */
 #define RESERVE_BYTES  (UINT64_C(4) << 30)
@@ -23,7 +25,9 @@ struct receiver {
 	struct copy_node *index; /* of `root` */
 	int root, file;
 	ino_t file_inode;
+	bool file_by_blocks; /* only the blocks that are written to it are read back */
 	struct map touched;
+	size_t touched_inodes;
 	size_t unchecked;
 	int64_t dirty; /* bytes of `file` whose writeback has not been started */
 	bool begun;
@@ -58,12 +62,31 @@ static void touch(struct receiver *r, ino_t inode, enum copy_touch how)
 {
 	struct str key = str_make(&inode, sizeof inode);
 
+	r->touched_inodes += !map_count(&r->touched, key);
 	if (map_count(&r->touched, key) < how)
 		map_count_set(&r->touched, key, how);
 }
 
-/* Has the next scan visit `path`, and list its directory if the name is new or `replaced`. */
-static void invalidate(struct receiver *r, struct str path, bool replaced)
+/* These two are of the open file. */
+static void touch_file(struct receiver *r)
+{
+	touch(r, r->file_inode, r->file_by_blocks ? COPY_TOUCHED_BLOCKS : COPY_TOUCHED_DATA);
+}
+
+static void touch_range(struct receiver *r, int64_t offset, int64_t length)
+{
+	struct copy_block_key key = { r->file_inode, offset - offset % COPY_BLOCK };
+
+	if (offset < 0 || length > COPY_BLOCK - offset % COPY_BLOCK || r->touched.n >= TOUCHED_MAX)
+		r->file_by_blocks = false;
+	touch_file(r);
+	if (r->file_by_blocks)
+		map_count_set(&r->touched, str_make(&key, sizeof key), COPY_TOUCHED_DATA);
+}
+
+/* Has the next scan visit `path`, and list its directory if the name is new or `replaced`.
+ * Returns its node in the index, or NULL. */
+static const struct copy_node *invalidate(struct receiver *r, struct str path, bool replaced)
 {
 	struct copy_node *n = r->index, *parent = NULL;
 	struct str name;
@@ -80,6 +103,7 @@ static void invalidate(struct receiver *r, struct str path, bool replaced)
 		parent->settled = false;
 	if (n && replaced)
 		copy_node_clear(n);
+	return n;
 }
 
 static int open_parent(struct receiver *r, struct str path, const char **name, struct err *e)
@@ -127,6 +151,8 @@ static int on_entry(struct receiver *r, const struct copy_frame *f, struct err *
 static int open_inode(struct receiver *r, struct str path, int flags, struct stat *st,
                       struct err *e)
 {
+	const struct copy_node *n;
+
 	fd_close(&r->file);
 	r->file = path_open(r->root, arena_cstr(r->a, path), flags | O_NONBLOCK | O_NOCTTY,
 	                    flags & O_CREAT ? 0600 : 0, e);
@@ -136,7 +162,8 @@ static int open_inode(struct receiver *r, struct str path, int flags, struct sta
 		return err_set(e, EBADMSG, "neither a file nor a directory");
 	r->file_inode = st->st_ino;
 	r->dirty = 0;
-	invalidate(r, path, false);
+	n = invalidate(r, path, false);
+	r->file_by_blocks = n && copy_stamp_matches(&n->stamp, st) && st->st_size > SMALL_BYTES;
 	touch(r, st->st_ino, COPY_TOUCHED_ATTRS);
 	return 0;
 }
@@ -149,7 +176,9 @@ static int on_file(struct receiver *r, const struct copy_frame *f, struct err *e
 		return -1;
 	if (st.st_size == f->size)
 		return 0;
-	touch(r, r->file_inode, COPY_TOUCHED_DATA);
+	/* A file that shrinks may grow again before the scan, which then cannot see that. */
+	r->file_by_blocks &= st.st_size < f->size;
+	touch_file(r);
 	return ftruncate(r->file, f->size) ? err_sys(e, "set the size") : 0;
 }
 
@@ -164,7 +193,7 @@ static void start_writeback(struct receiver *r, int64_t least)
 
 static int on_data(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
-	touch(r, r->file_inode, COPY_TOUCHED_DATA);
+	touch_range(r, f->offset, (int64_t)f->data.n);
 	if (lseek(r->file, f->offset, SEEK_SET) < 0 || fd_write_all(r->file, f->data.p, f->data.n))
 		return err_sys(e, "write the copy");
 	r->dirty += (int64_t)f->data.n;
@@ -174,7 +203,7 @@ static int on_data(struct receiver *r, const struct copy_frame *f, struct err *e
 
 static int on_hole(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
-	touch(r, r->file_inode, COPY_TOUCHED_DATA);
+	touch_range(r, f->offset, f->size);
 	if (fallocate(r->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, f->offset, f->size))
 		return err_sys(e, "punch a hole");
 	return 0;
@@ -269,7 +298,7 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
 	struct copy_scan_options options = { .touched = &r->touched };
 
-	options.sync = r->synced && r->touched.n <= FSYNC_MAX;
+	options.sync = r->synced && r->touched_inodes <= FSYNC_MAX;
 	if (!r->patching && copy_scan(r->copy, options, e))
 		return -1;
 	if (r->copy->archive && !r->patching &&
@@ -282,6 +311,7 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 		return -1;
 	r->synced = !r->copy->temporary;
 	map_release(&r->touched);
+	r->touched_inodes = 0;
 	return send_digest(r->copy, e);
 }
 

@@ -97,57 +97,29 @@ static int scan_attrs(struct scan *s, struct copy_node *n, int fd, const struct 
 
 /* --- regular files --- */
 
-#define PIECES_MAX (COPY_BLOCK / 512)
-
-struct extent {
-	int64_t start, end;
-};
-
 struct contents {
-	int fd;
-	int64_t size;
-	struct extent next; /* of data, not read yet; starts at `size` after the last */
-	struct extent pieces[PIECES_MAX]; /* the data in the current block */
-	size_t npieces;
-	struct copy_node old;
+	struct copy_node old; /* only its blocks */
 	size_t old_at;
+	/* The receiver's. */
+	const struct map *touched;
+	uint64_t inode;
+	int64_t intact_end; /* a change of size has not reached the blocks before it */
+	size_t known_at;
 };
 
-static int extent_find(struct contents *c, int64_t from, struct err *e)
+/* The receiver reads back only the blocks that it has written to. */
+static const unsigned char *untouched_hash(void *ctx, int64_t offset)
 {
-	int64_t start = from < c->size ? lseek(c->fd, from, SEEK_DATA) : c->size;
-	int64_t end = start >= 0 && start < c->size ? lseek(c->fd, start, SEEK_HOLE) : start;
+	struct contents *c = ctx;
+	const struct copy_block_key key = { c->inode, offset };
+	const struct copy_block *blocks = c->old.blocks;
 
-	if (end < 0 && errno != ENXIO)
-		return err_sys(e, "look for holes");
-	if (end < 0)
-		start = end = c->size;
-	c->next = (struct extent){ MIN(start, c->size), MIN(end, c->size) };
-	return 0;
-}
-
-static int block_read(struct scan *s, struct contents *c, struct copy_block *b, struct err *e)
-{
-	int64_t length = MIN(COPY_BLOCK, c->size - b->offset), end = b->offset + length;
-
-	memset(s->block, 0, (size_t)length);
-	for (c->npieces = 0; c->next.start < end; c->npieces++) {
-		struct extent *p = &c->pieces[c->npieces];
-
-		p->start = c->next.start;
-		p->end = c->npieces == PIECES_MAX - 1 ? end : MIN(c->next.end, end);
-		if (lseek(c->fd, p->start, SEEK_SET) < 0 ||
-		    fd_read_full(c->fd, s->block + (p->start - b->offset),
-		                 (size_t)(p->end - p->start)) < 0)
-			return err_sys(e, "read");
-		s->copy->progress.done += p->end - p->start;
-		c->next.start = p->end;
-		if (c->next.start >= c->next.end && extent_find(c, p->end, e))
-			return -1;
-	}
-	if (s->block[0] || memcmp(s->block, s->block + 1, (size_t)length - 1) != 0)
-		copy_hash(str_make(s->block, (size_t)length), b->hash);
-	return 0;
+	while (c->known_at < c->old.nblocks && blocks[c->known_at].offset < offset)
+		c->known_at++;
+	if (c->known_at == c->old.nblocks || blocks[c->known_at].offset != offset ||
+	    offset >= c->intact_end || map_count(c->touched, str_make(&key, sizeof key)))
+		return NULL;
+	return blocks[c->known_at].hash;
 }
 
 /* Punches out the receiver's remaining blocks that begin before `offset`. */
@@ -164,51 +136,74 @@ static int blocks_drop(struct scan *s, struct contents *c, int64_t offset, struc
 	return 0;
 }
 
-static int block_send(struct scan *s, struct contents *c, const struct copy_block *b, struct err *e)
+static int block_send(struct scan *s, struct contents *c, struct file_block *b, struct err *e)
 {
-	bool dense = c->pieces[0].end - c->pieces[0].start == MIN(COPY_BLOCK, c->size - b->offset);
-
 	if (blocks_drop(s, c, b->offset, e))
 		return -1;
 	if (c->old_at < c->old.nblocks && c->old.blocks[c->old_at].offset == b->offset) {
 		bool same = memcmp(c->old.blocks[c->old_at].hash, b->hash, COPY_HASH) == 0;
 
-		if (same || dense)
+		if (same || file_block_bytes(b) == b->length)
 			c->old_at++;
 		else if (blocks_drop(s, c, b->offset + 1, e))
 			return -1;
 		if (same)
 			return 0;
 	}
-	for (const struct extent *p = c->pieces; p < c->pieces + c->npieces; p++) {
-		struct copy_frame f = { .type = COPY_DATA, .offset = p->start };
+	if (block_reader_load(s->copy->reader, b, e))
+		return -1;
+	for (int64_t start = 0, end; file_block_run(b, &start, &end); start = end) {
+		struct copy_frame f = { .type = COPY_DATA, .offset = b->offset + start };
 
-		f.data = str_make(s->block + (p->start - b->offset), (size_t)(p->end - p->start));
+		f.data = str_make(b->data + start, (size_t)(end - start));
 		if (emit(s, f, e))
 			return -1;
 	}
 	return 0;
 }
 
-/* Not inlined into the recursion: its frame is large. */
-__attribute__((noinline)) static int scan_contents(struct scan *s, struct copy_node *n, int fd,
-                                                   struct err *e)
+static int blocks_scan(struct scan *s, struct contents *c, struct copy_node *n, struct err *e)
 {
-	struct contents c = { .fd = fd, .size = n->size };
-	int rc = emit(s, (struct copy_frame){ .type = COPY_FILE, .size = n->size }, e) ||
-	         extent_find(&c, 0, e);
+	struct file_block *b;
+	int more;
 
-	c.old = (struct copy_node){ .blocks = n->blocks, .nblocks = n->nblocks };
+	while ((more = block_reader_next(s->copy->reader, &b, e)) > 0) {
+		struct copy_block indexed = { .offset = b->offset };
+
+		if (!s->options.touched && block_send(s, c, b, e))
+			return -1;
+		memcpy(indexed.hash, b->hash, COPY_HASH);
+		copy_node_add_block(n, &indexed);
+		s->copy->progress.done += file_block_bytes(b);
+		if (copy_report(s->copy, e))
+			return -1;
+	}
+	return more ?: blocks_drop(s, c, n->size, e);
+}
+
+/* `patched`: the index is right but for what the receiver has noted as touched. */
+static int scan_contents(struct scan *s, struct copy_node *n, int fd, const struct stat *st,
+                         bool patched, struct err *e)
+{
+	struct contents c = { .old = { .blocks = n->blocks, .nblocks = n->nblocks },
+		              .touched = s->options.touched,
+		              .inode = st->st_ino,
+		              .intact_end = MIN(n->size, st->st_size) };
+	struct block_range range = { .fd = fd, .to = st->st_size, .ctx = &c };
+	int rc;
+
+	if (n->size != st->st_size)
+		c.intact_end -= c.intact_end % COPY_BLOCK;
+	if (patched)
+		range.known_hash = untouched_hash;
+	if (!s->options.touched && !s->copy->archive)
+		range.file = st;
+	n->size = st->st_size;
 	n->blocks = NULL;
 	n->nblocks = 0;
-	while (!rc && c.next.start < c.size) {
-		struct copy_block b = { .offset = c.next.start - c.next.start % COPY_BLOCK };
-
-		rc = block_read(s, &c, &b, e) || block_send(s, &c, &b, e) ||
-		     copy_report(s->copy, e);
-		copy_node_add_block(n, &b);
-	}
-	rc = rc || blocks_drop(s, &c, c.size, e);
+	block_reader_start(copy_reader(s->copy), range);
+	rc = emit(s, (struct copy_frame){ .type = COPY_FILE, .size = n->size }, e) ||
+	     blocks_scan(s, &c, n, e);
 	copy_node_release(&c.old);
 	return rc ? -1 : 0;
 }
@@ -219,11 +214,16 @@ static bool settle(const struct scan *s, int fd, const struct stat *st)
 	return s->options.touched || (!s->options.last && copy_settle(s->copy, fd, st));
 }
 
+static bool is_same_file(const struct copy_node *n, const struct stat *st)
+{
+	return n->settled && n->stamp.inode == (int64_t)st->st_ino;
+}
+
 static bool contents_known(const struct scan *s, const struct copy_node *n, const struct stat *st)
 {
 	size_t touch = touch_of(s, st);
 
-	if (!n->settled || n->stamp.inode != (int64_t)st->st_ino || n->size != st->st_size)
+	if (!is_same_file(n, st) || n->size != st->st_size)
 		return false;
 	return touch ? touch == COPY_TOUCHED_ATTRS : copy_stamp_matches(&n->stamp, st);
 }
@@ -242,7 +242,7 @@ int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err 
 
 static int scan_file(struct scan *s, struct copy_node *n, int dir, struct stat *st, struct err *e)
 {
-	bool known = contents_known(s, n, st);
+	bool known = contents_known(s, n, st), patched;
 	auto_fd fd = -1;
 	int rc;
 
@@ -256,9 +256,9 @@ static int scan_file(struct scan *s, struct copy_node *n, int dir, struct stat *
 	if (n->kind != COPY_IS_FILE && replace(s, n, COPY_IS_FILE, e))
 		return -1;
 	known = contents_known(s, n, st);
+	patched = is_same_file(n, st) && touch_of(s, st) == COPY_TOUCHED_BLOCKS;
 	remember(n, st, known || settle(s, fd, st));
-	n->size = st->st_size;
-	if (!known && scan_contents(s, n, fd, e))
+	if (!known && scan_contents(s, n, fd, st, patched, e))
 		return -1;
 	return scan_attrs(s, n, fd, st, !known, e);
 }

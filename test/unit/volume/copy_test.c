@@ -173,6 +173,52 @@ TEST(a_damaged_copy_is_noticed_and_the_next_session_repairs_it)
 	CHECK_INT(pass(), 4);
 }
 
+static void write_random(int fd, int64_t offset, size_t length)
+{
+	auto_arena a = ARENA_INIT;
+	uint64_t *words = arena_new_n(&a, uint64_t, length / 8 + 1);
+
+	for (size_t i = 0; i <= length / 8; i++)
+		words[i] = test_rand();
+	REQUIRE(pwrite(fd, words, length, offset) == (ssize_t)length);
+}
+
+TEST_LIMIT(a_large_file_is_followed_block_by_block, 120)
+{
+	const uint64_t span = 24 * COPY_BLOCK;
+	int fd = openat(directory("from"), "db", O_RDWR | O_CREAT, 0600);
+
+	write_random(fd, 0, span);
+	connect_receiver();
+	for (int round = 0; round < 40; round++) {
+		int64_t offset = (int64_t)(test_rand() % span);
+
+		if (round % 4 == 1)
+			REQUIRE(ftruncate(fd, (int64_t)span / 2 + offset / 2) == 0);
+		if (round % 5 == 2)
+			fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
+			          (int64_t)(test_rand() % (2 * COPY_BLOCK)));
+		if (round % 3)
+			write_random(fd, offset, test_rand() % COPY_BLOCK);
+		if (round == 20)
+			REQUIRE(renameat(from, "db", from, "renamed") == 0);
+		pass();
+	}
+}
+
+TEST(a_foreign_write_to_a_large_copy_is_noticed)
+{
+	int fd = openat(directory("from"), "file", O_WRONLY | O_CREAT, 0600);
+
+	write_random(fd, 0, 8 * COPY_BLOCK);
+	connect_receiver();
+	pass();
+	clock_sleep_ms(60); /* until the next write gets another ctime */
+	REQUIRE(pwrite(openat(to, "file", O_WRONLY), "evil", 4, COPY_BLOCK) == 4);
+	write_random(fd, 0, 4);
+	CHECK_ERR(copy_send_pass(&sender, true, &e), e, "differs from the original");
+}
+
 TEST(no_path_leaves_the_tree)
 {
 	static const char *const paths[] = { "../from/x", "./up/x", "./..", "" };

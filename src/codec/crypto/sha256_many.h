@@ -1,0 +1,22 @@
+/* SHA-256 of several messages of one length. Without SHA instructions, the processor's vector
+ * registers hash them side by side (multi-buffer hashing), which is several times as fast. */
+#ifndef CODEC_CRYPTO_SHA256_MANY_H
+#define CODEC_CRYPTO_SHA256_MANY_H
+
+#include <stddef.h>
+
+#define SHA256_LANES 16
+
+struct sha256_job {
+	const void *message;
+	unsigned char digest[32];
+};
+
+/* `count` is at most SHA256_LANES. Any thread may call it. */
+void sha256_many(struct sha256_job *jobs, size_t count, size_t length);
+
+/* For tests: the same with vectors of at most `width` lanes (4, 8 or 16), for one message or more.
+ */
+void sha256_many_in_lanes(struct sha256_job *jobs, size_t count, size_t length, size_t width);
+
+#endif
