@@ -17,6 +17,7 @@
 #define STEP   (64u << 10)
 #define BACKED (256u << 10)                           /* so many unsent bytes: nothing more is read from descriptors */
 #define HEAD   8
+#define RECORD (16 << 10)                             /* the largest of TLS */
 #define REST_MS 1000                                  /* a relay that is idle for so long gives its output buffer back */
 #define QUIET_MS 60000                                /* of the other side, after our end: it is not there any more */
 
@@ -268,7 +269,8 @@ static int frames(struct relay *r, struct err *e)
 	return 0;
 }
 
-static int conn_in(struct relay *r, struct err *e)
+/* Returns how many bytes came. */
+static ssize_t conn_in_once(struct relay *r, struct err *e)
 {
 	struct err why = { 0 };
 	char *room = buf_reserve(&r->in, STEP);
@@ -280,7 +282,19 @@ static int conn_in(struct relay *r, struct err *e)
 		return e ? (*e = why, -1) : -1;
 	r->gone = n == 0;
 	r->in.n += (size_t)n;
-	return frames(r, e);
+	return frames(r, e) ? -1 : n;
+}
+
+/* A read gives one TLS record. After a full one more is likely to wait, which spares a poll. */
+static int conn_in(struct relay *r, struct err *e)
+{
+	size_t total = 0;
+	ssize_t n;
+
+	do
+		total += (size_t)(n = conn_in_once(r, e));
+	while (n >= RECORD && total < BACKED && drained(r));
+	return n < 0 ? -1 : 0;
 }
 
 static int conn_out(struct relay *r, struct err *e)

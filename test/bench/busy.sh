@@ -17,6 +17,10 @@ busy_copy() { cp -r --reflink=never "$(busy_files)" "$C/copy" && sync -f "$C/cop
 busy_restic() { RESTIC_PASSWORD=bench restic -r "$C/restic" --no-cache -q "$@"; }
 busy_ratio() { awk "BEGIN { printf \"%.1f\", $1 / $2 }"; }
 
+# A busy database is in memory. What is not must be read from the disk during the pause.
+busy_warm() { cat "$(busy_files)"/* >/dev/null; }
+busy_cached() { fincore -nb -o RES,SIZE "$1"/* | awk '{ r += $1; s += $2 } END { printf "%d\n", 100 * r / s }'; } # DIRECTORY
+
 # Writes a page to a random place of each file, four times a second.
 busy_start() { # MIB
 	# shellcheck disable=SC2016
@@ -31,7 +35,7 @@ busy_start() { # MIB
 }
 
 part_busy() {
-	local mib=${BUSY_MIB:-1024} copy ms i sampler pauses=()
+	local mib=${BUSY_MIB:-1024} copy ms i sampler
 	"$TRITON" datacenter set default-snapshot off --run-dir "$RUN/1" >/dev/null
 	docker_at 1 run --rm -e constraint:node==n1 -v busy:/d bb:1 true
 	openssl enc -aes-128-ctr -pbkdf2 -k bench </dev/zero 2>/dev/null | head -c "$((4 * mib))M" |
@@ -39,6 +43,7 @@ part_busy() {
 	sync -f "$(busy_files)"
 	busy_start "$mib"
 
+	busy_warm
 	copy=$(busy_ms busy_copy)
 	rm -r "$C/copy"
 	figure "cp and sync of 4 files of $mib MiB, ms" "$copy"
@@ -46,16 +51,15 @@ part_busy() {
 	rm -f "$C/over"
 	snapshot_memory 1 >"$C/memory" &
 	sampler=$!
-	ms=$(busy_ms busy_cli snapshot busy --json)
-	pauses+=("$(jq .frozen_ms "$C/said")")
-	figure "first snapshot with two copies, ms (times cp; goal 4)" "$ms ($(busy_ratio "$ms" "$copy"))"
-	for i in 1 2; do
+	for i in 1 2 3; do
+		busy_warm
 		ms=$(busy_ms busy_cli snapshot busy --json)
-		pauses+=("$(jq .frozen_ms "$C/said")")
+		figure "snapshot $i with two copies, ms (times cp; goal 4)" "$ms ($(busy_ratio "$ms" "$copy"))"
+		figure ". its pause, ms (goal 1000); % of the files in memory afterwards" \
+			"$(jq .frozen_ms "$C/said"); $(busy_cached "$(busy_files)")"
 	done
-	figure ". the third, ms" "$ms"
-	figure ". the pause of each, ms (goal 1000)" "${pauses[*]}"
 
+	busy_warm
 	ms=$(busy_ms busy_cli move busy n2 --json)
 	figure "move, ms (times cp; goal 3)" "$ms ($(busy_ratio "$ms" "$copy"))"
 	figure ". its pause, ms (goal 1500)" "$(jq .downtime_ms "$C/said")"
