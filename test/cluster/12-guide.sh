@@ -43,6 +43,7 @@ checkout_create() {
 
 test_make_up() {
 	machines_create "$C/checkout" server
+	trap 'place_remove "${HOSTS[server]}"' EXIT
 	checkout_create
 	make() { on_host make "$@"; }
 	docker() { on_host docker "$@"; }
@@ -81,7 +82,7 @@ triton_get() { person_types "$1" "curl -fsS $RELEASE_URL/install.sh | sh"; } # N
 
 shop_images_publish() (
 	H=$C/images
-	mkdir "$H" && cd "$H" || exit
+	rm -rf "$H" && mkdir "$H" && cd "$H" || exit
 	debian_tar
 	registry_add debian:trixie-slim debian.tar <<<'{"Env": ["PATH=/usr/bin:/bin"]}'
 	postgres_tar
@@ -137,7 +138,7 @@ workflow_runs() {
 			secrets_DB_PASSWORD="$(cut -d= -f2 "$LAPTOP/shop/.env")" \
 			vars_DATA_CENTER="${VALUES['<URL>']}" vars_TRITON_RELEASE="$RELEASE_URL" bash -e "$step"
 	done
-	is "$(site 5)" "Poster Shop, version 3"
+	is "$(owner 'curl https://shop.example.test')" "Poster Shop, version 3"
 }
 
 # --- beside the guide: other features, on servers as `triton install` leaves them ---
@@ -200,10 +201,11 @@ metrics_and_bills_are_set_up() {
 	until_ok 30 bill_has_a_total
 }
 
-test_five_pages() {
+guide_follow() { # SCRIPT OF SED FOR PAGE 4
 	skip_unless_shop_packages
 	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"
 	shop_images_publish
+	[ ! -e "$C/link.pid" ] || link clear # of the servers that an earlier test has switched off
 	world_create 1
 	set -o pipefail
 	release_publish
@@ -222,7 +224,11 @@ test_five_pages() {
 	an_object_is_public
 	metrics_and_bills_are_set_up
 	plain_project_starts
-	page_follow docs/guide/4-when-a-server-fails.md
+	page_follow docs/guide/4-when-a-server-fails.md "$1"
 	page_follow docs/guide/5-work-with-others.md
 	workflow_runs
 }
+
+# The restore takes a third of the time, so only `make test-long` types it.
+test_five_pages() { guide_follow '/^## If all servers are gone/,/^## If your laptop/d'; }
+test_the_same_with_the_restore() { guide_follow ''; }

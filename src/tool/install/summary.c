@@ -156,7 +156,7 @@ static struct strs missing_of(struct install *i)
 		         STR("backups: repeat this command with --backup s3://BUCKET, and AWS_* "
 		             "set"));
 	if (!has_alerts(i))
-		need(i, &all, "alerts", "alert add URL");
+		strs_add(i->a, &all, STR("alerts: repeat this command with --alert WEBHOOK_URL"));
 	for (size_t k = 0; k < s->nodes.n; k++)
 		if (s->nodes.v[k].server && !s->nodes.v[k].quotas)
 			strs_add(i->a, &without_quotas, s->nodes.v[k].name);

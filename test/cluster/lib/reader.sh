@@ -17,6 +17,7 @@ registry_add() { # NAME:TAG TAR <CONFIGURATION
 
 # Serves the release at RELEASE_URL until the world ends.
 release_publish() {
+	rm -rf "$C/published"
 	cp -rl "$C/release" "$C/published"
 	mv "$C/published/triton" "$C/published/triton-linux-$(uname -m)"
 	"$ROOT/packaging/installer" "$C/published" "$RELEASE_URL"

@@ -132,8 +132,8 @@ const List = ({ session }) => [
       ['Ports', (s) => portsOf(s).join(' '), (s) => mono(portsOf(s).join(' '))],
     ],
     actions: scaleButton,
-    empty: empty('copy', 'No services yet', 'Deploy a Compose file from your terminal:',
-      command('docker stack deploy -c compose.yaml shop')),
+    empty: empty('copy', 'No services yet', 'Run this in the folder of a Compose project:',
+      command('triton deploy')),
   }))),
   h(Routes, { session }),
 ];
