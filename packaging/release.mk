@@ -2,7 +2,7 @@
 # Included by the Makefile.
 
 # `triton install` contains the unit and its script. A compiler cache does not see what .incbin reads.
-INSTALL_TEXTS := packaging/needrestart.conf packaging/triton.service src/tool/install/host.sh
+INSTALL_TEXTS := packaging/needrestart.conf packaging/triton.service $(wildcard src/tool/install/*.sh)
 $(foreach in,$B/obj $A/obj $(addprefix build/client/,linux arm64 x86_64),$(in)/src/tool/install/host.o): $(INSTALL_TEXTS)
 %/src/tool/install/host.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cat $(INSTALL_TEXTS) | cksum))
 

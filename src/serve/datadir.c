@@ -404,12 +404,20 @@ static int state_is_there(int dir, const char *path, struct err *e)
 		       path);
 }
 
+/* `triton install --data-disk` leaves this file below the mount point, where the disk hides it. */
+static int disk_is_mounted(int dir, const char *path, struct err *e)
+{
+	if (faccessat(dir, "disk-not-mounted", F_OK, 0))
+		return 0;
+	return err_set(e, ENODEV, "the data disk is not mounted at %s: attach it, and run `systemctl start triton`", path);
+}
+
 int datadir_open(struct arena *a, const char *path, struct datadir_owner owner, struct datadir *d, struct err *e)
 {
 	char real[4096];
 
 	d->fd = datadir_make(path, 0711, e);
-	if (d->fd < 0)
+	if (d->fd < 0 || disk_is_mounted(d->fd, path, e))
 		return -1;
 	if (!realpath(path, real))
 		return err_sys(e, "resolve %s", path);

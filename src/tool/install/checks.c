@@ -192,6 +192,9 @@ void checks_run(struct install *i, struct host *h, const char *join)
 		bool fails = str_is(f->result, CHECK_FAILURE) ||
 		             (str_is(f->name, "join") && str_starts(f->remedy, STR("admit ")));
 
+		/* That is not where the data will be, and serve checks again. */
+		if (h->new_disk.wanted && str_is(f->name, "file-system"))
+			continue;
 		if (fails || (str_is(f->result, CHECK_WARNING) && is_worth_a_warning(h, f)))
 			(fails ? install_fail
 			       : install_warn)(i, h, "%.*s%s%.*s", STR_ARG(f->detail),

@@ -26,6 +26,10 @@ const char install_usage[] =
 	"newer triton to upgrade one node at a time. Always name at least one manager,\n"
 	"and every node that runs ufw or firewalld.\n"
 	"\n"
+	"--data-disk gives new nodes quotas, and short pauses for snapshots of large\n"
+	"databases. It formats an empty device, such as /dev/sdb. With the word file, or\n"
+	"file:100g, it takes a part of the root disk instead, where writes are slower.\n"
+	"\n"
 	"--remove retires or replaces nodes; name all servers that still run, and any new\n"
 	"ones. A living node's data moves, a dead node's is restored, and a lost quorum is\n"
 	"recovered. --restore makes empty servers the data center of a backup. The plan says\n"
@@ -43,6 +47,8 @@ const struct option install_options[] = {
 	             "the operator's account (default admin)"),
 	OPTION_VALUE(install_flags, from, "from", 0, "DIR",
 	             "the folder with the release's files (default: that of this program)"),
+	OPTION_VALUE(install_flags, data_disk, "data-disk", 0, "DEVICE",
+	             "keep new nodes' data on XFS: on this empty device, or in a file[:SIZE]"),
 	OPTION_VALUE(install_flags, backup, "backup", 0, "DEST",
 	             "back up to there, now and every day"),
 	OPTION_VALUE(install_flags, backup_key, "backup-key", 0, "FILE",
@@ -84,6 +90,8 @@ static int flags_check(struct install *i, struct err *e)
 			"--restore removes the old nodes by itself, so it takes no --remove");
 	if (f->force && !f->remove && !f->restore)
 		return err_set(e, EINVAL, "--force goes with --remove or --restore");
+	if (f->data_disk && data_disk_parse(f->data_disk, &i->data_disk, e))
+		return -1;
 	if (safeguards_check_flags(i, e))
 		return -1;
 	if (f->domain && door_name_parse(i->a, str_of(f->domain), &domain, e))

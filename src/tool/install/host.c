@@ -14,6 +14,7 @@
 #define MARK "\n--- triton install ---\n" /* begin() in host.sh prints it */
 
 EMBED_TEXT(install_script, "src/tool/install/host.sh");
+EMBED_TEXT(install_disk_script, "src/tool/install/data_disk.sh");
 EMBED_TEXT(install_unit, "packaging/triton.service");
 EMBED_TEXT(install_needrestart, "packaging/needrestart.conf");
 
@@ -38,8 +39,8 @@ int host_call(struct install *i, struct host *h, const char *const *words, struc
 
 	for (; *words; words++)
 		strs_add(i->a, &quoted, shell_quote(i->a, str_of(*words)));
-	script = arena_printf(i->a, "%s\n{ begin; %s; exit; } </dev/null\n", install_script,
-	                      arena_cstr(i->a, strs_join(i->a, &quoted, ' ')));
+	script = arena_printf(i->a, "%s%s\n{ begin; %s; exit; } </dev/null\n", install_script,
+	                      install_disk_script, arena_cstr(i->a, strs_join(i->a, &quoted, ' ')));
 	if (remote_run(i->a, &h->remote, "sh -s", script, -1, &said, e))
 		return err_wrap(e, "%s", h->name);
 	if ((mark = str_find_str(said, STR(MARK))) < 0)

@@ -111,6 +111,7 @@ survey() {
 	for image in door backup; do
 		[ ! -e "$PREFIX/lib/triton/triton-$image-$(uname -m).tar.gz" ] || echo "$image=yes"
 	done
+	disk_survey
 	[ ! -e "$DATA/install-notes" ] || cat "$DATA/install-notes"
 }
 

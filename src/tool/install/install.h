@@ -15,6 +15,7 @@
 #include "model/node_removal.h"
 #include "model/storage_report.h"
 #include "os/subprocess.h"
+#include "tool/install/data_disk.h"
 #include "tool/install/remote.h"
 #include "tool/setup.h"
 
@@ -50,6 +51,8 @@ struct host {
 	struct strs addresses;       /* of a fresh one: its IPv4 addresses */
 	struct str peer_ip;          /* where the other nodes reach it; empty while it is alone */
 	int64_t peer_port;
+	struct new_disk new_disk;
+	bool disks_are_listed; /* in `unused_disks` */
 };
 
 /* All zero until a manager runs. */
@@ -94,7 +97,7 @@ struct step {
 struct install {
 	struct arena *a;
 	struct install_flags {
-		const char *key, *domain, *account, *operator_, *from;
+		const char *key, *domain, *account, *operator_, *from, *data_disk;
 		const char *remove, *restore, *backup, *backup_key, *alert;
 		bool yes, force, json;
 	} flags;
@@ -107,6 +110,8 @@ struct install {
 	struct leavers leavers;
 	struct backup_summary backup; /* of --restore, while the hosts are empty */
 	struct backup_schedule schedule;
+	struct data_disk_wish data_disk;
+	struct unused_disks unused_disks;
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
 	bool has_new_nodes;

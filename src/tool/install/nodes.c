@@ -227,12 +227,15 @@ static const char *first_start_text(struct install *i, const struct host *h)
 
 static void plan_new_nodes(struct install *i, bool replacements)
 {
-	EACH_HOST (h, i)
-		if (h->state == HOST_FRESH && replaces_dead_node(i, h) == replacements)
-			plan_add(i, (struct step){ .run = first_start, .host = h },
-			         "install %s%s, and %s%s%s", i->release.p,
-			         host_has_package(h) ? " with the package" : "",
-			         first_start_text(i, h), h->peer_ip.n ? " at " : "", h->peer_ip.p);
+	EACH_HOST (h, i) {
+		if (h->state != HOST_FRESH || replaces_dead_node(i, h) != replacements)
+			continue;
+		plan_data_disk(i, h);
+		plan_add(i, (struct step){ .run = first_start, .host = h },
+		         "install %s%s, and %s%s%s", i->release.p,
+		         host_has_package(h) ? " with the package" : "", first_start_text(i, h),
+		         h->peer_ip.n ? " at " : "", h->peer_ip.p);
+	}
 }
 
 /* --- the first node's address --- */

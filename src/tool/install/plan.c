@@ -73,8 +73,14 @@ int install_plan(struct install *i, struct err *e)
 	install_say(i, "Checking the hosts");
 	if (survey_all(i, e))
 		return -1;
+	if (data_disks_are_unmounted(i)) {
+		plan_mounts(i);
+		return 0;
+	}
 	if (!i->failures.n)
 		checks_membership(i);
+	if (!i->failures.n)
+		checks_data_disks(i);
 	if (!i->failures.n)
 		checks_machines(i);
 	return i->failures.n ? 0 : plan_choose(i, e);

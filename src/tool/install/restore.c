@@ -34,6 +34,8 @@ static int64_t disk_free(const struct host *h)
 {
 	int64_t kib;
 
+	if (h->new_disk.wanted)
+		return MIN(h->new_disk.bytes, INT64_C(1) << 50);
 	return str_to_i64(host_fact(h, "free_kib"), &kib) ? MIN(MAX(kib, 0), INT64_C(1) << 40) << 10
 	                                                  : 0;
 }

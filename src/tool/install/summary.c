@@ -11,11 +11,19 @@
 #include <netdb.h>
 #include <unistd.h>
 
+static const struct field unused_disk_fields[] = {
+	FIELD(0, unused_disk, host, "host", 0),
+	FIELD(0, unused_disk, device, "device", 0),
+	FIELD(0, unused_disk, bytes, "bytes", 0),
+	FIELD_END,
+};
+
 struct summary {
 	struct str datacenter, operator_, account, context, url;
 	struct strs done, warnings, records, missing;
 	struct strs effects, remarks, old_records, problems;
 	struct str backup_key;
+	struct unused_disks unused_disks;
 };
 static const struct field summary_fields[] = {
 	FIELD(0, summary, datacenter, "datacenter", 0),
@@ -32,6 +40,8 @@ static const struct field summary_fields[] = {
 	FIELD(0, summary, old_records, "dns_records_to_delete", 0),
 	FIELD(0, summary, problems, "problems", 0),
 	FIELD(0, summary, backup_key, "backup_key", FIELD_OMIT_EMPTY),
+	FIELD_LIST(0, summary, unused_disks, "unused_disks", 0, unused_disk_fields,
+	           struct unused_disk),
 	FIELD_END,
 };
 
@@ -163,7 +173,8 @@ static struct strs missing_of(struct install *i)
 	if (without_quotas.n)
 		strs_add(i->a, &all,
 		         arena_printf(i->a,
-		                      "disk quotas on %s: mount /var/lib/triton with prjquota",
+		                      "disk quotas on %s: mount /var/lib/triton with prjquota, or "
+		                      "replace the server and give --data-disk",
 		                      arena_cstr(i->a, strs_join(i->a, &without_quotas, ','))));
 	return all;
 }
@@ -241,6 +252,7 @@ void summary_print(struct install *i, struct strs unmet)
 		.warnings = i->warnings,
 		.effects = i->announced,
 		.problems = unmet,
+		.unused_disks = i->unused_disks,
 		.missing = missing_of(i),
 	};
 

@@ -266,7 +266,7 @@ int survey_all(struct install *i, struct err *e)
 			i->manager = h;
 	}
 	/* Without the nodes that are to be started, there may be no quorum. */
-	if (!i->manager || survey_count(i, HOST_STOPPED))
+	if (!i->manager || survey_count(i, HOST_STOPPED) || data_disks_are_unmounted(i))
 		return 0;
 	if (members_read(i, e) || (i->dc.status.quorum && settings_read(i, e)))
 		return -1;
