@@ -26,6 +26,8 @@ const struct field snapshot_plan_fields[] = {
 	FIELD(10, snapshot_plan, bytes_done, "bytes_done", 0),
 	FIELD(11, snapshot_plan, frozen_ms, "frozen_ms", 0),
 	FIELD_OBJ(12, snapshot_plan, turn, "default", FIELD_OMIT_EMPTY, default_turn_fields),
+	FIELD(13, snapshot_plan, last_pause_ms, "last_pause_ms", FIELD_OMIT_EMPTY),
+	FIELD(14, snapshot_plan, former_pause_ms, "former_pause_ms", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(snapshot_plan, unknown),
 	FIELD_END,
 };

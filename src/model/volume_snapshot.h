@@ -65,6 +65,8 @@ struct snapshot_plan {
 	bool storing;
 	int64_t bytes_total, bytes_done, frozen_ms;
 	struct default_turn turn;
+	/* Of the last two snapshots of any kind that got as far as their pause. */
+	int64_t last_pause_ms, former_pause_ms;
 	struct str unknown;
 };
 extern const struct field snapshot_plan_fields[];

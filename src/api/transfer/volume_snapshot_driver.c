@@ -334,7 +334,7 @@ static void take(struct req *r, struct str volume)
 }
 
 /* There is only one attempt, because each may pause the containers. */
-struct default_turn default_snapshot_take(struct req *r, const struct volume *v)
+struct default_turn default_snapshot_take(struct req *r, const struct volume *v, int64_t *frozen_ms)
 {
 	struct default_turn turn = { .current.ns = agreed_now_ns() };
 	struct taker k = { .r = r, .volume = *v, .by_default = true };
@@ -348,6 +348,7 @@ struct default_turn default_snapshot_take(struct req *r, const struct volume *v)
 	turn.snapshot = k.store.skipped ? k.previous : k.status.name;
 	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms,
 	                                 MIN(k.status.frozen_ms, FREEZE_BRIEF_MS), turn.error.n);
+	*frozen_ms = k.status.frozen_ms;
 	return turn;
 }
 

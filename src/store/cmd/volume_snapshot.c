@@ -356,6 +356,10 @@ COMMAND(cmd_volume_snapshot_report)
 
 	if (load(c, q->volume, &v, &plan, e))
 		return -1;
+	if (!q->pending && (q->frozen_ms || !(q->error.n || q->turn.error.n))) {
+		plan.former_pause_ms = plan.last_pause_ms;
+		plan.last_pause_ms = q->frozen_ms;
+	}
 	if (q->turn.current.ns)
 		return default_turn_end(c, &v, &plan, q->turn, e);
 	if (!sender_acts_for(c, v.node) ||

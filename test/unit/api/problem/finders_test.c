@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "model/door.h"
 #include "model/drbd_volume.h"
+#include "model/failover.h"
 #include "model/room.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
@@ -252,6 +253,64 @@ TEST(a_volume_with_two_copies_is_listed_if_its_standby_has_no_room_for_its_conta
 	container_run("another", big);
 	CHECK_LISTED("failover data: it could not fail over");
 	CHECK_LISTED("make room on its standby");
+}
+
+/* --- the pauses of snapshots --- */
+
+static void snapshot_ends(struct snapshot_plan q)
+{
+	q.volume = STR("data");
+	q.name = STR("x");
+	if (!q.turn.current.ns)
+		REQUIRE_OK(
+			fixture_run(&f, CMD_VOLUME_SNAPSHOT, snapshot_plan_fields, &q, NULL, NULL),
+			f.e);
+	REQUIRE_OK(
+		fixture_run(&f, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &q, NULL, NULL),
+		f.e);
+}
+
+static void default_turn_ends(int64_t frozen_ms, const char *error)
+{
+	snapshot_ends((struct snapshot_plan){
+		.frozen_ms = frozen_ms,
+		.turn = { .current.ns = f.now_ns, .error = str_of(error) } });
+}
+
+TEST(default_snapshots_are_listed_while_they_pause_for_half_of_their_limit)
+{
+	struct mount_points data = failover_mount("data");
+
+	open_datacenter(1);
+	REQUIRE_OK(
+		RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .default_snapshot = STR("5m") }),
+		f.e);
+	data.v->options.n = 0;
+	run_for(container_run("db", (struct container){ .mounts = data }).id, 0, -1);
+	default_turn_ends(2399, "");
+	default_turn_ends(2600, "");
+	CHECK_STR(listed(), "");
+	default_turn_ends(2400, "");
+	CHECK_LISTED("pause data: its snapshots pause its containers for 2.4 s, and fail at 4.8 s");
+	CHECK_LISTED("`triton install --data-disk DEVICE --remove n1 ");
+	default_turn_ends(0, "no room");
+	CHECK_LISTED("pause data: ");
+	snapshot_ends((struct snapshot_plan){ .frozen_ms = 30 });
+	CHECK_STR(listed(), "");
+}
+
+TEST(a_volume_with_a_schedule_may_pause_for_longer_before_it_is_listed)
+{
+	struct mount_points data = failover_mount("data");
+
+	open_datacenter(1);
+	data.v->options.n = 1;
+	run_for(container_run("db", (struct container){ .mounts = data }).id, 0, -1);
+	snapshot_ends((struct snapshot_plan){ .frozen_ms = 14999 });
+	snapshot_ends((struct snapshot_plan){ .frozen_ms = 15000 });
+	CHECK_STR(listed(), "");
+	snapshot_ends((struct snapshot_plan){ .frozen_ms = 16000 });
+	CHECK_LISTED("for 15.0 s, and fail at 30 s");
 }
 
 /* --- services --- */
