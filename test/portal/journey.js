@@ -232,6 +232,12 @@ async function operateService(tab) {
   await tab.find('input[name=match]').fill('never written');
   await tab.find('button', 'Search').click();
   await tab.sees('.log', 'No lines');
+  await tab.go('instances');
+  await tab.sees('tr', 'api.1.', 'running');
+  equal(await tab.page.locator('tr', { hasText: 'api.1.' }).count(), 1, 'only the running task');
+  await tab.go('services');
+  await tab.find('td a', 'api').click();
+  await tab.sees('.tiles', '2 of 2');
   await tab.act('Delete');
   await tab.sees('h3', 'No services yet');
   await tab.go('secrets');

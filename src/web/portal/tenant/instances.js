@@ -13,6 +13,13 @@ import {
   badge, card, command, empty, heading, link, mono, muted, tiles, time, tone,
 } from '../ui.js';
 
+/** @param {Machine} m @param {string} name */
+const labelOf = (m, name) => m.tags[`docker:label:com.docker.${name}`];
+
+/** A service keeps some as its history, which says nothing of its state now. @param {Machine} m */
+const isEndedTask = (m) =>
+  labelOf(m, 'swarm.task.id') !== undefined && ['stopped', 'failed'].includes(m.state);
+
 /** @param {Machine[]} all */
 function summary(all) {
   /** @param {string} kind */
@@ -32,10 +39,11 @@ function portsCell(m) {
 }
 
 export default function Instances() {
-  const machines = useMachines();
+  const all = useMachines();
+  const machines = { ...all, data: all.data?.filter((m) => !isEndedTask(m)) };
   const images = new Map(useLoad(listImages, '', 15_000).data?.map((i) => [i.id, imageName(i)]));
   return [
-    heading('Instances', 'Your containers and VMs on all nodes, live.',
+    heading('Instances', 'Your containers and VMs on all nodes. Ended tasks are under Services.',
       actionButton('Create instance', createAction, 'primary')),
     h(OwnProblems, {}),
     machines.data?.length ? summary(machines.data) : null,
@@ -45,7 +53,8 @@ export default function Instances() {
         ['State', (m) => `${stateOf(m)} ${kindOf(m)}`,
           (m) => [badge(stateOf(m)), ' ', kindBadge(m)]],
         ['Image', (m) => images.get(m.image) ?? shortId(m.image)],
-        ['Project', (m) => String(m.tags['docker:label:com.docker.compose.project'] ?? '')],
+        ['Project', (m) =>
+          String(labelOf(m, 'compose.project') ?? labelOf(m, 'stack.namespace') ?? '')],
         ['Package', (m) => m.package],
         ['Address', (m) => m.primaryIp, (m) => mono(m.primaryIp)],
         ['Ports', (m) => portsOf(m).join(' '), portsCell],
