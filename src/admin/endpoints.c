@@ -48,7 +48,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/volumes/{name}/schedule",    admin_volume_set,      0, "account snapshot keep keep-hourly keep-daily failover" },
 	{ POST,   "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot, 0, "account name", "createvolumesnapshot" },
 	{ GET,    "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot_status, 0, "account", "createvolumesnapshot" },
-	{ POST,   "/triton/v1/volumes/{name}/restore",     admin_volume_restore,  0, "account snapshot" },
+	{ POST,   "/triton/v1/volumes/{name}/restore",     admin_volume_restore,  0, "account snapshot if_down" },
 	{ GET,    "/triton/v1/volumes/{name}/restore",     admin_volume_restore_status, 0, "account", "getvolume" },
 	{ GET,    "/triton/v1/removed-volumes",            admin_removed_volumes, 0, "account all", "listvolumes" },
 	{ GET,    "/triton/v1/removed-volumes/{name}",     admin_removed_volume_show, 0, "account" },

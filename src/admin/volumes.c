@@ -310,12 +310,29 @@ int admin_volume_snapshot_remove(struct req *r, struct err *e)
 	return reply(r, 200, volume_snapshot_fields, &s, e);
 }
 
+/* The remedy for a node that is down may be typed long after the volume has come back. */
+static int check_home_is_down(struct req *r, const struct volume *v, struct err *e)
+{
+	const struct node *home;
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e))
+		return -1;
+	home = node_seen(r, &t, &(struct nodes_seen){ 0 }, v->node);
+	if (!home || node_is_lost(home) || home->shutdown)
+		return 0;
+	return err_set(e, EBUSY,
+	               "volume %.*s is on node %.*s, which is up, so nothing was restored; to give "
+	               "up its latest writes all the same, leave out --if-down",
+	               STR_ARG(v->name), STR_ARG(home->name));
+}
+
 int admin_volume_restore(struct req *r, struct err *e)
 {
 	struct volume_restore restore;
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e))
+	if (volume_of(r, &v, e) || (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)))
 		return -1;
 	if (api_restore_begin(r, v.name, req_query(r, "snapshot"), &restore, e)) {
 		if (e->code == ENOSPC)

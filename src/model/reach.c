@@ -158,11 +158,11 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 			a,
 			"%s; it fails over by itself if it can, without the writes since the last "
 			"snapshot. If it does not, bring that node back or start triton there, "
-			"or run `triton volume restore %.*s`",
+			"or run `triton volume restore %.*s --if-down`",
 			cause.p, STR_ARG(s->volume.name));
 	return arena_printf(a,
 	                    "%s; bring that node back or start triton there, or give up the writes "
-	                    "since %s with `triton volume restore %.*s`",
+	                    "since %s with `triton volume restore %.*s --if-down`",
 	                    cause.p, copy.p, STR_ARG(s->volume.name));
 }
 

@@ -104,8 +104,8 @@ int node_check_last_copies(struct command_env *c, const struct node *n, struct e
 			return err_set(
 				e, EBUSY,
 				"only node %.*s has the newest copy of volume %.*s, whose own "
-				"node is lost; run `triton volume restore %.*s --account %.*s` "
-				"first, or give that copy up with --force",
+				"node is lost; run `triton volume restore %.*s --if-down --account "
+				"%.*s` first, or give that copy up with --force",
 				STR_ARG(n->name), STR_ARG(v.name), STR_ARG(v.name),
 				STR_ARG(v.account));
 	}

@@ -1,6 +1,7 @@
 #include "store/restored.h"
 
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/backup.h"
 #include "model/disk_restore.h"
@@ -164,9 +165,10 @@ int restored_image_check(struct view_txn *t, struct str account, struct str id, 
 int restored_count(struct view_txn *t, struct status *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	auto_records images = view_records(t, STR(KEY_IMAGE "/"), image_node_fields, e);
+	auto_records tags = view_records(t, STR(KEY_IMAGE_TAG "/"), image_tag_fields, e);
 	auto_records volumes = view_records(t, STR(KEY_VOLUME "/"), volume_node_fields, e);
 	struct strs gone = { 0 };
+	auto_map missing = { 0 };
 
 	for (size_t i = 0; i < s->nodes.n; i++) {
 		if (s->nodes.v[i].server)
@@ -174,9 +176,13 @@ int restored_count(struct view_txn *t, struct status *s, struct err *e)
 		strs_add(&a, &gone, s->nodes.v[i].id);
 		s->no_content.containers += s->nodes.v[i].containers;
 	}
-	for (struct image image; RECORDS_NEXT(&images, &image);)
-		s->no_content.images += image.restored_on.n > 0;
+	/* Nobody misses an image without a name, such as a step of a build. */
+	for (struct image_tag tag; RECORDS_NEXT(&tags, &tag);)
+		if (restored_image_node(t, &tags.a, tag.account, tag.image_id).n)
+			map_count_set(&missing,
+			              key_make(&tags.a, KEY_IMAGE, tag.account, tag.image_id), 1);
+	s->no_content.images = (int64_t)missing.n;
 	for (struct volume v; gone.n && RECORDS_NEXT(&volumes, &v);)
 		s->no_content.volumes += strs_has(&gone, v.node);
-	return images.failed || volumes.failed ? -1 : 0;
+	return tags.failed || volumes.failed ? -1 : 0;
 }

@@ -21,13 +21,18 @@ static const struct field api_error_fields[] = { FIELD(1, api_error, message, "m
 /* Root on a node means that node even while serve is down: a profile may be of another data center. */
 static int choose_default(struct admin *c, struct err *e)
 {
-	struct strs logins = { 0 };
+	struct strs logins = { 0 }, with_context = { 0 };
 
 	if (CLIENT_BUILD || (access(ADMIN_RUN_DIR, W_OK) && access("/var/lib/triton/node", W_OK)))
 		logins = profile_list(&c->arena);
 	for (size_t i = 0; i < logins.n; i++)
 		if (docker_uses_login(&c->arena, logins.v[i]))
 			logins = (struct strs){ &logins.v[i], 1 };
+	for (size_t i = 0; i < logins.n; i++) /* `triton install` makes one, for the account that it means for everyday use */
+		if (docker_has_context(&c->arena, logins.v[i]))
+			strs_add(&c->arena, &with_context, logins.v[i]);
+	if (with_context.n == 1)
+		logins = with_context;
 	if (logins.n > 1)
 		return err_set(e, EINVAL, "several accounts are set up (%s, %s%s); choose one with --as LOGIN",
 			       logins.v[0].p, logins.v[1].p, logins.n > 2 ? ", ..." : "");
@@ -299,6 +304,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes neither --worker nor --manager", v->name);
 	if (c.log && !(v->flags & ADMIN_TAKES_LOG))
 		return usage(command, "%s takes no --log", v->name);
+	if (c.if_down && !(v->flags & ADMIN_TAKES_IF_DOWN))
+		return usage(command, "%s takes no --if-down", v->name);
 	if (c.keep_old && !(v->flags & ADMIN_TAKES_KEEP_OLD))
 		return usage(command, "%s takes no --keep-old", v->name);
 	if (c.removed.listed && !(v->flags & ADMIN_TAKES_REMOVED))

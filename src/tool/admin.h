@@ -22,6 +22,7 @@ struct admin {                                        /* zeroed */
 	struct { bool listed, replace; const char *to; } removed; /* of `volume list` and `undelete` */
 	bool        dry_run;                          /* of `system update` and `node remove` */
 	bool        keep_old;                         /* of `datacenter rotate` */
+	bool        if_down;                          /* of `volume restore` */
 	bool        worker, manager;                  /* of `node accept` */
 	bool        has_turned;                       /* to another manager, with managers_leave() */
 	bool        old;                              /* what the instance says may be; the user was told */
@@ -40,7 +41,7 @@ struct admin {                                        /* zeroed */
 
 #define ADMIN_INIT ((struct admin){ 0 })
 #define ADMIN_TARGET_AT(type, run_dir, as) \
-	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the account that docker uses, or the only one)"), \
+	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the account that docker uses or has a context for, or the only one)"), \
 	OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
 #define ADMIN_TARGET_OPTIONS(type) ADMIN_TARGET_AT(type, admin.run_dir, admin.as) /* for a struct with a member `admin` */
 #define ADMIN_OPTIONS \
@@ -64,6 +65,7 @@ enum admin_flag {
 	ADMIN_TAKES_PRICE = 128,
 	ADMIN_TAKES_LOG = 1 << 15,
 	ADMIN_TAKES_DOOR = 1 << 23,
+	ADMIN_TAKES_IF_DOWN = 1 << 25,
 	ADMIN_TAKES_FOLLOW = 1 << 24,
 	ADMIN_TAKES_RECEIVER = 1 << 27,
 	ADMIN_TAKES_KEEP_OLD = 1 << 14,

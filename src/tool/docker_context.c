@@ -66,6 +66,11 @@ static bool has_copy(struct arena *a, const struct profile *p, const char *name)
 	              file_text(a, p->dir.p, name));
 }
 
+bool docker_has_context(struct arena *a, struct str login)
+{
+	return context_file(a, &(struct profile){ .account = login }, "meta", "meta.json").n;
+}
+
 bool docker_context_is_stale(struct arena *a, const struct profile *p)
 {
 	struct str meta = context_file(a, p, "meta", "meta.json");

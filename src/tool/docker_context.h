@@ -9,6 +9,8 @@
 /* After `triton env`, or by the current context. Reads docker's configuration. */
 bool docker_uses_login(struct arena *a, struct str login);
 
+bool docker_has_context(struct arena *a, struct str login);
+
 /* A context has copies of the profile's address and files. False if there is none. */
 bool docker_context_is_stale(struct arena *a, const struct profile *p);
 /* These run the docker command. The second only updates a stale one, and says so on stderr. */

@@ -65,6 +65,7 @@ const struct option volume_options[] = {
 	OPTION_SWITCH(
 		admin, removed.replace, "replace", 0,
 		"undelete: if the volume exists, exchange its files and restart its containers"),
+	OPTION_SWITCH(admin, if_down, "if-down", 0, "restore: refuse if the volume's node is up"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_END,
 };
@@ -685,6 +686,8 @@ static int restore(struct admin *c, char **word, struct err *e)
 
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the snapshot is empty");
+	if (c->if_down)
+		path = admin_query(c, path, "if_down", "1");
 	if (volume_request(c, "POST", admin_query(c, path, "snapshot", word[1]),
 	                   volume_restore_fields, &r, e))
 		return -1;
@@ -718,7 +721,7 @@ int tool_volume(int argc, char **argv)
 		{ "snapshot", 1, snapshot, ADMIN_OPTIONAL_WORD },
 		{ "set", 2, set, ADMIN_MORE_WORDS },
 		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },
-		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD },
+		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_IF_DOWN },
 		{ "get", 2, get, 0 },
 		{ "remove-snapshot", 1, remove_snapshot, 0 },
 		{ 0 },

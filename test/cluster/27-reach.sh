@@ -75,7 +75,7 @@ test_tasks_stay_with_a_local_volume_on_a_drained_node() {
 }
 
 test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
-	local remedy='volume pgdata is on node n3, which is lost.*`triton volume restore pgdata`'
+	local remedy='volume pgdata is on node n3, which is lost.*`triton volume restore pgdata --if-down`'
 	tenant_begin
 	volume_on n1 files -d tritonnfs
 	volume_on n3 pgdata
@@ -94,8 +94,9 @@ test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 	says "$remedy" laptop volume list
 	says "ann/pgdata would be restored from its last snapshot" operator node remove n3 --dry-run
 	service late --mount src=queue,dst=/d # it has no container, and yet its volume fails over
-	laptop volume restore pgdata
+	laptop volume restore pgdata --if-down
 	until_ok 20 says '^n[12]$' nodes_of db
+	refused "which is up, so nothing was restored" laptop volume restore pgdata --if-down
 	is "$(ann exec "$(task_on db "$(nodes_of db)")" cat /d/file)" pgdata
 
 	until_ok 30 says '^n[12]$' nodes_of late

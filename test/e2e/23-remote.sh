@@ -37,6 +37,8 @@ test_every_operator_route_rejects_tenants() {
 
 test_the_only_profile_is_the_default() {
 	DOCKER_CERT_PATH='' refused "several accounts are set up*--as LOGIN" laptop status
+	DOCKER_CONFIG=$TMP/contexts docker context create triton-boss --docker host=tcp://127.0.0.1:9
+	has "$(DOCKER_CERT_PATH='' DOCKER_CONFIG=$TMP/contexts laptop account list)" "boss*operator"
 	echo '{"auths": {}, "currentContext": "triton-boss"}' >"$TMP/config.json"
 	has "$(DOCKER_HOST='' DOCKER_CERT_PATH='' DOCKER_CONFIG=$TMP laptop account list)" "boss*operator"
 	has "$(DOCKER_CERT_PATH=$HOME/.triton/docker/boss laptop account list)" "boss*operator"
