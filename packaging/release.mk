@@ -68,14 +68,14 @@ usb: programs $(if $(USB_VMM),vmm) $(if $(USB_DOOR),door) $(if $(USB_BACKUP),bac
 iso: usb ## also write build/triton.iso, with the files in ISO_FILES (triton.conf, keys)
 	@packaging/usb/iso build $(ISO_FILES)
 
-# x86-64 only, like the stick.
+# x86-64 only, like the stick. The package and the stick are made in one run, so they get the same images.
 .PHONY: dist
 DIST_CLIENTS ?= $(if $(shell command -v zig || command -v micromamba),$(addprefix build/client/triton-darwin-,arm64 x86_64))
 dist: ## install what is missing, build, write a release to build/dist
 	@packaging/zones --current
-	@+$(MAKE) --no-print-directory deb ARCH=aarch64
-	@+$(MAKE) --no-print-directory deb
-	@+$(MAKE) --no-print-directory -j1 iso
+	@+$(MAKE) --no-print-directory deb ARCH=aarch64 IMAGE_DAYS=0
+	@+$(MAKE) --no-print-directory programs
+	@+$(MAKE) --no-print-directory -j1 deb iso IMAGE_DAYS=0
 	@+$(if $(DIST_CLIENTS),$(MAKE) --no-print-directory $(JOBS) client,echo "The macOS clients are left out: they need zig or micromamba" >&2)
 	@packaging/dist $(VERSION) $(DIST_CLIENTS)
 
