@@ -36,6 +36,7 @@ const struct field image_holdings_fields[] = {
 const struct field heartbeat_fields[] = {
 	FIELD(1, heartbeat, node, "node", 0),
 	FIELD(2, heartbeat, ids, "ids", 0),
+	FIELD(3, heartbeat, nonce, "nonce", 0),
 	FIELD_END,
 };
 

@@ -27,8 +27,8 @@ bool container_has_nfs(const struct container *c);
 bool container_is_fenced(const struct container *c, const struct cluster *dc);
 
 /* Whether a node role that runs must stop it when the lease expires. Besides the fenced ones, those
- * are the containers whose writes a failover would discard. While serve is down these run on, and
- * the watchdog's heartbeats hold the failover back. */
+ * are the containers whose writes a failover would discard. While serve is down these run on for as
+ * long as the leader answers the watchdog's heartbeats. */
 bool container_needs_lease(const struct container *c, const struct cluster *dc);
 
 /* Whether it was rescheduled and has not run on its new node yet. */
@@ -72,6 +72,9 @@ extern const struct field image_holdings_fields[];
 struct heartbeat {
 	struct str node;
 	struct strs ids;
+	/* Random, or 0. The leader sends these 8 bytes back, big endian, as its promise that no
+	 * volume of the node fails over for WATCH_MOVE_MS. */
+	int64_t nonce;
 };
 extern const struct field heartbeat_fields[];
 

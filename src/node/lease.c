@@ -110,6 +110,6 @@ void lease_open(struct node_role *n)
 	n->watchdog.pidfd = -1;
 	n->lease.timer.fire = look;
 	n->lease.fd = openat(n->rt.run, LEASE_FILE, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	n->lease.until_ms = lease_file_read(n->rt.run);
+	n->lease.until_ms = lease_file_read(n->rt.run, LEASE_FILE);
 	loop_after(&n->loop, &n->lease.timer, LEASE_ASK_MS / 3);
 }

@@ -225,6 +225,10 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 	}
 	/* A reboot inside ends init by SIGHUP. Without a shim, it may have been stopped for the node's shutdown. */
 	r.halted = l->rec.is_system && l->watch_fd >= 0 && !l->n->stopping && ev->exit_code != 128 + SIGHUP && ev->exit_code != 128 + SIGKILL;
+	if (container_follows_failover(&l->rec) && watchdog_take_fenced(l)) {
+		interrupted_add(l->id);
+		interrupted_save(l->n);
+	}
 	r.interrupted = interrupted_has(l->id);
 	r.removed = l->leaving = (l->rec.host.auto_remove && l->rec.start_gen == ev->gen) || l->rec.want == WANT_REMOVED;
 	usage_ended(l, ev, r.removed);

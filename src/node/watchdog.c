@@ -20,12 +20,14 @@ static struct watched watched_of(const struct local *l)
 {
 	struct str name = l->rec.config.stop_signal;
 	int stop_signal = name.n ? signal_parse(name, NULL) : SIGTERM;
+	bool fenced = container_is_fenced(&l->rec, &l->n->policy);
 
 	return (struct watched){
 		.id = l->id,
 		.pid = l->phase == RUNNING && !l->unheard ? l->pid : 0,
 		.stop_signal = stop_signal > 0 ? stop_signal : SIGTERM,
-		.fenced = container_is_fenced(&l->rec, &l->n->policy),
+		.fenced = fenced,
+		.leased = !fenced && container_needs_lease(&l->rec, &l->n->policy),
 		.ip = l->rec.own.ip,
 		.ip6 = l->rec.own.ip6,
 		/* The record of a stale instance has the epoch of its replacement. */
@@ -112,10 +114,19 @@ static bool append(const struct local *l)
 	       watchlist_append(l->n->rt.run, watched_of(l));
 }
 
+bool watchdog_take_fenced(const struct local *l)
+{
+	auto_arena a = ARENA_INIT;
+	struct str mark = arena_printf(&a, FENCED_PREFIX "%.*s", STR_ARG(l->id));
+
+	return unlinkat(l->n->rt.run, mark.p, 0) == 0;
+}
+
 int watchdog_starting(struct local *l, struct view_txn *t, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 
+	watchdog_take_fenced(l); /* of an instance that was replaced */
 	return append(l) ? ensure_process(l->n, &a, e) : watchdog_update(l->n, t, e);
 }
 

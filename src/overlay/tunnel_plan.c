@@ -83,11 +83,14 @@ struct tunnel_flows tunnel_flows(struct arena *a, const struct tunnel_plan *p)
 {
 	const struct port_range drbd = { DRBD_PORT_FIRST, DRBD_PORT_LAST };
 	const struct port_range vxlan = { VXLAN_PORT, VXLAN_PORT };
+	const struct port_range peer = { p->peer_port, p->peer_port };
 	struct tunnel_flows all = { 0 };
 
 	flows_add(a, &all, (struct port_match){ .proto = IPPROTO_UDP, .to = vxlan });
 	flows_add(a, &all, (struct port_match){ .proto = IPPROTO_TCP, .to = drbd });
 	flows_add(a, &all, (struct port_match){ .proto = IPPROTO_TCP, .from = drbd });
+	if (p->peer_port && p->peer_port <= PORT_MATCH_LAST) /* the answers to heartbeats */
+		flows_add(a, &all, (struct port_match){ .proto = IPPROTO_UDP, .from = peer });
 	for (size_t i = 0; i < p->n; i++)
 		if (p->peers[i].peer_port <= PORT_MATCH_LAST)
 			heartbeats_add(a, &all, p->port, p->peers[i].peer_port);

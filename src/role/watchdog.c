@@ -9,6 +9,7 @@
 #include "os/path.h"
 #include "os/proc.h"
 #include "role/watchdog_addresses.h"
+#include "role/watchdog_lease.h"
 #include "runtime/watchlist.h"
 #include "sched/watch.h"
 
@@ -18,12 +19,18 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define PID_FILE      "watchdog.pid"
 #define WATCHLIST_MAX (64 << 20)
 #define GRACE_MS      (LEASE_GRACE_S * INT64_C(1000))
+
+struct deadline {
+	int64_t ms;
+	int64_t signalled_ms; /* the one at which stop signals were last sent */
+};
 
 struct watchdog {
 	int run;
@@ -32,8 +39,9 @@ struct watchdog {
 	struct address_watch addresses;
 	pid_t node_role;
 	char pid[16];
-	int64_t lease_ms;     /* the latest expiry seen */
-	int64_t signalled_ms; /* the expiry at which stop signals were last sent */
+	struct deadline fenced; /* the latest expiry of the node's lease */
+	struct deadline leased; /* the later of that and of `answers` */
+	struct heartbeat_lease answers;
 };
 
 static bool is_running(struct watchdog *w, struct arena *a, const struct watched *c)
@@ -59,22 +67,34 @@ static void send_stop_signal(struct watchdog *w, struct arena *a, const struct w
 }
 
 /* A node role that is alive sends the stop signals itself. */
-static void fence(struct watchdog *w, struct arena *a, const struct watchlist *list, bool orphaned)
+static void stop_if_overdue(struct watchdog *w, struct arena *a, const struct watched *c,
+                            int64_t now_ms, bool orphaned)
 {
-	int64_t overdue_ms = clock_boot_ms() - w->lease_ms;
+	const struct deadline *d = c->fenced ? &w->fenced : &w->leased;
+	bool kills = now_ms >= d->ms + GRACE_MS;
+	bool signals = now_ms >= d->ms && orphaned && d->signalled_ms != d->ms;
 	struct err ignored;
 
-	if (overdue_ms < 0)
-		return;
-	for (size_t i = 0; i < list->containers.n; i++) {
-		const struct watched *c = &list->containers.v[i];
+	if (c->leased && (kills || signals) && is_running(w, a, c))
+		path_write(w->run, arena_printf(a, FENCED_PREFIX "%.*s", STR_ARG(c->id)).p, STR(""),
+		           0600, false, &ignored);
+	if (kills)
+		cgroup_kill(&w->cgroups, arena_cstr(a, c->id), &ignored);
+	else if (signals)
+		send_stop_signal(w, a, c);
+}
 
-		if (c->fenced && overdue_ms >= GRACE_MS)
-			cgroup_kill(&w->cgroups, arena_cstr(a, c->id), &ignored);
-		else if (c->fenced && orphaned && w->signalled_ms != w->lease_ms)
-			send_stop_signal(w, a, c);
-	}
-	w->signalled_ms = w->lease_ms;
+static void fence(struct watchdog *w, struct arena *a, const struct watchlist *list, bool orphaned)
+{
+	int64_t now_ms = clock_boot_ms();
+
+	for (size_t i = 0; i < list->containers.n; i++)
+		if (list->containers.v[i].fenced || list->containers.v[i].leased)
+			stop_if_overdue(w, a, &list->containers.v[i], now_ms, orphaned);
+	if (now_ms >= w->fenced.ms)
+		w->fenced.signalled_ms = w->fenced.ms;
+	if (now_ms >= w->leased.ms)
+		w->leased.signalled_ms = w->leased.ms;
 }
 
 /* Kept, since each new source port takes a conntrack entry on both sides. Datagrams that wait for
@@ -111,12 +131,12 @@ static void send_to(struct watchdog *w, struct arena *a, struct str address,
 
 /* To all nodes, since any of them may be the leader by now. */
 static void send_heartbeats(struct watchdog *w, struct arena *a, const struct watchlist *list,
-                            const struct strs *ids)
+                            const struct strs *ids, int64_t nonce)
 {
 	struct strs datagrams = { 0 };
 
 	for (size_t at = 0; at < ids->n; at += HEARTBEAT_IDS) {
-		struct heartbeat beat = { list->node, { ids->v + at, ids->n - at } };
+		struct heartbeat beat = { list->node, { ids->v + at, ids->n - at }, nonce };
 
 		if (beat.ids.n > HEARTBEAT_IDS)
 			beat.ids.n = HEARTBEAT_IDS;
@@ -137,12 +157,23 @@ static bool is_replaced(const struct watchdog *w, struct arena *a)
 	return !str_is(pid, w->pid);
 }
 
+static void renew(struct watchdog *w)
+{
+	int64_t lease_ms = lease_file_read(w->run, LEASE_FILE);
+
+	for (size_t i = 0; i < 2; i++)
+		heartbeat_lease_receive(&w->answers, w->sockets[i], w->run);
+	w->fenced.ms = MAX(w->fenced.ms, lease_ms);
+	w->leased.ms = MAX(w->fenced.ms, w->answers.until_ms);
+}
+
 /* Returns false when this process is no longer needed. */
 static bool watch(struct watchdog *w)
 {
 	auto_arena a = ARENA_INIT;
 	bool orphaned = getppid() != w->node_role, any_running = false, late, *running;
-	int64_t lease_ms = lease_file_read(w->run);
+	bool any_leased = false;
+	int64_t nonce = 0;
 	struct watchlist list = { 0 };
 	struct strs kept = { 0 };
 	struct str bytes;
@@ -150,9 +181,8 @@ static bool watch(struct watchdog *w)
 
 	if (is_replaced(w, &a))
 		return false;
-	if (lease_ms > w->lease_ms)
-		w->lease_ms = lease_ms;
-	late = clock_boot_ms() >= w->lease_ms - LEASE_MS + HEARTBEAT_AFTER_MS;
+	renew(w);
+	late = clock_boot_ms() >= w->fenced.ms - LEASE_MS + HEARTBEAT_AFTER_MS;
 	if (!late && !orphaned) {
 		address_watch_stop(&w->addresses);
 		fd_close(&w->sockets[0]);
@@ -171,11 +201,14 @@ static bool watch(struct watchdog *w)
 		if (!running[i])
 			continue;
 		any_running = true;
+		any_leased |= c->leased;
 		if (!c->fenced && c->id.n)
 			strs_add(&a, &kept, c->id);
 	}
+	if (late && any_leased)
+		nonce = heartbeat_lease_nonce(&w->answers, clock_boot_ms());
 	if (late)
-		send_heartbeats(w, &a, &list, &kept);
+		send_heartbeats(w, &a, &list, &kept, nonce);
 	address_watch_run(&w->addresses, &list, running);
 	return any_running || !orphaned;
 }
@@ -183,7 +216,7 @@ static bool watch(struct watchdog *w)
 /* Wakes at whole intervals from the lease's expiry, and so exactly at both deadlines. */
 static int sleep_ms(const struct watchdog *w)
 {
-	int rest = (int)((w->lease_ms - clock_boot_ms()) % HEARTBEAT_MS);
+	int rest = (int)((w->fenced.ms - clock_boot_ms()) % HEARTBEAT_MS);
 
 	_Static_assert(GRACE_MS % HEARTBEAT_MS == 0, "SIGKILL would come late");
 	return rest > 0 ? rest : rest + HEARTBEAT_MS;
@@ -202,6 +235,7 @@ static int start(struct watchdog *w, int argc, char **argv, struct err *e)
 		return err_sys(e, "open %s", argv[1]);
 	if (cgroups_open(&w->cgroups, argv[2], e))
 		return -1;
+	w->answers.until_ms = lease_file_read(w->run, HEARTBEAT_LEASE_FILE);
 	snprintf(w->pid, sizeof w->pid, "%d\n", (int)getpid());
 	return path_write(w->run, PID_FILE, str_of(w->pid), 0644, false, e);
 }

@@ -18,6 +18,7 @@ static const struct field watched_fields[] = {
 	FIELD(5, watched, ip, "ip", 0),
 	FIELD(6, watched, ip6, "ip6", 0),
 	FIELD(7, watched, epoch, "epoch", 0),
+	FIELD(8, watched, leased, "leased", 0),
 	FIELD_END,
 };
 
@@ -41,13 +42,13 @@ bool watchlist_append(int run_dir, struct watched c)
 	       write(fd, field.p, field.n) == (ssize_t)field.n;
 }
 
-int64_t lease_file_read(int run_dir)
+int64_t lease_file_read(int run_dir, const char *name)
 {
 	auto_arena a = ARENA_INIT;
 	struct str text;
 	int64_t until;
 
-	if (path_read(&a, run_dir, LEASE_FILE, 32, &text, NULL))
+	if (path_read(&a, run_dir, name, 32, &text, NULL))
 		return 0;
 	until = strtoll(text.p, NULL, 10);
 	return until <= clock_boot_ms() + LEASE_MS ? until : 0;

@@ -8,6 +8,10 @@
 #define LEASE_FILE     "lease"     /* its expiry by clock_boot_ms(), as 20 digits */
 #define WATCHLIST_FILE "watchlist" /* struct watchlist */
 
+/* The watchdog writes these, for its successor and for the node role. */
+#define HEARTBEAT_LEASE_FILE "heartbeat-lease" /* as LEASE_FILE, by the leader's last answer */
+#define FENCED_PREFIX        "fenced-" /* and the id of a `leased` container that it stops */
+
 struct watched {
 	struct str id; /* empty: no container, but the pool address of a service */
 	int64_t pid;   /* of its init; 0 while it starts */
@@ -15,6 +19,7 @@ struct watched {
 	bool fenced;        /* see container_is_fenced() */
 	struct str ip, ip6; /* see struct own_address */
 	int64_t epoch;
+	bool leased; /* it is not fenced, but see container_needs_lease() */
 };
 
 struct watchlist {
@@ -28,7 +33,7 @@ extern const struct field watchlist_fields[];
  * to be written. */
 bool watchlist_append(int run_dir, struct watched c);
 
-/* The expiry in LEASE_FILE; 0 if the file is missing, damaged or from another boot. */
-int64_t lease_file_read(int run_dir);
+/* The expiry in a lease's file; 0 if the file is missing, damaged or from another boot. */
+int64_t lease_file_read(int run_dir, const char *name);
 
 #endif

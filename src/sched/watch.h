@@ -8,6 +8,9 @@
  *     18 s   SIGKILL for what does not listen
  *   22.5 s   the leader starts that elsewhere
  *
+ * While serve is down, the leader's answers to heartbeats stand in for the lease of the containers that follow a volume's failover. The
+ * same times then count from the last heartbeat that was answered, but they stop after 12 s: a leader may learn late that it is none.
+ *
  * Each counts by its own clock. The kernel lets a clock run a tenth too fast or too slow at most (adjtimex(2)): the margin is for both. */
 #ifndef SCHED_WATCH_H
 #define SCHED_WATCH_H
@@ -24,6 +27,8 @@
 #define HEARTBEAT_AFTER_MS   4000                     /* without a renewal of the lease */
 #define HEARTBEAT_MS         500
 #define HEARTBEAT_TIMEOUT_MS 6000
+#define HEARTBEAT_LEASE_MS   12000                    /* from when a heartbeat was sent that the leader has answered */
+#define HEARTBEAT_STALE_MS   2000                     /* a leader answers none if it has not made sure for so long that it leads */
 
 struct watch_verdict {
 	const char *state;                            /* what its record should say; NULL: that it says already */

@@ -69,7 +69,6 @@ int listen_heartbeats(int peer, const char *text, struct err *e)
 	if (fd < 0)
 		return -1;
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ HEARTBEAT_BUFFER }, sizeof(int));
-	shutdown(fd, SHUT_WR);                        /* says ENOTCONN, but takes effect */
 	return fd_take(&fd);
 }
 

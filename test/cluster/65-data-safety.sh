@@ -251,6 +251,30 @@ test_the_old_copy_is_fenced_but_not_by_a_restart_of_serve() {
 	is "$(writes_on_n3 fenced) $(writes_on_n3 kept)" "no yes"
 }
 
+# limit test_the_old_copy_is_fenced_while_serve_is_down 300
+test_the_old_copy_is_fenced_while_serve_is_down() {
+	local before
+	safety_begin 3
+	writer fenced
+	before=$(place_of fenced)
+	node_stop 3
+	sleep 25 # a failover would have begun
+	is "$(writes_on_n3 fenced) $(place_of fenced)" "yes $before"
+
+	link_down 1
+	link_down 2
+	until_is 40 no writes_on_n3 fenced
+	link clear
+	serve_start 3
+	until_is 60 yes writes_on_n3 fenced
+
+	node_stop 3
+	sleep 10 # by now it runs on the leader's answers
+	link_down 3
+	until_ok 90 says "^n[12] running" place_of fenced
+	is "$(writes_on_n3 fenced)" no
+}
+
 test_a_volume_moves_off_a_disk_that_is_full() {
 	local filled=0
 	small_disk 2 512

@@ -18,6 +18,7 @@
 #include "sched/watch.h"
 #include "store/view.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -42,6 +43,7 @@ struct scheduler {
 	size_t            lost;                       /* the same, of lost nodes with or without containers */
 	struct moves      moves;
 	struct service_driver services;
+	int64_t           asked_ms, led_ms;           /* when it last asked who leads; the same, if this node did */
 	bool              asking;
 	bool              follows;                    /* another node led at the last look: the next asks only who leads */
 };
@@ -89,38 +91,53 @@ static void order(struct scheduler *s, const struct node *n, int64_t silent_ms, 
 
 /* --- heartbeats of containers (role/watchdog.h) ---------------------------------------------------------- */
 
-/* Anybody can send one. Only containers that the state has on that node are remembered. */
-static void heartbeat_take(struct scheduler *s, struct view_txn *t, struct str datagram)
+/* Anybody can send one. Only containers that the state has on that node are remembered. Returns the nonce to send back, or 0. */
+static int64_t heartbeat_take(struct scheduler *s, struct view_txn *t, struct str datagram)
 {
 	auto_arena a = ARENA_INIT;
 	struct heartbeat beat = { 0 };
+	int64_t now = clock_mono_ms();
+	bool known = false;
 	struct err e;
 
 	if (rec_decode(&a, datagram, heartbeat_fields, &beat, &e) || beat.ids.n > HEARTBEAT_IDS)
-		return;
+		return 0;
 	for (size_t i = 0; i < beat.ids.n; i++) {
 		struct str id = beat.ids.v[i], account;
 		struct container c = { 0 };
 
 		if (id.n == 64 && view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) == 1 &&
-		    view_get(t, &a, key_make(&a, "c", account, id, STR_NONE), container_place_fields, &c, &e) == 1 && str_eq(c.node, beat.node))
-			liveness_heard(&s->liveness, id, clock_mono_ms());
+		    view_get(t, &a, key_make(&a, "c", account, id, STR_NONE), container_place_fields, &c, &e) == 1 && str_eq(c.node, beat.node)) {
+			liveness_heard(&s->liveness, id, now);
+			known = true;
+		}
 	}
+	if (!known || !beat.nonce || now - s->led_ms > HEARTBEAT_STALE_MS)
+		return 0;
+	liveness_answered(&s->liveness, beat.node, now);
+	return beat.nonce;
 }
 
 static void heartbeats_read(struct loop_watch *w, uint32_t events)
 {
 	struct scheduler *s = SCHED_OF(w, heartbeats);
 	char datagram[HEARTBEAT_BYTES];
-	ssize_t n;
 
 	(void)events;
-	for (int i = 0; i < HEARTBEATS_MAX && (n = recv(w->fd, datagram, sizeof datagram, 0)) >= 0; i++) {
+	for (int i = 0; i < HEARTBEATS_MAX; i++) {
+		struct sockaddr_storage from;
+		socklen_t size = sizeof from;
+		ssize_t n = recvfrom(w->fd, datagram, sizeof datagram, 0, (struct sockaddr *)&from, &size);
 		auto_view t = { 0 };
+		uint64_t answer = 0;
 		struct err e;
 
+		if (n < 0)
+			return;
 		if (view_begin(s->view, &t, &e) == 0)
-			heartbeat_take(s, &t, str_make(datagram, (size_t)n));
+			answer = htobe64((uint64_t)heartbeat_take(s, &t, str_make(datagram, (size_t)n)));
+		if (answer)
+			sendto(w->fd, &answer, sizeof answer, 0, (struct sockaddr *)&from, size);
 	}
 }
 
@@ -163,6 +180,8 @@ static void fail_over_volumes(struct scheduler *s, struct view_txn *t, struct ar
 {
 	struct volume_restores all = { 0 };
 
+	if (liveness_holds_lease(&s->liveness, n->id, clock_mono_ms()))
+		return;
 	if (!str_is(n->availability, "drain"))
 		all = volumes_to_fail_over(t, a, n->id, &s->liveness);
 	for (const struct volume_restore *r = all.v; r < all.v + all.n; r++)
@@ -312,6 +331,8 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 	s->asking = false;
 	if (!m || rec_decode(a, m->body, peers_fields, &p, &bad))
 		p.leader = false;
+	if (p.leader)
+		s->led_ms = s->asked_ms;
 	heartbeats_listen(s, p.leader);
 	if (liveness_expire(&s->liveness, clock_mono_ms()))
 		s->next_pass = s->next_mirror_pass = 0;
@@ -356,6 +377,7 @@ static void look(struct loop_timer *timer)
 	for (; q.peers.n < all.n; q.peers.n++)
 		q.peers.v[q.peers.n].server = all.v[q.peers.n].server;
 	s->asking = true;
+	s->asked_ms = clock_mono_ms();
 	ipc_chan_request(s->state, OP_PEERS, peers_fields, &q, NULL, 0, ASK_TIMEOUT_MS, answered, s);
 }
 

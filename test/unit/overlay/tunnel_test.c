@@ -96,6 +96,7 @@ TEST(heartbeats_take_the_tunnel_and_its_own_packets_never_do)
 		flows = tunnel_flows(&a, &p);
 		for (const struct tunnel_peer *to = p.peers; to < p.peers + p.n; to++) {
 			CHECK(takes_tunnel(flows, 40000, to->peer_port));
+			CHECK(takes_tunnel(flows, p.peer_port, 40000)); /* the answer */
 			CHECK(!to->has_key || !takes_tunnel(flows, p.port, to->wireguard.port));
 		}
 	}

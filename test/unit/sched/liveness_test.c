@@ -28,3 +28,20 @@ TEST(a_container_may_run_until_its_last_heartbeat_expires)
 		liveness_release(&l);
 	}
 }
+
+TEST(an_answer_holds_for_its_node_and_so_may_one_of_the_listener_before)
+{
+	const int64_t began = 1000, answered = began + 2 * WATCH_MOVE_MS;
+	struct liveness l = { .since_ms = began };
+
+	CHECK(liveness_holds_lease(&l, STR("a"), began + WATCH_MOVE_MS - 1));
+	CHECK(!liveness_holds_lease(&l, STR("a"), began + WATCH_MOVE_MS));
+	liveness_answered(&l, STR("a"), answered);
+	liveness_expire(&l, answered + WATCH_MOVE_MS - 1);
+	CHECK(liveness_holds_lease(&l, STR("a"), answered + WATCH_MOVE_MS - 1));
+	CHECK(!liveness_holds_lease(&l, STR("b"), answered));
+	liveness_expire(&l, answered + WATCH_MOVE_MS);
+	CHECK(!liveness_holds_lease(&l, STR("a"), answered + WATCH_MOVE_MS));
+	CHECK_INT(l.leased.n, 0);
+	liveness_release(&l);
+}
