@@ -16,7 +16,7 @@ struct mark {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct mark marks[MARKS_MAX];
 
-static bool is_compose(struct req *r)
+bool client_is_compose(struct req *r)
 {
 	return str_starts(req_header(r, "User-Agent"), STR("compose/"));
 }
@@ -50,7 +50,7 @@ void compose_events_attached(struct req *r, const struct container *c)
 	struct str one_off = pairs_value(&c->config.labels, LABEL_COMPOSE_ONEOFF);
 	struct mark m;
 
-	if (!project || !is_compose(r) || str_is(one_off, "True"))
+	if (!project || !client_is_compose(r) || str_is(one_off, "True"))
 		return;
 	m = mark_for(r, *project);
 	m.revision = view_newest(api_of(r)->view);
@@ -74,7 +74,7 @@ static struct mark take_mark(struct req *r, struct str project)
 
 int64_t compose_events_begin(struct req *r, const struct strs *labels, int64_t now)
 {
-	if (!labels || !is_compose(r))
+	if (!labels || !client_is_compose(r))
 		return now;
 	for (size_t i = 0; i < labels->n; i++) {
 		struct str name, project;

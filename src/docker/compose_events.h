@@ -6,6 +6,8 @@
 
 #include "docker/docker.h"
 
+bool client_is_compose(struct req *r);
+
 /* Call before the client gets its response. Ignores other clients. */
 void compose_events_attached(struct req *r, const struct container *c);
 

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "image/reference.h"
+#include "docker/compose_events.h"
 #include "model/node_volume.h"
 
 #include <errno.h>
@@ -360,7 +361,7 @@ int containers_get(struct req *r, struct err *e)
 	struct buf *b = reply_buf(r, 256 << 20);
 	struct render_env env = render_env_of(r);
 	struct listing l = { .all = req_query_bool(r, "all") };
-	struct str key = arena_printf(&r->arena, "%.*s %.*s", STR_ARG(who(r)->login), STR_ARG(r->head.query));
+	struct str key = arena_printf(&r->arena, "%.*s %d %.*s", STR_ARG(who(r)->login), client_is_compose(r), STR_ARG(r->head.query));
 	bool size = req_query_bool(r, "size");        /* not of the state, so never kept */
 	int64_t limit, revision, until_ns = INT64_MAX;
 	struct answer_body *kept;
@@ -378,6 +379,7 @@ int containers_get(struct req *r, struct err *e)
 	}
 	if (limit > 0)
 		l.all = true;
+	env.for_compose = client_is_compose(r);
 	if (listing_of(r, &t, &l, e) || list_render(r, &t, &l, limit, size, env, b, &until_ns, e))
 		return -1;
 	view_end(&t);

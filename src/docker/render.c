@@ -341,11 +341,19 @@ static struct str command_line(struct arena *a, const struct container *c)
 	return arena_str(a, buf_as_str(&b));
 }
 
+/* `docker compose up` calls a container "Running" by this word alone. With another it starts the container, and shows why that fails. */
+static struct str listed_state(const struct render_env *env, const struct container *c)
+{
+	bool unknown = env->for_compose && c->status == STATUS_RUNNING && node_is_lost(env->node);
+
+	return str_of(container_status_name(unknown ? STATUS_RESTARTING : c->status));
+}
+
 void render_container_item(struct render_env *env, struct buf *b, const struct container *c)
 {
 	struct item_json j = {
 		.id = c->id, .image = c->config.image, .image_id = container_named_image(c), .command = command_line(env->a, c),
-		.state = str_of(container_status_name(c->status)), .status = render_status(env->a, c, node_is_lost(env->node), env->now_ns),
+		.state = listed_state(env, c), .status = render_status(env->a, c, node_is_lost(env->node), env->now_ns),
 		.created = c->created.ns / SECOND, .ports = ports_of(env, c), .labels = c->config.labels,
 		.host.network_mode = c->host.network_mode, .net.networks = networks_of(env, c), .mounts = mounts_of(env, c),
 		.size_rw = env->size.rw, .size_root = env->size.root,

@@ -23,6 +23,7 @@ struct render_env {
 	struct health health;                         /* the inspected one's; status "": nothing is checked */
 	const struct node *node;                      /* where the container is; NULL: not known */
 	bool          names_in_aliases;               /* its short id and host name, too: before API 1.45 */
+	bool          for_compose;                    /* in lists */
 	struct pairs  served;                         /* the inspected one's volumes on other nodes, and those nodes */
 };
 

@@ -217,7 +217,7 @@ int place_reachable(struct command_env *c, const struct container *ct, struct er
 	if (!place_lost(c, ct->node))
 		return 0;
 	txn_get(c->t, c->a, key_make(c->a, "d", ct->node, STR_NONE, STR_NONE), node_fields, &n, NULL);
-	return err_set(e, ENOSPC, "container %.*s is on node %.*s, which is lost; try again when the node is back, or remove the container by force",
+	return err_set(e, ENOSPC, "container %.*s is on node %.*s, which is lost; `triton status` says how to bring it back, and `docker rm -f` gives it up",
 	               STR_ARG(ct->name), STR_ARG(n.name));
 }
 

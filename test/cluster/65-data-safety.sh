@@ -92,6 +92,7 @@ test_a_site_returns_with_the_command_of_the_alert() {
 
 	power_off 3
 	until_ok 60 alerted_command
+	refused 'is on node n3, which is lost; `triton status`' compose up -d
 	said=$(paste "$(alerted_command | head -n 1)")
 	says "ann/blog_db is now on node n[12], with the files of blog_db@default-.* old" echo "$said"
 	is "$(grep -c deleted <<<"$said")" 0
