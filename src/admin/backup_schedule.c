@@ -92,7 +92,7 @@ static int job_find(struct req *r, struct service *out, struct err *e)
 /* Ends the pause of a restored data center. */
 static int note_decision(struct req *r, struct err *e)
 {
-	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), STR_NONE };
+	const struct backup_step scheduled = { STR("scheduled"), .name = STR(BACKUP_JOB) };
 
 	return api_command(r, CMD_BACKUP_STEP, backup_step_fields, &scheduled, NULL, NULL, e);
 }

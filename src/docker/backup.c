@@ -3,6 +3,7 @@
 
 #include "admin/admin.h"
 #include "base/clock.h"
+#include "model/backup.h"
 #include "model/keys.h"
 #include "model/messages.h"
 #include "store/image_census.h"
@@ -22,35 +23,39 @@ static bool may_be_on_a_node(struct view_txn *t, struct arena *a, const struct i
 	return !census->tracked;
 }
 
-static bool is_given_up(struct req *r, struct str id, const struct err *failure)
+/* Why a backup is complete without an image that cannot be read, or NULL. An unused build step has
+ * one copy, and is lost with its node. */
+static const char *excuse(struct req *r, struct str id, const struct err *failure)
 {
 	struct image_census census;
 	auto_view t = { 0 };
 	struct err ignored;
 
 	if (api_view(r, &t, &ignored) || image_census_take(&t, &r->arena, &census, &ignored))
-		return false;
+		return NULL;
 	for (const struct census_image *m = census.images.v; m < census.images.v + census.images.n;
-	     m++)
-		if (str_eq(m->id, id) && str_eq(m->account, who(r)->login))
-			return !m->wanted || (failure->code == ENODATA &&
-			                      !may_be_on_a_node(&t, &r->arena, &census, m));
-	return false;
+	     m++) {
+		if (!str_eq(m->id, id) || !str_eq(m->account, who(r)->login))
+			continue;
+		if (!m->wanted)
+			return "no node has this build step";
+		if (failure->code == ENODATA && !may_be_on_a_node(&t, &r->arena, &census, m))
+			return BACKUP_IMAGE_LOST;
+	}
+	return NULL;
 }
 
-/* An unused build step has one copy, and is lost with its node. A backup is complete without it, as
- * it is without an image that has been removed, or whose last copy went with a removed node. */
 int backup_image_save(struct req *r, struct err *e)
 {
 	struct str id = req_var(r, "name");
+	const char *why;
 
 	if (admin_choose_account(r, e))
 		return -1;
 	if (image_save(r, e) == 0)
 		return 0;
-	if (is_given_up(r, id, e))
-		return err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": no node has %.*s", STR_ARG(id));
-	return -1;
+	why = excuse(r, id, e);
+	return why ? err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": %.*s: %s", STR_ARG(id), why) : -1;
 }
 
 int backup_image_load(struct req *r, struct err *e)

@@ -14,6 +14,8 @@ const struct field backup_status_fields[] = {
 	FIELD(4, backup_status, unfinished, "unfinished", 0),
 	FIELD(5, backup_status, restoring, "restoring", FIELD_OMIT_EMPTY),
 	FIELD(6, backup_status, inherited, "inherited", FIELD_OMIT_EMPTY),
+	FIELD(7, backup_status, lost.images, "lost_images", FIELD_OMIT_EMPTY),
+	FIELD(8, backup_status, lost.objects, "lost_objects", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(backup_status, unknown),
 	FIELD_END,
 };
@@ -22,6 +24,8 @@ const struct field backup_step_fields[] = {
 	FIELD(1, backup_step, action, "action", 0),
 	FIELD(2, backup_step, name, "name", 0),
 	FIELD(3, backup_step, error, "error", 0),
+	FIELD(4, backup_step, lost.images, "lost_images", FIELD_OMIT_EMPTY),
+	FIELD(5, backup_step, lost.objects, "lost_objects", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

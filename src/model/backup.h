@@ -17,6 +17,14 @@ struct backup_run {
 
 DEFINE_LIST(backup_runs, struct backup_run);
 
+/* What a complete backup lacks, because its last copy went with a removed node. */
+struct backup_losses {
+	int64_t images, objects;
+};
+
+/* How a node refuses such an image, after MSG_NO_SUCH_IMAGE. */
+#define BACKUP_IMAGE_LOST "its last copy went with a removed node"
+
 struct backup_status {
 	struct field_time last_good; /* when the last complete one began */
 	struct str error;            /* of the last one */
@@ -24,6 +32,7 @@ struct backup_status {
 	bool unfinished;      /* one has begun since the last good one */
 	struct str restoring; /* the backup whose state is restored, but not yet all its data */
 	bool inherited;       /* a schedule is that of the data center which the state came from */
+	struct backup_losses lost; /* of the last good one */
 	struct str unknown;
 };
 extern const struct field backup_status_fields[];
@@ -34,6 +43,7 @@ int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns);
 struct backup_step {
 	struct str action; /* begin, renew, end, restored, scheduled */
 	struct str name, error;
+	struct backup_losses lost; /* with `end` */
 };
 extern const struct field backup_step_fields[];
 

@@ -215,6 +215,24 @@ test_a_removal_restores_from_each_kind_of_copy() {
 	is "$(count triton-backup)" 0
 }
 
+test_a_backup_names_what_is_lost_for_good() {
+	local image said
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	safety_begin 2
+	operator node drain n1
+	image=$(tar -C "$ROOT/test/year" -c app | docker_at 2 import - lonely)
+	lose 2
+	operator node activate n1
+	operator node remove n2 --force
+	echo secret >"$C/key"
+	said=$(operator backup --data "$C/1/dest" --key "$C/key" 2>&1)
+	has "$said" "image operator/$image is not in the backup" "is stored." "It lacks 1 image"
+	has "$(operator status)" "it lacks 1 image"
+	docker_at 1 rmi lonely
+	is "$(operator backup --data "$C/1/dest" --key "$C/key" --json | jq .lost_images)" null
+	is "$(operator status | grep -c lacks)" 0
+}
+
 writer() { # NAME FLAG...: on n3, with a volume that fails over
 	volume_on n3 "$1" -o snapshot=1h -o failover=snapshot
 	laptop volume snapshot "$1"

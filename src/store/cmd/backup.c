@@ -65,8 +65,10 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 	if (!str_is(q->action, "end"))
 		return err_set(e, EINVAL,
 		               "action must be begin, renew, end, restored or scheduled");
-	if (run.started.ns > s->last_good.ns)
+	if (run.started.ns > s->last_good.ns) {
 		s->last_good = run.started;
+		s->lost = q->lost;
+	}
 	s->error = STR_NONE;
 	s->unfinished = false;
 	return 0;

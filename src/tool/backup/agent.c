@@ -151,7 +151,8 @@ static int save(struct backup_command *c)
 		err_set(&e, ENOENT,
 		        "the backups in %s are gone; mount them again, or set the schedule anew",
 		        c->dest);
-	backup_step(&c->admin, &(struct backup_step){ STR("end"), STR(BACKUP_JOB), str_of(e.msg) },
+	backup_step(&c->admin,
+	            &(struct backup_step){ STR("end"), STR(BACKUP_JOB), .error = str_of(e.msg) },
 	            NULL, &ignored);
 	return admin_finish(&c->admin, "backup", -1, &e);
 }

@@ -51,6 +51,8 @@ int backup_schedule_command(struct backup_command *c, int words, char **word); /
 int backup_agent_main(int argc, char **argv);                                  /* agent.c */
 int backup_describe_main(int argc, char **argv);                               /* describe.c */
 bool backup_is_dest(const char *word);
+/* "2 images whose last copy went with a removed node", or nothing. */
+struct str backup_losses_text(struct arena *a, struct backup_losses lost);
 void backup_status_print(struct arena *a, const struct backup_status *s);
 
 /* --- save.c, load.c, pick.c --- */
@@ -62,6 +64,7 @@ struct backup_totals {
 	int64_t sent;     /* bytes that were new to the destination */
 	int64_t kept;     /* objects that a restore has not replaced */
 	int64_t problems; /* things that were left out */
+	struct backup_losses lost;
 };
 
 /* `keep` 0: all. `full`: it takes over nothing from the backup before. Fails also if it stored a

@@ -25,6 +25,8 @@ static const struct field totals_fields[] = {
 	FIELD(0, backup_totals, read, "read", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_totals, kept, "kept", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_totals, sent, "sent", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_totals, lost.images, "lost_images", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_totals, lost.objects, "lost_objects", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -53,6 +55,8 @@ static int finish(struct admin *c, const char *command, int rc, const struct err
 
 static void print_totals(struct admin *c, const struct backup_totals *t, const char *outcome)
 {
+	struct str lost = backup_losses_text(&c->arena, t->lost);
+
 	backup_progress_end();
 	if (c->json) {
 		admin_print_json(totals_fields, t);
@@ -66,6 +70,8 @@ static void print_totals(struct admin *c, const struct backup_totals *t, const c
 	if (t->sent)
 		printf(", of which %.*s were new", STR_ARG(table_size(&c->arena, t->sent)));
 	puts(".");
+	if (lost.n)
+		printf("It lacks %s.\n", lost.p);
 }
 
 static int prepare(struct backup_command *c, const char *dest, struct restic *repo, struct err *e)

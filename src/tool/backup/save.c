@@ -293,8 +293,10 @@ static int skip_given_up(void *ctx, struct str key, struct str val, struct err *
 	if (rec_decode(&a, val, blob_fields, &blob, e))
 		return -1;
 	if (!blob.parts.n && is_given_up(s, &blob.copies)) {
-		s->next.totals->objects +=
-			inventory_reuse(&s->next, &s->previous, blob_piece(&a, id));
+		if (inventory_reuse(&s->next, &s->previous, blob_piece(&a, id)))
+			s->next.totals->objects++;
+		else if (!blob.copies.expendable)
+			s->next.totals->lost.objects++;
 		map_count_set(&s->blobs, id, BLOB_DONE);
 	}
 	return 0;
@@ -370,6 +372,16 @@ static int image_entry(struct saver *s, const struct tar_entry *entry, void *ctx
 	                     (struct source){ entry_read, s }, e);
 }
 
+static void warn_of_lost_image(struct saver *s, const struct saved_image *image)
+{
+	s->next.totals->lost.images++;
+	backup_progress_end();
+	fprintf(stderr,
+	        "triton: warning: image %.*s/%s is not in the backup: " BACKUP_IMAGE_LOST
+	        "; pull or build it again, or remove it\n",
+	        STR_ARG(image->account), image->id.p);
+}
+
 static int add_image(struct saver *s, const struct saved_image *image, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -394,7 +406,9 @@ static int add_image(struct saver *s, const struct saved_image *image, struct er
 		if (!map_get(&s->next.pieces, layer_piece(&a, missing.v[i])))
 			rc = err_set(e, EIO, "its node did not send %s", missing.v[i].p);
 	s->next.totals->images += !rc;
-	if (!rc || str_starts(str_of(e->msg), STR(MSG_NO_SUCH_IMAGE))) /* removed meanwhile */
+	if (rc && str_contains(str_of(e->msg), BACKUP_IMAGE_LOST))
+		warn_of_lost_image(s, image);
+	if (!rc || str_starts(str_of(e->msg), STR(MSG_NO_SUCH_IMAGE))) /* or removed meanwhile */
 		return 0;
 	return leave_out(s, "image",
 	                 arena_printf(&a, "%.*s/%s", STR_ARG(image->account), image->id.p), e);
@@ -499,6 +513,7 @@ int backup_save(struct admin *c, struct restic *repo, int64_t keep, bool full,
 	rc = run(&s, full, e);
 	restic_abort(repo, NULL);
 	end.error = rc ? str_of(e->msg) : STR_NONE;
+	end.lost = out->lost;
 	rc |= backup_step(&s.control, &end, NULL, rc ? &ignored : e);
 	if (!rc && keep && prune(&s, keep, e))
 		rc = err_wrap(e, "backup %s is stored, but old ones were not deleted", out->name.p);

@@ -4,8 +4,24 @@
 #include "base/clock.h"
 #include "tool/table.h"
 
+static struct str counted(struct arena *a, int64_t n, const char *noun)
+{
+	return n ? arena_printf(a, "%lld %s%s", (long long)n, noun, n == 1 ? "" : "s") : STR("");
+}
+
+struct str backup_losses_text(struct arena *a, struct backup_losses lost)
+{
+	if (!lost.images && !lost.objects)
+		return STR_NONE;
+	return arena_printf(a, "%s%s%s whose last copy went with a removed node",
+	                    counted(a, lost.images, "image").p,
+	                    lost.images && lost.objects ? " and " : "",
+	                    counted(a, lost.objects, "object").p);
+}
+
 void backup_status_print(struct arena *a, const struct backup_status *s)
 {
+	struct str lost = backup_losses_text(a, s->lost);
 	int64_t now_ns = clock_wall_ns();
 
 	if (!s->last_good.ns)
@@ -14,6 +30,8 @@ void backup_status_print(struct arena *a, const struct backup_status *s)
 		printf("Backup       the last good one is %.*s old",
 		       STR_ARG(table_span(a, (now_ns - s->last_good.ns) / NS_PER_SECOND)));
 	puts(backup_hold_ns(s, now_ns) < INT64_MAX ? "; one is running" : "");
+	if (lost.n)
+		printf("             it lacks %s\n", lost.p);
 	if (s->error.n)
 		printf("             the last one failed: %.*s\n",
 		       STR_ARG(table_clean(a, s->error)));
