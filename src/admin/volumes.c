@@ -99,7 +99,8 @@ static int protection_summarize(struct lasting *lasting, const struct volume *v,
 
 	if (!v->node.n || pairs_get(&v->options, STR("type")))
 		return 0;
-	if (volume_newest_copy(lasting->state, v, (struct copy_query){ 0 }, &copy, e))
+	if (volume_newest_copy(lasting->state, v, (struct copy_query){ .unattended = true }, &copy,
+	                       e))
 		return -1;
 	out->at_risk = volume_copy_loss(lasting->state.a, &copy, now_ns);
 	out->newest_copy = volume_copy_kind_name(&copy);

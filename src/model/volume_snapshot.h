@@ -74,9 +74,10 @@ extern const struct field snapshot_plan_fields[];
 struct volume_snapshot {
 	struct str volume, name, path;
 	struct field_time created;
-	int64_t size, added; /* of the archive; what it did not share when it was taken */
-	struct str schedule; /* the creation time of the volume whose schedule took it */
-	int64_t order;       /* `created`, or later if the time had been set back */
+	int64_t size, added;     /* of the archive; what it did not share when it was taken */
+	struct str schedule;     /* the creation time of the volume whose schedule took it */
+	int64_t order;           /* `created`, or later if the time had been set back */
+	struct field_time began; /* it may lack the writes since then, as storing it takes time */
 	bool by_default;
 	struct str blob;
 };

@@ -12,6 +12,7 @@
 /* Headers of a snapshot. The account can change them, as well as the archive. */
 #define SNAPSHOT_QUOTA_HEADER    "m-volume-quota"
 #define SNAPSHOT_AFTER_HEADER    "m-volume-after" /* ns: it sorts behind that, whatever its date */
+#define SNAPSHOT_BEGAN_HEADER    "m-volume-began" /* ns: it has every write from before */
 #define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
 #define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
 #define SNAPSHOT_TAKING_HEADER   "m-volume-taking" /* only on the upload */

@@ -28,6 +28,16 @@ static int64_t order_of(const struct object *o)
 	return o->mtime.ns;
 }
 
+static struct field_time beginning_of(const struct object *o)
+{
+	int64_t ns;
+
+	if (str_to_i64(pairs_value(&o->meta.headers, SNAPSHOT_BEGAN_HEADER), &ns) && ns > 0 &&
+	    ns < o->mtime.ns)
+		return (struct field_time){ ns };
+	return o->mtime;
+}
+
 static struct volume_snapshot snapshot_of(struct arena *a, struct str directory, struct str name,
                                           const struct object *o)
 {
@@ -40,6 +50,7 @@ static struct volume_snapshot snapshot_of(struct arena *a, struct str directory,
 		.path = arena_printf(a, "%.*s/%.*s", STR_ARG(directory), STR_ARG(name)),
 		.created = o->mtime,
 		.order = order_of(o),
+		.began = beginning_of(o),
 		.size = o->size,
 		.added = o->parts_etag.n && str_to_i64(header, &added) ? added : o->size,
 		.schedule = arena_str(a, pairs_value(&o->meta.headers, SNAPSHOT_SCHEDULE_HEADER)),

@@ -8,6 +8,7 @@
 #include "model/bucket.h"
 #include "model/command.h"
 #include "model/drbd_volume.h"
+#include "model/failover.h"
 #include "model/keys.h"
 #include "model/removed_volume.h"
 #include "model/service.h"
@@ -135,6 +136,12 @@ static int origin_find(struct search *s, struct err *e)
 	return snapshot_offer(s, FIND_BY(&all, name, name), s->since_ns, e) < 0 ? -1 : 0;
 }
 
+/* A snapshot is as old as its beginning, but keeps its place if the time had been set back. */
+static int64_t time_of(const struct search *s, const struct volume_snapshot *it)
+{
+	return MAX(it->order - (it->created.ns - it->began.ns), s->since_ns);
+}
+
 static int snapshot_find(struct search *s, struct err *e)
 {
 	const struct volume_snapshot *confirmed;
@@ -148,9 +155,9 @@ static int snapshot_find(struct search *s, struct err *e)
 	confirmed = FIND_BY(&all, name, plan.turn.snapshot);
 	for (size_t i = all.n; !found && i-- > 0 && all.v[i].order >= s->since_ns;) {
 		const struct volume_snapshot *it = &all.v[i];
+		int64_t time_ns = it == confirmed ? plan.turn.current.ns : time_of(s, it);
 
-		found = snapshot_offer(s, it, it == confirmed ? plan.turn.current.ns : it->order,
-		                       e);
+		found = snapshot_offer(s, it, time_ns, e);
 	}
 	if (found <= 0)
 		return found ?: origin_find(s, e);
@@ -259,7 +266,12 @@ static int search_run(struct search *s, struct err *e)
 	if (record_get(s, KEY_RESTORE, volume_restore_fields, &s->last, e) < 0)
 		return -1;
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
-	if (snapshot_find(s, e) || volume_backup_copy(s->state, s->v, s->q, &backup, e))
+	if (snapshot_find(s, e))
+		return -1;
+	if (s->q.unattended && s->best.kind == VOLUME_COPY_SNAPSHOT &&
+	    volume_fails_over(&s->v->options))
+		return 0;
+	if (volume_backup_copy(s->state, s->v, s->q, &backup, e))
 		return -1;
 	if (volume_copy_is_restorable(&backup) && !(last_restore_failed(s) && s->last.from_backup))
 		offer(s, backup);

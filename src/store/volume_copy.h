@@ -13,6 +13,7 @@ struct copy_query {
 	struct strs without; /* ids of further nodes to take for gone */
 	bool patient;        /* other nodes that are lost are expected back */
 	bool restorable;     /* the standby of two copies does not count */
+	bool unattended;     /* a failover takes a snapshot, even if another copy is newer */
 };
 
 /* `out` lives in state.a. */

@@ -199,6 +199,9 @@ test_a_removal_restores_from_each_kind_of_copy() {
 	volume_on n3 broken
 	ann run --rm -v broken:/d bb:1 sh -c 'echo to-be-damaged >/d/file'
 	laptop volume snapshot broken
+	(($(date +%s%N -d "$(listed broken .newest_copy_time)") <
+		$(date +%s%N -d "$(laptop volume snapshots broken --json | jq -r '.[0].created')"))) ||
+		fail "the copy is dated by the end of the snapshot"
 	ann run -d --name cache -e constraint:node==n3 -v cache:/d bb:1 sleep 1000
 	is "$(copies)" "backup snapshot none move"
 

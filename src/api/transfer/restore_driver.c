@@ -65,7 +65,7 @@ static int choose_snapshot(struct driver *d, struct err *e)
 	if (api_restore_newest(d->r, it->volume, &s, e))
 		return -1;
 	it->snapshot = arena_printf(&d->record, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
-	it->taken = s.created;
+	it->taken = s.began;
 	return 0;
 }
 

@@ -68,7 +68,7 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 	    object_stat(OBJECTS_OF(r), s.path, &archive, e))
 		return -1;
 	q.snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
-	q.taken = s.created;
+	q.taken = s.began;
 	q.disk = volume_archive_quota(&archive);
 	*out = (struct volume_restore){ 0 };
 	return api_command(r, CMD_RESTORE_BEGIN, volume_restore_fields, &q, volume_restore_fields,

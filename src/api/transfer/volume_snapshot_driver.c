@@ -170,6 +170,8 @@ static struct object_meta meta_of(struct taker *k, const struct volume_snapshot 
 
 	pairs_add(a, &meta.headers, STR(SNAPSHOT_AFTER_HEADER),
 	          arena_printf(a, "%lld", (long long)MAX(latest->order, files_ns)));
+	pairs_add(a, &meta.headers, STR(SNAPSHOT_BEGAN_HEADER),
+	          arena_printf(a, "%lld", (long long)agreed_now_ns()));
 	pairs_add(a, &meta.headers, STR(SNAPSHOT_ROLES_HEADER), roles_of(k));
 	pairs_add(a, &meta.headers, STR(SNAPSHOT_QUOTA_HEADER),
 	          arena_printf(a, "%lld", (long long)volume_quota(&k->volume)));

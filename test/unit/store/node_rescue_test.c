@@ -6,6 +6,7 @@
 #include "model/node_removal.h"
 #include "model/removed_volume.h"
 #include "model/volume_restore.h"
+#include "object/reserved.h"
 #include "store/image_census.h"
 #include "store/sites.h"
 #include "store/volume_copy.h"
@@ -97,18 +98,58 @@ TEST(the_node_with_the_last_copy_of_a_lost_volume_is_not_removed)
 	close_datacenter();
 }
 
-static struct volume_copy newest_copy(void)
+static struct volume_copy copy_for(struct copy_query q)
 {
 	struct txn t;
 	struct command_env c = { .t = &t, .a = &f.a };
 	struct volume_copy copy;
 
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
-	REQUIRE_OK(
-		volume_newest_copy(command_state(&c), &data, (struct copy_query){ 0 }, &copy, &f.e),
-		f.e);
+	REQUIRE_OK(volume_newest_copy(command_state(&c), &data, q, &copy, &f.e), f.e);
 	txn_abort(&t);
 	return copy;
+}
+
+static struct volume_copy newest_copy(void)
+{
+	return copy_for((struct copy_query){ 0 });
+}
+
+static void snapshot_put(int64_t began_ns)
+{
+	struct object_change q = { .path = STR("/alice/stor/volume-snapshots/data/old"),
+		                   .object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
+		                   .parents = true };
+
+	pairs_add(&f.a, &q.object.meta.headers, STR(SNAPSHOT_BEGAN_HEADER),
+	          arena_printf(&f.a, "%lld", (long long)began_ns));
+	REQUIRE_OK(fixture_run(&f, CMD_OBJECT_PUT, object_change_fields, &q, NULL, NULL), f.e);
+}
+
+TEST(a_snapshot_is_as_old_as_its_beginning)
+{
+	int64_t began_ns;
+
+	open_datacenter();
+	began_ns = f.now_ns - NS_PER_HOUR;
+	snapshot_put(began_ns);
+	CHECK_INT(newest_copy().time_ns, began_ns);
+	close_datacenter();
+}
+
+TEST(what_a_failover_would_cost_goes_by_the_snapshot)
+{
+	const struct copy_query unattended = { .unattended = true };
+
+	open_datacenter();
+	snapshot_put(f.now_ns);
+	f.now_ns += NS_PER_MINUTE;
+	leave_files("node3", "aaaaaaaaaaaa", REASON_MOVED);
+	CHECK_STR(copy_for(unattended).ref, "aaaaaaaaaaaa");
+	pairs_add(&f.a, &data.options, STR("failover"), STR("snapshot"));
+	CHECK_STR(copy_for(unattended).ref, "data@old");
+	CHECK_STR(newest_copy().ref, "aaaaaaaaaaaa");
+	close_datacenter();
 }
 
 TEST(a_copy_whose_restore_has_failed_gives_way_to_an_older_one)
@@ -118,11 +159,7 @@ TEST(a_copy_whose_restore_has_failed_gives_way_to_an_older_one)
 		                               .removed = STR("aaaaaaaaaaaa") };
 
 	open_datacenter();
-	REQUIRE_OK(RUN(&f, CMD_OBJECT_PUT, object_change,
-	               { .path = STR("/alice/stor/volume-snapshots/data/old"),
-	                 .object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
-	                 .parents = true }),
-	           f.e);
+	snapshot_put(f.now_ns);
 	f.now_ns += NS_PER_MINUTE;
 	leave_files("node3", "aaaaaaaaaaaa", REASON_MOVED);
 	CHECK_STR(newest_copy().ref, "aaaaaaaaaaaa");
