@@ -26,24 +26,30 @@ static bool may_spread(const struct service *s)
 	       (state == UPDATE_NONE || state == UPDATE_COMPLETED || state == ROLLBACK_COMPLETED);
 }
 
+/* A time that is yet to come is from before the clock was set back, and so before the return. */
+static int64_t time_of(const struct rollout *r, struct field_time t, int64_t opened_ns)
+{
+	return t.ns > r->now_ns ? opened_ns - 1 : t.ns;
+}
+
 /* Counts the tasks by node. Returns from when on one may move, or 0 unless each slot has one task
  * that serves. A move that has failed ends the spreading until the next node returns. */
 static int64_t survey(const struct rollout *r, int64_t opened_ns, struct map *counts)
 {
 	const struct service_spec *spec = &r->service->spec;
+	int64_t watched_ns = MAX(spec->update.monitor_ns, spec->update.delay_ns);
 	int64_t from_ns = opened_ns + REBALANCE_DELAY_NS, serving = 0;
 
 	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
-		if (task_has_ended(t) && t->spreads && t->created.ns >= opened_ns &&
-		    t->state != TASK_SHUTDOWN)
+		if (task_has_ended(t) && t->spreads && t->state != TASK_SHUTDOWN &&
+		    time_of(r, t->created, opened_ns) >= opened_ns)
 			return 0;
 		if (task_has_ended(t))
 			continue;
 		if (!t->serving || !str_eq(t->template, spec->template))
 			return 0;
 		map_count_set(counts, t->node, map_count(counts, t->node) + 1);
-		from_ns = MAX(from_ns,
-		              t->ready.ns + MAX(spec->update.monitor_ns, spec->update.delay_ns));
+		from_ns = MAX(from_ns, time_of(r, t->ready, opened_ns) + watched_ns);
 	}
 	for (const struct rollout_node *n = r->nodes; n < r->nodes + r->node_count; n++)
 		serving += is_open(n) ? (int64_t)map_count(counts, n->id) : 0;
@@ -61,7 +67,8 @@ static const struct task *pick(const struct rollout *r, int64_t opened_ns, const
 		if (is_open(n))
 			most = MIN(most, map_count(counts, n->id) + 1);
 	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
-		if (task_has_ended(t) || t->anchored || t->created.ns >= opened_ns ||
+		if (task_has_ended(t) || t->anchored ||
+		    time_of(r, t->created, opened_ns) >= opened_ns ||
 		    map_count(counts, t->node) <= most || strs_has(tried, t->node))
 			continue;
 		best = t;

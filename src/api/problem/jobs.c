@@ -1,9 +1,12 @@
 /* Jobs whose runs fail, or do not begin when their schedule says. */
 #include "api/problem/list.h"
 
+#include "sched/cron.h"
 #include "sched/job_run.h"
 
 #include <sys/param.h>
+
+#define TURNS_AHEAD 8 /* enough to get past a weekend */
 
 static struct str span_text(struct arena *a, int64_t ns)
 {
@@ -16,12 +19,27 @@ static struct str span_text(struct arena *a, int64_t ns)
 	return arena_printf(a, "%llds", (long long)seconds);
 }
 
-/* The time of the next run stays in the past for as long as that run cannot begin. The timeout that
- * is advised would have ended the present run in time for it. */
+/* The time that the present run had until the next turn. One that began late or by hand may have
+ * had next to none, so it is at least the schedule's shortest interval. */
+static int64_t timeout_to_advise(const struct service *s)
+{
+	int64_t shortest_ns = INT64_MAX, turn_ns = s->run.next.ns, then_ns;
+	int64_t room_ns = s->run.next.ns - s->run.began.ns + NS_PER_SECOND / 2;
+	struct cron cron;
+
+	if (cron_parse(s->spec.schedule, s->spec.zone, &cron, NULL))
+		return room_ns;
+	for (int i = 0; i < TURNS_AHEAD && (then_ns = cron_next(&cron, turn_ns)); i++) {
+		shortest_ns = MIN(shortest_ns, then_ns - turn_ns);
+		turn_ns = then_ns;
+	}
+	return shortest_ns == INT64_MAX ? room_ns : MAX(room_ns, shortest_ns);
+}
+
+/* The time of the next run stays in the past for as long as that run cannot begin. */
 static void missed_turn_report(struct problem_search *q, struct problem p, const struct service *s)
 {
 	long long late_minutes = (q->now_ns - s->run.next.ns) / NS_PER_MINUTE;
-	int64_t room_ns = s->run.next.ns - s->run.began.ns + NS_PER_SECOND / 2;
 	bool is_stopping = job_deadline(s) && q->now_ns >= job_deadline(s);
 	struct str name = s->spec.name, cause;
 
@@ -39,7 +57,8 @@ static void missed_turn_report(struct problem_search *q, struct problem p, const
 		                     "the run before it has not ended; see `docker service logs "
 		                     "%.*s`, and limit its runs with `docker service update -d "
 		                     "--label-add " LABEL_RUN_TIMEOUT "=%s %.*s`",
-		                     STR_ARG(name), span_text(q->a, room_ns).p, STR_ARG(name));
+		                     STR_ARG(name), span_text(q->a, timeout_to_advise(s)).p,
+		                     STR_ARG(name));
 	problem_reportf(q, p, "the job has missed its turn by %lld minute%s: %.*s", late_minutes,
 	                late_minutes == 1 ? "" : "s", STR_ARG(cause));
 }
