@@ -168,9 +168,11 @@ async function pullImage(tab) {
 async function copyVolume(tab) {
   await tab.go('volumes');
   ann('run', '--rm', '-v', 'data:/data', 'bb:1', 'true');
+  await tab.sees('tr', 'data', 'everything');
   await tab.act('Snapshot', { Label: 'first' });
   await tab.act(['data@first', 'Restore'], { 'New volume': 'copy' });
   await tab.sees('tr', 'copy', 'ready');
+  await tab.sees('tr', 'data', /ready\s*n\d\s*\d+ (second|minute)/);
   await tab.act(['data', 'Move']);
   await tab.sees('tr', 'data', /n. → n./);
 }

@@ -2,11 +2,11 @@
 import { actionButton, deleteButton } from '../action.js';
 import { ADMIN, DOCKER, get, hasStatus, post, remove, segment } from '../api.js';
 import { useUsedBy } from '../catalog.js';
-import { h } from '../lib.js';
+import { h, html } from '../lib.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { bytes, flags, lines, pairs, sh } from '../text.js';
-import { badge, card, empty, heading, loaded, meter, notice, time } from '../ui.js';
+import { badge, card, empty, heading, loaded, meter, muted, notice, time } from '../ui.js';
 import { RemovedVolumes } from './removed-volumes.js';
 import { VolumeSnapshots, snapshotAction } from './volume-snapshots.js';
 
@@ -69,6 +69,22 @@ const movesCard = (rows) => rows.length > 0 && card('Moves', table({
 const standbyText = (home) =>
   [home.standby, home.copies, home.copies_error].filter(Boolean).join(': ');
 
+/** An anonymous volume's whole name would push the other columns out. @param {string} name */
+const nameView = (name) =>
+  /^[0-9a-f]{64}$/.test(name) ? html`<span title=${name}>${name.slice(0, 12)}…</span>` : name;
+
+/** The order of what is at risk: the age of the newest copy. @param {Values} [home] */
+function riskOf(home) {
+  if (home?.newest_copy_time) return Date.now() - Date.parse(home.newest_copy_time);
+  return home?.newest_copy === 'none' ? Number.MAX_SAFE_INTEGER : 0;
+}
+
+/** @param {Values} [home] */
+const riskView = (home) => home?.at_risk && [
+  home.newest_copy === 'none' ? badge(home.at_risk, 'warn') : home.at_risk,
+  home.snapshot_error && [' ', muted(`The last snapshot failed: ${home.snapshot_error}`)],
+];
+
 export default function Volumes() {
   /** @type {Load<{Volumes: Volume[] | null}>} */
   const volumes = useGet(`${DOCKER}/volumes`);
@@ -78,16 +94,17 @@ export default function Volumes() {
   const usedBy = useUsedBy((c) => (c.Mounts ?? []).map((m) => m.Name),
     (/** @type {Volume} */ v) => v.Name);
   return [
-    heading('Volumes', 'Directories that outlive instances. Each is stored on one node.',
+    heading('Volumes', 'Directories that outlive instances. Each is stored on one node; “At risk” ' +
+      'is the writes that the loss of that node would cost now.',
       actionButton('Create volume', CREATE, 'primary')),
     homes.data?.map((home) => home.problem && notice('bad', '', home.problem)),
     card('', loaded(volumes, (list) => table({
       rows: (list.Volumes ?? []).map((v) => ({ ...v, home: homeOf.get(v.Name) })),
       columns: [
-        ['Name', (v) => v.Name],
+        ['Name', (v) => v.Name, (v) => nameView(v.Name)],
         ['State', (v) => v.home?.state, (v) => v.home && badge(v.home.state)],
         ['Node', (v) => v.home?.node],
-        ['At risk', (v) => v.home?.at_risk],
+        ['At risk', (v) => riskOf(v.home), (v) => riskView(v.home)],
         ['Standby', (v) => v.home?.copies && standbyText(v.home)],
         ['Driver', (v) => v.Driver],
         usedBy,
