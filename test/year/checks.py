@@ -3,18 +3,14 @@ import collections
 import json
 import os
 import re
-import time
-from datetime import datetime
 from pathlib import Path
 
 import alerts
 import history
+import plain
 import residents
-from shell import (PATIENCE, TASKS, TRUTH, Finding, ask, ask_docker, ask_triton, attempt,
-                   eventually, execute, report, require, run)
-
-# A snapshot shows an instant at most this long before the time that it is listed with.
-SNAPSHOT_SECONDS = 2 * PATIENCE
+from shell import (TASKS, TRUTH, Finding, ask, ask_docker, ask_triton, attempt, eventually,
+                   execute, report, require, run)
 
 
 def names(services):
@@ -89,16 +85,6 @@ def runs_or_says_why(world, service):
             f"{service.name} has {count} of {wanted} tasks, and `docker service ps` has no error")
 
 
-def allow_return_to_snapshot(world, service):
-    past = [taken for taken in world.snapshot_times(service).values() if taken < time.time()]
-    if not past:  # the files that a move has left, or a backup
-        past = [datetime.fromisoformat(volume["newest_copy_time"]).timestamp()
-                for volume in ask_triton("triton volume list")
-                if volume["name"] == service.volume and "newest_copy_time" in volume]
-    if past:
-        world.allow_loss(service, max(past) - SNAPSHOT_SECONDS)
-
-
 def follow_remedy(world, service):
     """Types the first command that the service's errors name. Returns whether there was one."""
     remedy = re.search(r"`((?:triton|docker) [\w@=:./ -]+)`", " ".join(errors_of(service)))
@@ -106,7 +92,7 @@ def follow_remedy(world, service):
         return False
     command = re.sub("^triton node", "operator node", remedy[1])
     if "volume restore" in command and any(node.down for node in world.nodes):
-        allow_return_to_snapshot(world, service)
+        world.allow_announced_loss(service)
     result = attempt(command)
     require(result.returncode == 0, TASKS, f"the remedy `{command}` fails: {result.stderr}")
     if "node activate" in command:
@@ -120,7 +106,7 @@ def agree(command, said, real):
 
 def drain_names_what_stays(world, node, move_data, result):
     said = result.stdout + result.stderr
-    stays = [service.volume for service in world.with_data_on(node)]
+    stays = [user.volume for user in world.with_data_on(node, world.services + world.plain)]
     if move_data:
         stays += [service.name for service in world.services if node in world.hosts(service)]
     no_room = [s.name for s in world.services if world.possible(s) < world.wanted(s)]
@@ -158,7 +144,8 @@ def tasks_agree(world):
                  if task["CurrentState"].startswith("Running")),
           sorted((s.name, str(c.node)) for s in real for c in real[s]))
     agree("docker ps",
-          sorted(c["ID"] for c in ask_docker("docker ps") if not residents.is_ours(c["Names"])),
+          sorted(c["ID"] for c in ask_docker("docker ps")
+                 if not residents.is_ours(c["Names"]) and not plain.is_ours(c["Names"])),
           sorted(c.id[:12] for s in real for c in real[s]))
     agree("triton door status",
           {route["name"]: route["ready"] for route in ask_triton("triton door status")["routes"]
@@ -181,6 +168,8 @@ def is_healthy(world):
     all_work(world, world.services)
     for service in world.services:
         runs_or_says_why(world, service)
+    for container in world.plain:
+        container.answers(world)
     nodes_agree(world)
     tasks_agree(world)
     volumes_agree(world)
@@ -196,8 +185,9 @@ def settle(world):
         eventually(lambda: is_healthy(world))
     alerts.settle(world)
     world.end_event()
-    for client in world.clients.values():
+    for client in world.all_clients():
         history.check_writes(world, client)
+    for client in world.clients.values():
         history.check_requests(world, client)
     for schedule in world.schedules.values():
         eventually(lambda: schedule.check(world))
@@ -248,7 +238,7 @@ def bill_has_not_shrunk(before):
 def nothing_leaks(world):
     billed = billed_minutes()
     run(f"docker stack rm {residents.STACK} {' '.join(service.kind for service in world.services)}")
-    run("operator door disable")
+    run(f"docker rm -f {names(world.plain)}; operator door disable")
     eventually(lambda: agree("docker ps -a", ask("docker ps -aq").split(), []))
     run("for volume in $(docker volume ls -q); do docker volume rm $volume; done")
     for name in {volume["name"] for volume in ask_triton("triton volume list --removed")}:

@@ -38,7 +38,9 @@ def restore(world):
     restored_snapshots_have_two_copies()
     run("connect 1")
     eventually(lambda: checks.all_work(world, world.services), 60)
-    for client in world.clients.values():
+    for container in world.plain:
+        eventually(lambda: container.answers(world), 60)
+    for client in world.all_clients():
         history.check_writes(world, client)
     world.residents.check()
     world.residents.job_runs_again()

@@ -37,9 +37,9 @@ def pick(rng, choices):
 def pick_node(world, rng):
     """Draws a node by what it does, since the seed does not decide placement or elections."""
     role = rng.choice(["home", "home", "task", "task", "leader"])
-    fitting = [s for s in world.services if (s.writes if role == "home" else not s.pinned)]
+    fitting = world.writers() if role == "home" else [s for s in world.services if not s.pinned]
     service = pick(rng, fitting or world.services)
-    home = world.homes()[service]
+    home = world.homes([service])[service]
     host = pick(rng, [node for node in world.hosts(service) if node is not home] or [home])
     return {"home": home, "task": host, "leader": world.leader()}[role] or host or world.via
 
@@ -336,15 +336,18 @@ def live_without(world, rng, node, residents):
     for service in stranded:
         if impatient and checks.follow_remedy(world, service):
             eventually(lambda: checks.all_work(world, [service]))
+    for container in world.with_data_on(node, world.plain):
+        if container.kind == "failover" and not node.drained:
+            eventually(lambda: container.answers(world))
+        elif (remedy := eventually(container.remedy)) and impatient:
+            container.follow(world, remedy)
 
 
 def lose_node(world, rng, fault, repair):
     node = pick_node(world, rng)
     world.avoid(node)
     residents = world.with_data_on(node)
-    for service in residents:
-        if service.kind == "failover":
-            checks.allow_return_to_snapshot(world, service)
+    world.allow_failovers([node])
     world.allow_outage(world.services)
     node.down = True
     run(f"{fault} {node.number}")

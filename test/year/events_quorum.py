@@ -1,5 +1,4 @@
 """So many managers fail at once that there is no quorum."""
-import checks
 from events import event
 from shell import TRUTH, attempt, eventually, require, run
 
@@ -18,9 +17,7 @@ def names_the_cause(command):
 def lose_quorum(world, rng):
     """Only the node that commands talk to stays. An ordinary account must be told the cause."""
     others = [node for node in world.managers() if node is not world.via]
-    for service in world.services:
-        if service.kind == "failover":
-            checks.allow_return_to_snapshot(world, service)
+    world.allow_failovers(world.nodes)
     world.allow_outage(world.services)
     faults = [rng.choice([("cut_power", "switch_on"), ("link_down", "link_up")]) for _ in others]
     for node, (fault, _) in zip(others, faults):

@@ -2,11 +2,10 @@
 import checks
 import history
 from events import NotNow, event, live_without, pick
-from residents import IMAGE
-from services import serial
+from residents import IMAGE, Sleeper
+from services import DEFAULT_SNAPSHOT, serial
 from shell import TRUTH, WRITES, ask, ask_triton, eventually, require, run
-
-FAILING_OVER = ["failover_data", "quiet_rows"]
+from world import seconds_of
 
 
 @event
@@ -51,7 +50,6 @@ def start_plain_container(node):
     names = ask("docker inspect -f '{{range .Mounts}}{{.Name}} {{end}}' diary").split()
     run("operator datacenter set default-snapshot 1s")
     eventually(lambda: checks.agree("triton volume list", copies(), ["snapshot"] * 2))
-    run("operator datacenter set default-snapshot 5m")
 
 
 def plain_container_is_whole():
@@ -59,33 +57,52 @@ def plain_container_is_whole():
     require(files == ["one", "two"], WRITES, f"the container diary came back with {files}")
 
 
+def have_copies(world, users):
+    lacking = {user.volume for user in users} - world.announced_copies().keys()
+    require(not lacking, WRITES, f"the volumes {lacking} get no copy on another node")
+
+
+def removal_keeps_its_word(node, announced):
+    """`announced` is from before the node was lost. The plan may be better, but no worse."""
+    plan = ask_triton(f"operator node remove {node} --dry-run")
+    for volume in plan.get("deleted_volumes", []):
+        require(volume["name"] not in announced, WRITES, f"there was a copy of {volume}")
+    for volume in plan.get("saved_volumes", []):
+        require(seconds_of(volume["copy_time"]) >= announced.get(volume["name"], 0), WRITES,
+                f"a newer copy was announced for {volume}")
+    before = set(ask("docker volume ls -q").split())
+    eventually(lambda: run(f"operator node remove {node}"))
+    gone = before - set(ask("docker volume ls -q").split())
+    gone -= {volume["name"] for volume in plan.get("deleted_volumes", [])}
+    require(not gone, WRITES, f"the removal has deleted {gone} unannounced")
+
+
 @event
 def lose_and_remove(world, rng):
-    """Only volumes that fail over or have a copy stay on the node, so its removal needs no --force."""
-    homes = {volume["name"]: volume["node"] for volume in ask_triton("triton volume list")}
-    node = world.named(homes[pick(rng, [name for name in FAILING_OVER if name in homes])])
+    """The volumes that clients write to stay on the node. They have copies, so its removal needs no
+    --force, and may cost only the writes since those."""
+    node = pick(rng, list(world.homes(world.writers()).values()))
     if len(world.active()) < len(world.nodes) or len(set(world.managers()) - {node}) < 3:
         raise NotNow
     world.allow_outage(world.services)
-    for name, home in homes.items():
-        if name in FAILING_OVER:
-            run(f"triton volume snapshot {name} s{next(serial)}")
-        elif home == str(node):
-            run(f"triton volume move {name}")
+    writers = world.with_data_on(node, world.writers())
+    for volume in ask_triton("triton volume list"):
+        if volume["name"] == Sleeper.volume:
+            run(f"triton volume snapshot {Sleeper.volume} s{next(serial)}")
+        elif volume["node"] == str(node) and volume["name"] not in [w.volume for w in writers]:
+            run(f"triton volume move {volume['name']}")
     start_plain_container(node)
-    residents = world.with_data_on(node)
+    eventually(lambda: have_copies(world, writers))
+    run(f"operator datacenter set default-snapshot {DEFAULT_SNAPSHOT}")
+    residents, announced = world.with_data_on(node), world.announced_copies()
     world.avoid(node)
-    for service in residents:
-        checks.allow_return_to_snapshot(world, service)
+    for writer in writers:
+        world.allow_announced_loss(writer)
     node.down = True
     run(f"cut_power {node.number}")
     eventually(lambda: checks.is_lost(node))
     live_without(world, rng, node, residents)
-    announced = ask_triton(f"operator node remove {node} --dry-run").get("deleted_volumes", [])
-    before = set(ask("docker volume ls -q").split())
-    eventually(lambda: run(f"operator node remove {node}"))
-    gone = before - set(ask("docker volume ls -q").split()) - {v["name"] for v in announced}
-    require(not gone, WRITES, f"the removal has deleted {gone} unannounced")
+    removal_keeps_its_word(node, announced)
     eventually(plain_container_is_whole)
     run("docker rm -fv diary; docker volume rm diary")
     world.nodes.remove(node)

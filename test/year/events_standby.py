@@ -43,9 +43,7 @@ def fail_over_to_standby(world, rng):
     home = world.homes()[service]
     world.avoid(home)
     residents = world.with_data_on(home)
-    for resident in residents:
-        if resident.kind == "failover":
-            checks.allow_return_to_snapshot(world, resident)
+    world.allow_failovers([home])
     world.allow_outage(world.services)
     home.down = True
     run(f"cut_power {home.number}")

@@ -12,11 +12,12 @@ import checks
 import disaster
 import evidence
 import history
+import plain
 from clients import Client
 from events import EVENTS, WEIGHTS, NotNow, upgrade
 from residents import Residents
-from services import KINDS, Service
-from shell import REQUESTS, TASKS, TRUTH, WRITES, Finding, findings, report, run, say
+from services import DEFAULT_SNAPSHOT, KINDS, Service
+from shell import OPTIONS, REQUESTS, TASKS, TRUTH, WRITES, Finding, findings, report, run, say
 from world import World
 
 SEED = os.environ["SEED"]
@@ -69,10 +70,12 @@ def begin(world, kinds):
     for service in services:
         checks.is_spread(world, service)
     world.residents = Residents(world)
+    plain.begin(world)
     if UPGRADE:
         say("== upgrade")
         upgrade(world, Random(f"{SEED} upgrade"))
         world.residents.check()
+    run(f"operator datacenter set default-snapshot {DEFAULT_SNAPSHOT}")
     alerts.begin()
 
 
@@ -102,7 +105,7 @@ def play(world, name):
 
 def end(world):
     say("== the end")
-    for client in world.clients.values():
+    for client in world.all_clients():
         client.stop()
     checks.settle(world)
     world.residents.job_runs_again()
@@ -112,8 +115,8 @@ def end(world):
 
 
 def verdict(world, again, finished):
-    requests = [request for client in world.clients.values() for request in client.requests]
-    writes = sum(len(history.acknowledged(client)) for client in world.clients.values())
+    requests = [request for client in world.all_clients() for request in client.requests]
+    writes = sum(len(history.acknowledged(client)) for client in world.all_clients())
     say(f"{len(requests)} requests, {sum(bool(r.error) for r in requests)} failed; "
         f"{writes} acknowledged writes")
     failed = {finding.check for finding in findings}
@@ -151,8 +154,8 @@ def main():
     checks.no_role_crashed()
     if findings:
         evidence.save_timeline(world)
-    verdict(world, f"make year SEED={SEED} UPGRADE={UPGRADE:d} SERVICES={','.join(kinds)} "
-                   f"EVENTS={','.join(played)}", finished)
+    verdict(world, f"make year SEED={SEED} UPGRADE={UPGRADE:d} OPTIONS={OPTIONS:d} "
+                   f"SERVICES={','.join(kinds)} EVENTS={','.join(played)}", finished)
     return bool(findings)
 
 

@@ -2,10 +2,11 @@
 import itertools
 import json
 
-from shell import LAPTOP, run
+from shell import LAPTOP, OPTIONS, run
 
-KINDS = ["plain", "local", "shared", "failover", "binds"]
+KINDS = ["plain", "local", "shared", "failover", "binds"] if OPTIONS else ["plain", "local", "binds"]
 INTERVALS = [10, 15, 20]  # seconds between snapshots
+DEFAULT_SNAPSHOT = "5m" if OPTIONS else "10s"  # where nothing else protects, time passes faster
 serial = itertools.count(1)
 
 
@@ -24,10 +25,10 @@ class Service:
         self.on_failure = rng.choice(["rollback", "pause"])
         self.restart_delay = rng.choice([1, 5])
         self.health_check = rng.random() < 0.2
-        self.door = rng.random() < 0.7
+        self.door = OPTIONS and rng.random() < 0.7
         self.port = 443 if self.door else 8000 + KINDS.index(kind)
         self.moving_tag = rng.random() < 0.3
-        scheduled = kind == "failover" or (self.writes and rng.random() < 0.6)
+        scheduled = kind == "failover" or (OPTIONS and self.writes and rng.random() < 0.6)
         self.interval = rng.choice(INTERVALS) if scheduled else None
         self.keep = rng.choice([6, 8]) if scheduled else None
         self.secret = rng.choice(["", "first"])

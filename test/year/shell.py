@@ -8,6 +8,7 @@ from pathlib import Path
 PLACE = Path(os.environ["C"])
 LAPTOP = PLACE / "laptop"
 PATIENCE = int(os.environ["PATIENCE"])
+OPTIONS = os.environ["OPTIONS"] == "1"  # whether the applications use any option of triton
 BEGAN = time.time()
 
 WRITES = "acknowledged_writes_are_kept"

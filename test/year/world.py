@@ -47,6 +47,10 @@ def identity_in(cgroup):
     return None
 
 
+def seconds_of(text):
+    return datetime.fromisoformat(text).timestamp()
+
+
 def read_if_there(path):
     try:
         return Path(path).read_text()
@@ -72,6 +76,7 @@ class World:
         self.nodes = []
         self.via = None      # the node that commands talk to
         self.services = []
+        self.plain = []      # containers
         self.residents = None
         self.clients = {}    # by service
         self.schedules = {}  # by service
@@ -105,12 +110,19 @@ class World:
         return next((self.named(node["name"]) for node in status["nodes"]
                      if node.get("server") == status["state"]["leader_server"]), None)
 
-    def homes(self):
+    def homes(self, users=None):
         nodes = {volume["name"]: volume["node"] for volume in ask_triton("triton volume list")}
-        return {service: self.named(nodes.get(service.volume)) for service in self.services}
+        return {user: self.named(nodes.get(user.volume))
+                for user in (self.services if users is None else users)}
 
-    def with_data_on(self, node):
-        return [service for service, home in self.homes().items() if home is node]
+    def writers(self):
+        return [service for service in self.services if service.writes] + self.plain
+
+    def all_clients(self):
+        return [*self.clients.values(), *(container.client for container in self.plain)]
+
+    def with_data_on(self, node, users=None):
+        return [user for user, home in self.homes(users).items() if home is node]
 
     def containers(self, service):
         return [container for node in self.up() for container in node.containers()
@@ -126,7 +138,7 @@ class World:
         return min(self.wanted(service), len(self.active()) if service.one_per_node else math.inf)
 
     def snapshot_times(self, service):
-        return {snapshot["name"]: datetime.fromisoformat(snapshot["created"]).timestamp()
+        return {snapshot["name"]: seconds_of(snapshot["created"])
                 for snapshot in ask_triton(f"triton volume snapshots {service.volume}")}
 
     def avoid(self, node):
@@ -141,6 +153,21 @@ class World:
 
     def allow_loss(self, service, since):
         self.losses.append(Allowance(service, since))
+
+    def announced_copies(self):
+        """For each volume, the time since which the loss of its node would cost its writes."""
+        return {volume["name"]: seconds_of(volume["newest_copy_time"])
+                for volume in ask_triton("triton volume list") if "newest_copy_time" in volume}
+
+    def allow_announced_loss(self, user):
+        """Without a copy nothing is allowed: such a volume waits for its node."""
+        if since := self.announced_copies().get(user.volume):
+            self.allow_loss(user, min(since, time.time()))
+
+    def allow_failovers(self, nodes):
+        for user, home in self.homes(self.writers()).items():
+            if user.kind == "failover" and home in nodes:
+                self.allow_announced_loss(user)
 
     def end_event(self):
         for allowance in self.outages + self.losses:
