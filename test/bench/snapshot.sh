@@ -7,7 +7,8 @@
 #   SNAPSHOT_FS=xfs             or btrfs or ext4
 #
 # The parts "default_idle" and "default_pgbench" compare default snapshots with none. Each runs only
-# by itself, and takes twice DEFAULT_SECONDS (900) at DEFAULT_INTERVAL (300). Their disk is ext4.
+# by itself, and measures for DEFAULT_SECONDS (900) at DEFAULT_INTERVAL (300). Their disk is ext4. The
+# second runs a database without snapshots on a fifth node meanwhile, each with DEFAULT_CLIENTS (1).
 
 snapshot_files() { echo "$C/4/data/fs/volumes/operator/$1/_data"; }
 snapshot_cli() { "$TRITON" volume "$@" --run-dir "$RUN/4"; }
@@ -116,19 +117,20 @@ snapshot_many() { # THOUSANDS of files of 100 bytes
 	snapshot_drop many
 }
 
+DB_NODE='' # set for a second database, on that node
 database() { # SCRIPT: this machine's PostgreSQL through bind mounts
 	local pg dir mounts=()
 	pg=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
 	for dir in /usr /lib /lib64 /etc/passwd; do [ ! -e $dir ] || mounts+=(-v "$dir:$dir:ro"); done
-	docker_at 4 run -d --name db -e constraint:node==n4 -v pg:/data "${mounts[@]}" -u 65534 -m 2g \
+	docker_at 4 run -d --name "db$DB_NODE" -e "constraint:node==n${DB_NODE:-4}" -v "pg$DB_NODE:/data" "${mounts[@]}" -u 65534 -m 2g \
 		--tmpfs /var/run/postgresql:mode=1777 -e "PATH=/bin:$pg/bin" -e PGDATA=/data \
 		-e PGDATABASE=postgres -e TZ=UTC bb:1 sh -ec "$1; exec postgres" >/dev/null
-	until_ok 600 docker_at 4 exec db pg_isready
+	until_ok 600 docker_at 4 exec "db$DB_NODE" pg_isready
 }
-in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec db "$@"; }
+in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec "db$DB_NODE" "$@"; }
 
 database_fill() { # MIB
-	docker_at 4 run --rm -e constraint:node==n4 -v pg:/d bb:1 busybox chown 65534 /d
+	docker_at 4 run --rm -e "constraint:node==n${DB_NODE:-4}" -v "pg$DB_NODE:/d" bb:1 busybox chown 65534 /d
 	database initdb
 	in_db pgbench -i -I dtGp -s $(($1 / 15)) 2>/dev/null
 	in_db psql -qc checkpoint
@@ -156,19 +158,29 @@ snapshot_freeze() { # MIB; and the restore recovers
 
 default_snapshot() { "$TRITON" datacenter set default-snapshot "$1" --run-dir "$RUN/1" >/dev/null; }
 
-snapshot_node_add() { # FILE_SYSTEM
-	local loop
-	mkdir -p "$C/4/data"
+snapshot_nodes_remove() {
+	local node
+	touch "$C/over"
+	for node in $snapshot_nodes; do
+		"$TRITON" node remove "n$node" --force --run-dir "$RUN/1" >/dev/null
+		kill -USR1 "$(serve_pid "$node")"
+	done
+}
+
+snapshot_node_add() { # FILE_SYSTEM [NODE]
+	local loop node=${2:-4}
+	mkdir -p "$C/$node/data"
 	truncate -s 256G "$C/disk"
 	"mkfs.$1" -q "$C/disk"
 	# Direct I/O keeps each page from being cached twice.
 	loop=$(losetup --find --show --direct-io=on "$C/disk")
-	mount "$loop" "$C/4/data"
+	mount "$loop" "$C/$node/data"
 	losetup -d "$loop" # when it is unmounted
 	rm "$C/disk"
-	trap 'touch "$C/over"; "$TRITON" node remove n4 --force --run-dir "$RUN/1" >/dev/null; kill -USR1 "$(serve_pid 4)"' EXIT
-	place_create 4
-	join 4
+	snapshot_nodes+=" $node"
+	trap snapshot_nodes_remove EXIT
+	place_create "$node"
+	join "$node"
 	"$TRITON" storage set grace 1s --run-dir "$RUN/1" >/dev/null
 	default_snapshot off
 }
@@ -213,21 +225,34 @@ part_default_idle() {
 		"$with ($(idle_cpu_percent))"
 }
 
-pgbench_rate() {
-	in_db psql -qc checkpoint
-	in_db pgbench -c 4 -T "${DEFAULT_SECONDS:-900}" 2>/dev/null | awk '$1 == "tps" { print int($3) }'
+pgbench_on() { # DB_NODE SECONDS: prints the transactions per second
+	DB_NODE=$1 in_db pgbench -c "${DEFAULT_CLIENTS:-1}" -T "$2" 2>/dev/null | awk '$1 == "tps" { print $3 }'
 }
 
+pgbench_pair() { # SECONDS: both at once, so that other load on the machine slows them alike
+	local control
+	pgbench_on 5 "$1" >"$C/control" &
+	control=$!
+	pgbench_on "" "$1" >"$C/subject"
+	wait $control
+	printf '%s; %.0f (%.0f)' "$(percent "$(<"$C/subject")" "$(<"$C/control")")" "$(<"$C/subject")" "$(<"$C/control")"
+}
+
+# The CPU time of the snapshots slows both databases, so it is a figure of its own.
 part_default_pgbench() {
-	local with without mib=${SNAPSHOT_MIB:-1024}
+	local before mib=${SNAPSHOT_MIB:-1024} seconds=${DEFAULT_SECONDS:-900}
 	snapshot_node_add "${SNAPSHOT_FS:-ext4}"
+	snapshot_node_add "${SNAPSHOT_FS:-ext4}" 5
 	database_fill "$mib"
-	without=$(pgbench_rate)
+	DB_NODE=5 database_fill "$mib"
+	snapshot_cli set pg5 snapshot=off >/dev/null
+	figure "pgbench on $mib MiB, neither with snapshots: % of the other's rate; tps (the other)" \
+		"$(pgbench_pair $((seconds / 7)))"
 	default_snapshot "${DEFAULT_INTERVAL:-300}s"
-	with=$(pgbench_rate)
-	figure "pgbench on $mib MiB: % of its rate with default snapshots, goal 95; tps (without)" \
-		"$(percent "$with" "$without"); $with ($without)"
-	figure ". at risk in the end; the last error" \
-		"$(snapshot_cli list --json | jq -r '.[] | select(.name == "pg") | "\(.at_risk); \(.snapshot_error // "none")"')"
-	docker_at 4 rm -f db >/dev/null
+	before=$(roles_cpu_ms)
+	figure ". with default snapshots, goal 95; tps (without)" "$(pgbench_pair "$seconds")"
+	figure ". % of a CPU for the roles of all nodes" "$(percent $(($(roles_cpu_ms) - before)) $((seconds * 1000)))"
+	figure ". snapshots; at risk in the end; the last error" "$(snapshot_cli snapshots pg --json | jq length); $(
+		snapshot_cli list --json | jq -r '.[] | select(.name == "pg") | "\(.at_risk); \(.snapshot_error // "none")"')"
+	docker_at 4 rm -f db db5 >/dev/null
 }
