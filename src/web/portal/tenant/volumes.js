@@ -69,6 +69,10 @@ const movesCard = (rows) => rows.length > 0 && card('Moves', table({
 const standbyText = (home) =>
   [home.standby, home.copies, home.copies_error].filter(Boolean).join(': ');
 
+/** @param {Values} [home] */
+const nodesView = (home) =>
+  home?.node && [home.node, home.copies && [' ', muted(`(standby ${standbyText(home)})`)]];
+
 /** An anonymous volume's whole name would push the other columns out. @param {string} name */
 const nameView = (name) =>
   /^[0-9a-f]{64}$/.test(name) ? html`<span title=${name}>${name.slice(0, 12)}…</span>` : name;
@@ -103,9 +107,8 @@ export default function Volumes() {
       columns: [
         ['Name', (v) => v.Name, (v) => nameView(v.Name)],
         ['State', (v) => v.home?.state, (v) => v.home && badge(v.home.state)],
-        ['Node', (v) => v.home?.node],
+        ['Node', (v) => v.home?.node, (v) => nodesView(v.home)],
         ['At risk', (v) => riskOf(v.home), (v) => riskView(v.home)],
-        ['Standby', (v) => v.home?.copies && standbyText(v.home)],
         ['Driver', (v) => v.Driver],
         usedBy,
         ['Created', (v) => Date.parse(v.CreatedAt), (v) => time(v.CreatedAt)],
