@@ -31,6 +31,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define CONTENT_AGAIN_MS 2000                         /* between looks at the record of an image that a restore has left empty */
 #define IMAGE_AGAIN_MS 30000                          /* who has the image may be away for long */
 
 void start_attach_close(struct pending_attach *p)
@@ -100,6 +101,15 @@ static int grant_holds(struct view_txn *t, struct arena *a, const struct contain
 	return grant_need(&account, grant_of(c), "starting this container", e);
 }
 
+static int content_check(struct local *l, struct view_txn *t, struct err *e)
+{
+	const struct container *c = &l->rec;
+
+	if (!c->restart_count || image_layers_have(l->n->rt.data, &c->layers))
+		return 0;
+	return restored_image_check(t, c->account, c->image_id, c->config.image, e);
+}
+
 static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, struct runtime_spec *s, struct err *e)
 {
 	struct node_role *n = l->n;
@@ -107,8 +117,6 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 
 	if (!n->alone && container_is_replaceable(c) && watchdog_starting(l, t, e)) /* first: this role may die at any moment */
 		return err_wrap(e, "the node's watchdog");
-	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
-		return -1;
 	if (grant_of(c) && grant_holds(t, a, c, e))
 		return -1;
 	spec_make(a, c, s);
@@ -167,8 +175,14 @@ void start_begin(struct local *l, struct view_txn *t)
 		return;
 	}
 
-	int have = fetch_images(l->n, &l->rec, &e);
+	int have = content_check(l, t, &e);
 
+	if (have < 0 && l->rec.status == STATUS_RESTARTING && str_is(l->rec.error, e.msg)) {
+		loop_after(&l->n->loop, &l->start_timer, CONTENT_AGAIN_MS); /* one failure has said why it waits */
+		return;
+	}
+	if (have == 0)
+		have = fetch_images(l->n, &l->rec, &e);
 	if (have == 0 && container_is_vm(&l->rec))
 		have = vm_fetch(l->n, t, &e);
 	if (have == 0)

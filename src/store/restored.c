@@ -8,6 +8,7 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "model/serial.h"
+#include "store/txn.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -149,17 +150,30 @@ struct str restored_image_node(struct view_txn *t, struct arena *a, struct str a
 	return image.restored_on;
 }
 
+static int no_content(struct str name, struct err *e)
+{
+	return err_set(e, ENOENT,
+	               "No such image: %.*s: its content was not in the backup; pull, load or "
+	               "build it again",
+	               STR_ARG(str_head(name, 256)));
+}
+
 int restored_image_check(struct view_txn *t, struct str account, struct str id, struct str name,
                          struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 
-	if (!restored_image_node(t, &a, account, id).n)
-		return 0;
-	return err_set(e, ENOENT,
-	               "No such image: %.*s: its content was not in the backup; pull, load or "
-	               "build it again",
-	               STR_ARG(str_head(name, 256)));
+	return restored_image_node(t, &a, account, id).n ? no_content(name, e) : 0;
+}
+
+int restored_image_check_txn(struct txn *t, struct str account, struct str id, struct str name,
+                             struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct image image = { 0 };
+
+	txn_get(t, &a, key_make(&a, KEY_IMAGE, account, id), image_node_fields, &image, NULL);
+	return image.restored_on.n ? no_content(name, e) : 0;
 }
 
 int restored_count(struct view_txn *t, struct status *s, struct err *e)

@@ -6,6 +6,8 @@
 #include "model/admin.h"
 #include "store/view.h"
 
+struct txn;
+
 /* "missing", on images and volumes; for display only. */
 #define LABEL_CONTENT "com.triton.content"
 void restored_unmark(struct pairs *labels); /* removes that label */
@@ -23,6 +25,8 @@ struct str restored_image_node(struct view_txn *t, struct arena *a, struct str a
  * message. */
 int restored_image_check(struct view_txn *t, struct str account, struct str id, struct str name,
                          struct err *e);
+int restored_image_check_txn(struct txn *t, struct str account, struct str id, struct str name,
+                             struct err *e);
 
 /* Fills in s->no_content; s->nodes must be there. */
 int restored_count(struct view_txn *t, struct status *s, struct err *e);

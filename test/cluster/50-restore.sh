@@ -4,6 +4,13 @@
 
 no_content() { status_at 1 | jq -c '[.no_content[]]'; } # images, volumes, containers
 serial() { on 1 dig -r +short -p 5353 @127.0.0.1 dc1.triton.local SOA | cut -d' ' -f3; }
+waiting_for_content() { # the states of the container and of the task, and any other error
+	{
+		docker_at 1 inspect -f '{{.State.Status}} {{.State.Error}}' local
+		docker_at 1 service ps --no-trunc -f desired-state=running --format '{{.CurrentState}} {{.Error}}' waits
+	} | sed 's/ .*its content was not in the backup.*//' | paste -s -d ' '
+}
+failed_starts() { "$TRITON" log --run-dir "$RUN/1" | grep -c "container did not start.* bb:1"; }
 
 test_pulled_images_return_and_the_rest_is_shown_without_content() {
 	local image=127.0.0.1:5000/web missing=label=com.triton.content=missing flags=() pid
@@ -25,6 +32,7 @@ test_pulled_images_return_and_the_rest_is_shown_without_content() {
 	docker_at 1 cp "$C/index.html" local:/secret
 	docker_at 1 start local
 	echo sealed | docker_at 1 secret create password -
+	docker_at 1 service create -q --no-resolve-image --name waits --restart-delay 100ms --init bb:1 sleep 1000
 	docker_at 1 save -o "$C/bb.tar" bb:1
 	"$TRITON" backup --run-dir "$RUN/1" "$C/backup"
 	docker_at 1 tag bb:1 $image # the registry's tag moves on
@@ -46,12 +54,17 @@ test_pulled_images_return_and_the_rest_is_shown_without_content() {
 	is "$(docker_at 1 volume ls -q -f $missing)" data
 	until_is 40 first on 1 curl -sf -m 1 http://10.77.0.1:8080/
 	is "$(docker_at 1 images --format '{{.Repository}}' -f $missing)" bb
-	until_is 10 "[1,1,1]" no_content
+	until_is 40 "[1,1,1]" no_content
 	has "$("$TRITON" status --run-dir "$RUN/1")" "No content   images: 1, volumes: 1"
+
+	until_is 40 "restarting Pending" waiting_for_content
+	sleep 3 # in which a retry would have failed
+	is "$(failed_starts)" 1
 
 	docker_at 1 load -i "$C/bb.tar"
 	until_ok 30 docker_at 1 exec local true
 	is "$(docker_at 1 exec local cat /secret)" first
+	until_is 30 1/1 docker_at 1 service ls --format '{{.Replicas}}'
 	docker_at 1 service create -d --no-resolve-image --name job --mode replicated-job --secret password \
 		bb:1 cat /run/secrets/password
 	until_is 30 sealed docker_at 1 service logs --raw job

@@ -8,6 +8,7 @@
 #include "model/template.h"
 #include "store/ledger.h"
 #include "store/node_volume.h"
+#include "store/restored.h"
 #include "store/sites.h"
 
 #include <errno.h>
@@ -308,6 +309,19 @@ int task_replacement_node(struct command_env *c, const struct rollout *r, const 
 	return rc < 0 ? -1 : txn_undo(c->t, mark, e);
 }
 
+/* Until a restore has brought its image back, every node would fail to start it. Forecasts do not
+ * ask this, since a volume must be restored whether or not its service can run yet. */
+static int content_check(struct command_env *c, const struct service *s, const struct task *t,
+                         struct err *why)
+{
+	struct task_template template = { 0 };
+	const struct container *ct = &template.container;
+
+	if (template_get(c, s, t->template, &template, NULL) <= 0)
+		return 0; /* the attempt says what is wrong */
+	return restored_image_check_txn(c->t, s->account, ct->image_id, ct->config.image, why);
+}
+
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e)
 {
@@ -318,6 +332,10 @@ int task_launch(struct command_env *c, const struct rollout *r, const struct rol
 
 	t->unfit = false;
 	t->awaits = t->error = STR_NONE;
+	if (!t->reservation && content_check(c, r->service, t, &why)) {
+		t->fits = false;
+		return refuse(c, r, step, &why, e) ?: task_save_and_wake(c, t, e);
+	}
 	rc = step->may_start ? attempt(c, r, t, false, STR_NONE, woken, &why, e) : 0;
 	if (rc < 0)
 		return -1;
