@@ -455,7 +455,7 @@ static int remove_node(struct removal_plan *p, struct progress *progress, struct
 
 int admin_node_remove(struct req *r, struct err *e)
 {
-	struct removal_plan p = { .r = r, .force = req_query_bool(r, "force") };
+	struct removal_plan p = { .r = r };
 	struct progress progress = { .r = r, .wanted = req_query_bool(r, "progress") };
 	struct node_removed out = { 0 };
 	int rc = remove_node(&p, &progress, &out, e);

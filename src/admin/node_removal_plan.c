@@ -146,11 +146,13 @@ static int plain_containers_read(struct removal_plan *p, struct view_txn *t, str
 
 int removal_plan_read(struct removal_plan *p, struct err *e)
 {
+	struct req *r = p->r;
 	auto_view t = { 0 };
 
-	*p = (struct removal_plan){ .r = p->r, .force = p->force };
-	if (api_view(p->r, &t, e) ||
-	    admin_node_find(p->r, &t, req_var(p->r, "node"), &p->node, e) ||
+	*p = (struct removal_plan){ .r = r,
+		                    .force = req_query_bool(r, "force"),
+		                    .gives_up_objects = req_query_bool(r, "give_up_objects") };
+	if (api_view(r, &t, e) || admin_node_find(r, &t, req_var(r, "node"), &p->node, e) ||
 	    residents_read(p, &t, e) || plain_containers_read(p, &t, e))
 		return -1;
 	p->removed_volumes = removed_count_on(&t, p->node.id);
@@ -166,9 +168,19 @@ bool resident_has_left(struct view_txn *t, struct arena *a, const struct residen
 	return now->created.ns == it->volume.created.ns && !str_eq(now->node, it->volume.node);
 }
 
+static struct node_update command_make(const struct removal_plan *p, enum removal_step step,
+                                       bool force)
+{
+	struct node_update q = { .id = p->node.id, .force = force, .step = step };
+
+	if (p->gives_up_objects)
+		strs_add(&p->r->arena, &q.given_up, STR(GIVEN_UP_OBJECTS));
+	return q;
+}
+
 struct node_update removal_plan_command(const struct removal_plan *p)
 {
-	struct node_update q = { .id = p->node.id, .force = p->force, .step = REMOVAL_FINISH };
+	struct node_update q = command_make(p, REMOVAL_FINISH, p->force);
 	struct arena *a = &p->r->arena;
 
 	for (size_t i = 0; p->force && i < p->residents.n; i++) {
@@ -270,7 +282,7 @@ static int check_shutdown(const struct removal_plan *p, struct err *e)
 /* No volume is touched for a removal that the leader would refuse in the end. */
 static int check_command(struct removal_plan *p, struct view_txn *t, bool force, struct err *e)
 {
-	const struct node_update q = { .id = p->node.id, .force = force };
+	const struct node_update q = command_make(p, REMOVAL_UNCHECKED, force);
 	auto_trial *trial = trial_new(t, agreed_now_ns(), e);
 
 	return trial ? forecast_node_removal(trial, &p->r->arena, &q, api_of(p->r)->node_id, e)
@@ -355,9 +367,15 @@ static int deleted_containers_list(const struct removal_plan *p, struct strs *ou
 	return 0;
 }
 
+static bool passes_without_objects(struct removal_plan p)
+{
+	p.gives_up_objects = true;
+	return removal_plan_check(&p, &(struct err){ 0 }) == 0;
+}
+
 int admin_node_removal_plan(struct req *r, struct err *e)
 {
-	struct removal_plan p = { .r = r, .force = req_query_bool(r, "force") };
+	struct removal_plan p = { .r = r };
 	struct node_removed out = { 0 };
 	struct arena *a = &r->arena;
 	struct err why;
@@ -366,6 +384,7 @@ int admin_node_removal_plan(struct req *r, struct err *e)
 		return -1;
 	if (removal_plan_check(&p, &why))
 		out.refusal = str_of(why.msg);
+	out.only_for_objects = out.refusal.n && passes_without_objects(p);
 	for (size_t i = 0; i < p.residents.n; i++) {
 		const struct resident *it = &p.residents.v[i];
 		struct volume_fate f = { it->volume.account, it->volume.name, .error = it->error };

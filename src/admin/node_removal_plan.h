@@ -21,14 +21,14 @@ struct resident {
 
 struct removal_plan {
 	struct req *r;
-	bool force;
+	bool force, gives_up_objects;
 	struct node node;
 	LIST_OF(struct resident) residents;
 	struct containers containers; /* on the node; no tasks */
 	int64_t removed_volumes;
 };
 
-/* For the request's node. Of `p`, only `r` and `force` need to be set. */
+/* For the request's node and flags. Of `p`, only `r` needs to be set. */
 int removal_plan_read(struct removal_plan *p, struct err *e);
 
 /* EBUSY if the removal has to be refused. The message names the volumes that --force deletes. */

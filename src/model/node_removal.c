@@ -25,5 +25,6 @@ const struct field node_removed_fields[] = {
 	FIELD(6, node_removed, error, "error", FIELD_OMIT_EMPTY),
 	FIELD(7, node_removed, deleted_containers, "deleted_containers", FIELD_OMIT_EMPTY),
 	FIELD(8, node_removed, refusal, "refusal", FIELD_OMIT_EMPTY),
+	FIELD(9, node_removed, only_for_objects, "refused_only_for_objects", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -11,6 +11,10 @@ enum removal_step {
 	REMOVAL_FINISH, /* reschedules the others, and deletes no lasting volume but `given_up` */
 };
 
+/* Among node_update.given_up: the objects whose only copy the node has. Unlike `force`, it
+ * overrides no other refusal. */
+#define GIVEN_UP_OBJECTS "objects"
+
 /* A volume that was on the node. */
 struct volume_fate {
 	struct str account, name;
@@ -32,6 +36,7 @@ struct node_removed {
 	struct volume_fates saved, deleted;
 	struct strs deleted_containers; /* ACCOUNT/NAME; no tasks */
 	struct str refusal;             /* of a plan: why the removal would be refused */
+	bool only_for_objects;          /* it would not be if the node's objects were given up */
 	int64_t removed_volumes;        /* that can no longer be undeleted */
 	/* With ?progress=1, lines with only `progress` may come first. After one of those, a
 	 * failure is a line with only `error`. */

@@ -314,6 +314,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes neither --to nor --replace", v->name);
 	if (c.dry_run && !(v->flags & ADMIN_TAKES_DRY_RUN))
 		return usage(command, "%s takes no --dry-run", v->name);
+	if (c.give_up_objects && !(v->flags & ADMIN_TAKES_GIVE_UP_OBJECTS))
+		return usage(command, "%s takes no --give-up-objects", v->name);
 	if (c.all && !(v->flags & ADMIN_TAKES_ALL))
 		return usage(command, "%s takes no --all", v->name);
 	if (c.force && !(v->flags & ADMIN_TAKES_FORCE))

@@ -21,6 +21,7 @@ struct admin {                                        /* zeroed */
 	bool        move_data;                        /* --move-data, likewise */
 	struct { bool listed, replace; const char *to; } removed; /* of `volume list` and `undelete` */
 	bool        dry_run;                          /* of `system update` and `node remove` */
+	bool        give_up_objects;                  /* of `node remove` */
 	bool        keep_old;                         /* of `datacenter rotate` */
 	bool        if_down;                          /* of `volume restore` */
 	bool        worker, manager;                  /* of `node accept` */
@@ -60,6 +61,7 @@ enum admin_flag {
 	ADMIN_MORE_WORDS = 1 << 8,                    /* any number may follow; NULL ends them */
 	ADMIN_TAKES_ALL = 64,
 	ADMIN_TAKES_DRY_RUN = 1 << 29,
+	ADMIN_TAKES_GIVE_UP_OBJECTS = 1 << 28,
 	ADMIN_TAKES_MOVE_DATA = 1 << 19,
 	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,
 	ADMIN_TAKES_PRICE = 128,

@@ -40,6 +40,7 @@ const char node_usage[] =
 
 const struct option node_options[] = {
 	OPTION_SWITCH(admin, force, "force", 0, "remove: delete what the refusal has named; disk replace: erase what is on DISK"),
+	OPTION_SWITCH(admin, give_up_objects, "give-up-objects", 0, "remove: lose the objects that only this node has, but force nothing else"),
 	OPTION_SWITCH(admin, dry_run, "dry-run", 0, "remove: only print what would be saved and what would be lost"),
 	OPTION_SWITCH(admin, all, "all", 0, "upgrade: one node after the other, the leader last"),
 	OPTION_SWITCH(admin, move_data, "move-data", 0, "drain: move volumes and containers with their files, and wait"),
@@ -291,7 +292,7 @@ int tool_node(int argc, char **argv)
 		{ "poweroff", 1, node_poweroff, 0 },
 		{ "upgrade",  1, node_upgrade,  ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALL },
 		{ "disk",     2, node_disk,     ADMIN_OPTIONAL_WORD | ADMIN_TAKES_FORCE },
-		{ "remove",   1, node_remove,   ADMIN_TAKES_FORCE | ADMIN_TAKES_DRY_RUN },
+		{ "remove",   1, node_remove,   ADMIN_TAKES_FORCE | ADMIN_TAKES_GIVE_UP_OBJECTS | ADMIN_TAKES_DRY_RUN },
 		{ 0 }
 	};
 

@@ -82,9 +82,14 @@ static void print_deleted(struct arena *a, const struct volume_fate *f)
 
 /* --- the plan --- */
 
+static const char *override_of(const struct admin *c)
+{
+	return c->force ? "force=1" : c->give_up_objects ? "give_up_objects=1" : "force=0";
+}
+
 static int plan_get(struct admin *c, const char *node, struct node_removed *plan, struct err *e)
 {
-	const char *rest = c->force ? "/removal?force=1" : "/removal";
+	const char *rest = arena_printf(&c->arena, "/removal?%s", override_of(c)).p;
 
 	*plan = (struct node_removed){ 0 };
 	return volume_request(c, "GET", admin_path(c, "/triton/v1/nodes/", node, rest),
@@ -226,7 +231,7 @@ static void voters_remind(struct admin *c)
 
 int node_remove(struct admin *c, char **word, struct err *e)
 {
-	const char *query = c->force ? "?progress=1&force=1" : "?progress=1";
+	const char *query = arena_printf(&c->arena, "?progress=1&%s", override_of(c)).p;
 	struct node_removed out;
 
 	operator_choose(c);

@@ -225,7 +225,9 @@ COMMAND(cmd_node_remove)
 	if ((all.n || v.found.n) && !str_is(n.state, "lost") && !q->force)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it with --move-data first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, v.found.n);
-	if (!q->force && (blobs_check_removal(c, &n, e) || node_check_last_copies(c, &n, e)))
+	if (!q->force && !strs_has(&q->given_up, STR(GIVEN_UP_OBJECTS)) && blobs_check_removal(c, &n, e))
+		return -1;
+	if (!q->force && node_check_last_copies(c, &n, e))
 		return -1;
 	if (node_check_given_up(c, &n, q, e))
 		return -1;

@@ -73,6 +73,11 @@ struct login {
 	struct setup setup; /* has the key once it is open */
 };
 
+struct lost_objects {
+	LIST_OF(struct storage_problem) all;
+	bool are_expendable; /* there are some, and none of them takes --force */
+};
+
 /* A node that is to be removed, or that an earlier run has removed. */
 struct leaver {
 	struct str id, name;
@@ -108,7 +113,8 @@ struct install {
 	struct datacenter dc;
 	struct login operator_, ordinary;
 	struct leavers leavers;
-	struct backup_summary backup; /* of --restore, while the hosts are empty */
+	struct lost_objects lost_objects; /* as the plan has announced them */
+	struct backup_summary backup;     /* of --restore, while the hosts are empty */
 	struct backup_schedule schedule;
 	struct data_disk_wish data_disk;
 	struct unused_disks unused_disks;
@@ -241,20 +247,25 @@ bool leaver_is_dead(const struct leaver *l);
 int removals_foresee(struct install *i, struct err *e);
 int plan_dead_nodes(struct install *i, struct err *e);
 int plan_living_nodes(struct install *i, struct err *e);
-int leaver_remove(struct install *i, const struct leaver *l, bool force, struct err *e);
+int leaver_remove(struct install *i, const struct leaver *l, const char *override, struct err *e);
 int restore_check(struct install *i, struct err *e);
 void plan_restored_data(struct install *i);
 
 /* --- lost_objects.c --- */
 
-struct lost_objects {
-	LIST_OF(struct storage_problem) all;
-	bool are_expendable; /* there are some, and none of them takes --force */
-};
 int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e);
-/* Is that removal refused only for expendable objects? */
-bool lost_objects_excuse(const struct lost_objects *lost, const struct node_removed *forecast);
-void plan_lost_objects(struct install *i, const struct lost_objects *lost);
+void plan_lost_objects(struct install *i);
+
+/* --- consent.c: pure --- */
+
+struct losses {
+	const struct node_removed *removal; /* its forecast */
+	const struct lost_objects *objects;
+};
+/* Names something that would fare worse than was announced. Empty if nothing would. */
+struct str losses_excess(struct arena *a, struct losses announced, struct losses now);
+/* The weakest flag of `triton node remove` that carries out what was announced, or NULL. */
+const char *losses_override(struct losses announced, struct losses now, bool may_force);
 
 /* --- safeguards.c --- */
 
@@ -264,6 +275,11 @@ const char *backup_key_path(struct install *i);
 /* As host_call(), with the backups' key and this machine's credentials for S3. */
 int host_call_with_key(struct install *i, struct host *h, const char *const *call,
                        struct str *output, struct err *e);
+
+/* --- ssh_labels.c --- */
+
+/* Labels the nodes with how this run has reached them, for the remedies of the status. */
+void ssh_labels_update(struct install *i);
 
 /* --- end_state.c, summary.c --- */
 

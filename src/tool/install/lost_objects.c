@@ -55,15 +55,6 @@ int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e
 	return 0;
 }
 
-/* The data center judges the volumes first, so this refusal hides none about them. */
-bool lost_objects_excuse(const struct lost_objects *lost, const struct node_removed *forecast)
-{
-	for (size_t k = 0; k < forecast->deleted.n; k++)
-		if (forecast->deleted.v[k].error.n)
-			return false;
-	return lost->are_expendable && str_contains(forecast->refusal, " has the only copy of ");
-}
-
 static int prune(struct install *i, const struct step *step, struct err *e)
 {
 	const struct storage_health *health = &i->dc.status.storage;
@@ -81,8 +72,9 @@ static int prune(struct install *i, const struct step *step, struct err *e)
 	return 0;
 }
 
-void plan_lost_objects(struct install *i, const struct lost_objects *lost)
+void plan_lost_objects(struct install *i)
 {
+	const struct lost_objects *lost = &i->lost_objects;
 	const struct storage_health *health = &i->dc.status.storage;
 
 	if ((health->unavailable || health->lost) && (i->flags.force || lost->are_expendable))

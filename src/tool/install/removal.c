@@ -8,33 +8,28 @@
 
 #include <errno.h>
 
-static int remove_call(struct install *i, const struct leaver *l, bool dry_run, bool force,
+/* `flag` may be NULL. */
+static int remove_call(struct install *i, const struct leaver *l, const char *flag,
                        struct node_removed *out, struct err *e)
 {
-	const char *words[8] = { "triton", "node", "remove", arena_cstr(i->a, l->id), "--json" };
-	size_t n = 5;
 	struct str text;
 
-	if (dry_run)
-		words[n++] = "--dry-run";
-	if (force)
-		words[n] = "--force";
 	*out = (struct node_removed){ 0 };
-	return host_call(i, i->manager, words, &text, e)
+	return manager_call(i, &text, e, "node", "remove", arena_cstr(i->a, l->id), "--json", flag)
 	               ?: json_decode(i->a, text, node_removed_fields, out, e);
 }
 
 static int forecast(struct install *i, const struct leaver *l, struct node_removed *out,
                     struct err *e)
 {
-	return remove_call(i, l, true, false, out, e);
+	return remove_call(i, l, "--dry-run", out, e);
 }
 
-int leaver_remove(struct install *i, const struct leaver *l, bool force, struct err *e)
+int leaver_remove(struct install *i, const struct leaver *l, const char *override, struct err *e)
 {
 	struct node_removed done;
 
-	if (leaver_note(i, l, e) || remove_call(i, l, false, force, &done, e))
+	if (leaver_note(i, l, e) || remove_call(i, l, override, &done, e))
 		return -1;
 	for (const struct volume_fate *f = done.saved.v; f < done.saved.v + done.saved.n; f++)
 		if (f->error.n)
@@ -51,51 +46,41 @@ int leaver_remove(struct install *i, const struct leaver *l, bool force, struct 
 
 /* --- keeping to what was announced --- */
 
-static const struct volume_fate *fate_find(const struct volume_fates *all,
-                                           const struct volume_fate *of)
+/* --force would also give up a copy that this node has of a lost node's volume. */
+static int check_none_is_lost(struct install *i, const struct leaver *l, struct err *e)
 {
-	for (const struct volume_fate *f = all->v; f < all->v + all->n; f++)
-		if (str_eq(f->account, of->account) && str_eq(f->name, of->name))
-			return f;
-	return NULL;
+	const struct node_status *lost = FIND_BY(&i->dc.status.nodes, state, STR("lost"));
+
+	if (!lost)
+		return 0;
+	return err_set(e, EBUSY,
+	               "node %.*s stays, since it may have copies that the lost node %.*s needs; "
+	               "bring that one back, or add it to --remove",
+	               STR_ARG(l->name), STR_ARG(lost->name));
 }
 
-/* NULL if no volume fares worse now. */
-static const struct volume_fate *unannounced_loss(const struct node_removed *announced,
-                                                  const struct node_removed *now)
-{
-	for (const struct volume_fate *f = now->deleted.v; f < now->deleted.v + now->deleted.n; f++)
-		if (!fate_find(&announced->deleted, f))
-			return f;
-	for (const struct volume_fate *f = now->saved.v; f < now->saved.v + now->saved.n; f++) {
-		const struct volume_fate *was = fate_find(&announced->saved, f);
-
-		if (f->copy.n && !fate_find(&announced->deleted, f) &&
-		    (!was || !was->copy.n || f->copy_time.ns < was->copy_time.ns))
-			return f;
-	}
-	return NULL;
-}
-
+/* The status must be fresh. */
 static int remove_as_announced(struct install *i, const struct leaver *l, struct err *e)
 {
-	const struct volume_fate *worse;
-	struct lost_objects lost = { 0 };
-	struct node_removed now;
+	struct lost_objects objects = { 0 };
+	struct node_removed removal;
+	const struct losses announced = { &l->announced, &i->lost_objects };
+	const struct losses now = { &removal, &objects };
+	const char *override;
+	struct str excess;
 
-	if (forecast(i, l, &now, e))
+	if (forecast(i, l, &removal, e) ||
+	    (leaver_is_dead(l) && removal.refusal.n && lost_objects_read(i, &objects, e)))
 		return -1;
-	if ((worse = unannounced_loss(&l->announced, &now)))
-		return err_set(
-			e, EBUSY,
-			"node %.*s stays, since volume %.*s/%.*s would lose more than the plan "
-			"has said; the next plan shows how much",
-			STR_ARG(l->name), STR_ARG(worse->account), STR_ARG(worse->name));
-	if (i->flags.force)
-		return leaver_remove(i, l, l->announced.refusal.n || now.deleted.n, e);
-	if (l->announced.refusal.n && lost_objects_read(i, &lost, e))
+	if ((excess = losses_excess(i->a, announced, now)).n)
+		return err_set(e, EBUSY,
+		               "node %.*s stays, since %s would lose more than the plan has said; "
+		               "repeat the command for a new plan",
+		               STR_ARG(l->name), excess.p);
+	override = losses_override(announced, now, i->flags.force);
+	if (override && !leaver_is_dead(l) && check_none_is_lost(i, l, e))
 		return -1;
-	return leaver_remove(i, l, lost_objects_excuse(&lost, &now), e);
+	return leaver_remove(i, l, override, e);
 }
 
 static void removed_volumes_announce(struct install *i, const struct leaver *l, int64_t count)
@@ -210,30 +195,31 @@ static void plan_lost_images(struct install *i)
 	plan_add(i, (struct step){ .run = images_restore }, "restore the images that were lost");
 }
 
+static void refusal_report(struct install *i, const struct node_removed *p)
+{
+	if (!p->refusal.n || (p->only_for_objects && i->lost_objects.are_expendable))
+		return;
+	if (i->flags.force)
+		install_warn(i, NULL, "--force overrides this: %.*s", STR_ARG(p->refusal));
+	else
+		install_fail(i, NULL, "%.*s", STR_ARG(p->refusal));
+}
+
 int plan_dead_nodes(struct install *i, struct err *e)
 {
-	struct lost_objects lost;
-
-	if (lost_objects_read(i, &lost, e))
+	if (lost_objects_read(i, &i->lost_objects, e))
 		return -1;
 	plan_lost_images(i);
 	EACH_LEAVER (l, i) {
 		if (!leaver_is_dead(l))
 			continue;
 		dead_announce(i, l);
-		if (lost_objects_excuse(&lost, &l->announced))
-			install_announce(
-				i, "a plain container that no other node can take is deleted");
-		else if (l->announced.refusal.n && !i->flags.force)
-			install_fail(i, NULL, "%.*s", STR_ARG(l->announced.refusal));
-		else if (l->announced.refusal.n)
-			install_warn(i, NULL, "--force overrides this: %.*s",
-			             STR_ARG(l->announced.refusal));
+		refusal_report(i, &l->announced);
 		plan_add(i, (struct step){ .run = dead_remove, .leaver = l },
 		         "remove the lost node %.*s%s", STR_ARG(l->name),
 		         l->announced.saved.n ? ", and restore its volumes on the others" : "");
 	}
-	plan_lost_objects(i, &lost);
+	plan_lost_objects(i);
 	return 0;
 }
 

@@ -160,7 +160,7 @@ static int await_containers(struct install *i, const struct leaver *l, struct er
 
 static int old_node_remove(struct install *i, const struct step *step, struct err *e)
 {
-	return await_containers(i, step->leaver, e) ?: leaver_remove(i, step->leaver, false, e);
+	return await_containers(i, step->leaver, e) ?: leaver_remove(i, step->leaver, NULL, e);
 }
 
 void plan_restored_data(struct install *i)

@@ -98,6 +98,19 @@ TEST(the_node_with_the_last_copy_of_a_lost_volume_is_not_removed)
 	close_datacenter();
 }
 
+TEST(giving_up_the_objects_overrides_no_other_refusal)
+{
+	struct node_update q = { .id = STR("node3") };
+
+	open_datacenter();
+	leave_files("node3", "aaaaaaaaaaaa", REASON_MOVED);
+	lose_home();
+	strs_add(&f.a, &q.given_up, STR(GIVEN_UP_OBJECTS));
+	CHECK_ERR(fixture_run(&f, CMD_NODE_REMOVE, node_update_fields, &q, NULL, NULL), f.e,
+	          "has the newest copy of volume data");
+	close_datacenter();
+}
+
 static struct volume_copy copy_for(struct copy_query q)
 {
 	struct txn t;

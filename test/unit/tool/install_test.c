@@ -82,3 +82,67 @@ TEST(a_shell_gets_any_word_as_it_is)
 		CHECK_STR(got, word);
 	}
 }
+
+/* --- a removal keeps to its plan --- */
+
+static const struct lost_objects no_objects;
+
+TEST(any_loss_that_was_not_announced_is_named)
+{
+	auto_arena a = ARENA_INIT;
+	struct volume_fate db = { STR("ann"), STR("db"), .copy = STR("snapshot"),
+		                  .copy_time = { 9 } };
+	struct volume_fate older = { db.account, db.name, .copy = STR("backup"),
+		                     .copy_time = { 8 } };
+	struct storage_problem photo = { .path = STR("/ann/stor/photo") };
+	struct str web = STR("ann/web");
+	const struct node_removed restored = { .saved = { &db, 1 } };
+	const struct node_removed from_older = { .saved = { &older, 1 } };
+	const struct node_removed deleted = { .deleted = { &db, 1 } };
+	const struct node_removed without_web = { .deleted_containers = { &web, 1 } };
+	const struct lost_objects lost = { .all = { &photo, 1 } };
+	const struct losses plan = { &restored, &no_objects };
+	const struct {
+		struct losses now;
+		const char *excess;
+	} worse[] = {
+		{ { &from_older, &no_objects }, "volume ann/db" },
+		{ { &deleted, &no_objects }, "volume ann/db" },
+		{ { &without_web, &no_objects }, "container ann/web" },
+		{ { &restored, &lost }, "object /ann/stor/photo" },
+	};
+
+	for (size_t i = 0; i < sizeof worse / sizeof *worse; i++) {
+		CHECK_STR(losses_excess(&a, plan, worse[i].now), worse[i].excess);
+		CHECK_INT(losses_excess(&a, worse[i].now, worse[i].now).n, 0);
+	}
+	CHECK_INT(losses_excess(&a, worse[0].now, plan).n, 0);
+	CHECK_INT(losses_excess(&a, worse[1].now, plan).n, 0);
+}
+
+static const char *override_of(struct node_removed was, struct node_removed is, bool expendable,
+                               bool may_force)
+{
+	struct storage_problem log = { .path = STR("/ann/reports/logs/web/1") };
+	const struct lost_objects lost = { { &log, 1 }, expendable };
+
+	return losses_override((struct losses){ &was, &lost }, (struct losses){ &is, &lost },
+	                       may_force)
+	               ?: "";
+}
+
+TEST(a_removal_overrides_only_the_refusal_that_was_announced)
+{
+	const struct node_removed passes = { 0 };
+	const struct node_removed objects = { .refusal = STR("no"), .only_for_objects = true };
+	const struct node_removed other = { .refusal = STR("it has the only copy of 3 objects") };
+
+	CHECK_STR(override_of(objects, objects, true, false), "--give-up-objects");
+	CHECK_STR(override_of(objects, objects, false, false), "");
+	CHECK_STR(override_of(objects, objects, false, true), "--give-up-objects");
+	CHECK_STR(override_of(other, other, true, false), "");
+	CHECK_STR(override_of(other, other, true, true), "--force");
+	CHECK_STR(override_of(other, passes, true, true), "");
+	CHECK_STR(override_of(passes, other, true, true), "");
+	CHECK_STR(override_of(objects, other, true, true), "");
+}
