@@ -5,6 +5,7 @@
 #include "model/deploy.h"
 #include "model/failover.h"
 #include "model/firewall.h"
+#include "model/node_ssh.h"
 #include "model/pool.h"
 #include "model/route_labels.h"
 #include "model/service_endpoint.h"
@@ -50,6 +51,15 @@ static int port_check(struct arena *a, struct pair label, struct err *e)
 	return err_set(e, EINVAL, "label %.*s takes a port from 1 to 65535", SHOWN(label.key));
 }
 
+static int ssh_check(struct arena *a, struct pair label, struct err *e)
+{
+	(void)a;
+	if (ssh_word_is_plain(label.val))
+		return 0;
+	return err_set(e, EINVAL, "label %.*s takes one word of letters, digits and @.:_-+/~",
+	               SHOWN(label.key));
+}
+
 const struct label label_table[] = {
 	{ LABEL_HTTP_HOST, ROUTED, route_label_check, "host names at the door" },
 	{ LABEL_HTTP_PORT, ROUTED, route_label_check, "the container's port" },
@@ -89,6 +99,8 @@ const struct label label_table[] = {
 
 	{ LABEL_VM, ON_NODE, vm_label_check, "how it runs VMs" },
 	{ LABEL_CNS_ADDRESS, ON_NODE, cns_label_check, "its addresses in DNS" },
+	{ LABEL_SSH, ON_NODE, ssh_check, "the `USER@HOST` that `triton install` got" },
+	{ LABEL_SSH_KEY, ON_NODE, ssh_check, "the key file that it got with `-k`" },
 
 	/* Clients copy these from one object to the next, and images inherit them. */
 	{ .key = "triton.placement.spread", .places = ANYWHERE },

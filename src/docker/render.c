@@ -8,6 +8,7 @@
 #include "api/create.h"
 #include "docker/docker.h"
 #include "model/binds.h"
+#include "model/node_ssh.h"
 #include "model/node_volume.h"
 #include "model/oom.h"
 
@@ -435,7 +436,7 @@ static const struct field node_json_fields[] = {
 	FIELD_END
 };
 
-static struct node_json node_of(const struct node *n)
+static struct node_json node_of(struct arena *a, const struct node *n)
 {
 	struct str ip, port;
 
@@ -444,7 +445,7 @@ static struct node_json node_of(const struct node *n)
 	if (!host_port_cut(n->address, &ip, &port))
 		ip = n->address;
 	return (struct node_json){ .id = n->id, .ip = ip, .addr = n->address,
-		.name = n->name, .cpus = n->cpus, .memory = n->memory, .labels = n->labels, .state = n->state.n ? n->state : STR("up") };
+		.name = n->name, .cpus = n->cpus, .memory = n->memory, .labels = node_shown_labels(a, n), .state = n->state.n ? n->state : STR("up") };
 }
 
 struct inspect_json {
@@ -542,7 +543,7 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 		.name = arena_printf(env->a, "/%.*s", STR_ARG(c->name)), .driver = STR("overlay2"), .platform = STR("linux"),
 		.restart_count = c->restart_count, .exec_ids = env->exec_ids, .host = c->host, .graph = graph_of(env, c),
 		.served = env->served, .mounts = mounts_of(env, c), .config = c->config,
-		.net = { .ports = ports_json(env, c), .networks = networks_of(env, c) }, .node = node_of(env->node),
+		.net = { .ports = ports_json(env, c), .networks = networks_of(env, c) }, .node = node_of(env->a, env->node),
 	};
 
 	j.host.privileged |= c->nesting && c->asked_privileged;

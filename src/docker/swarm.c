@@ -11,6 +11,7 @@
 #include "codec/rec.h"
 #include "model/encryption.h"
 #include "model/node_kind.h"
+#include "model/node_ssh.h"
 #include "model/shutdown.h"
 
 #include <errno.h>
@@ -164,16 +165,17 @@ static const struct field manager_fields[] = {
 	FIELD_END,
 };
 
-static struct node_spec spec_of(const struct node *n)
+static struct node_spec spec_of(struct arena *a, const struct node *n)
 {
-	return (struct node_spec){ n->labels, n->worker ? STR("worker") : STR("manager"),
+	return (struct node_spec){ node_shown_labels(a, n),
+		                   n->worker ? STR("worker") : STR("manager"),
 		                   n->availability.n ? n->availability : STR("active") };
 }
 
 /* A node's record counts no versions; a digest shows a change as well. */
 static int64_t version_of(struct arena *a, const struct node *n)
 {
-	struct node_spec spec = spec_of(n);
+	struct node_spec spec = spec_of(a, n);
 	struct str digest = hash_sha256_hex(a, rec_encode_arena(a, node_spec_fields, &spec));
 	int64_t version = 0;
 
@@ -196,7 +198,7 @@ static int64_t leader_server(struct req *r)
 
 static void render_node(struct req *r, const struct node *n, int64_t leader, struct buf *b)
 {
-	struct node_spec spec = spec_of(n);
+	struct node_spec spec = spec_of(&r->arena, n);
 	struct node_status status = { node_is_lost(n) ? STR("down") : STR("ready"), node_host(n),
 		                      .message = n->shutdown ? node_state_name(n) : STR_NONE };
 	struct node_status manager = { node_is_lost(n) ? STR("unreachable") : STR("reachable"),
@@ -223,13 +225,14 @@ static void render_node(struct req *r, const struct node *n, int64_t leader, str
 	buf_char(b, '}');
 }
 
-static bool has_labels(const struct filters *f, const struct node *n)
+static bool has_labels(struct arena *a, const struct filters *f, const struct node *n)
 {
+	const struct pairs shown = node_shown_labels(a, n);
 	const struct strs *wanted = filters_get(f, "node.label");
 	struct filter as_label = { STR("label"), wanted ? *wanted : (struct strs){ 0 } };
 
-	return filters_match_labels(f, &n->labels) &&
-	       filters_match_labels(&(struct filters){ &as_label, wanted != NULL }, &n->labels);
+	return filters_match_labels(f, &shown) &&
+	       filters_match_labels(&(struct filters){ &as_label, wanted != NULL }, &shown);
 }
 
 int swarm_nodes_get(struct req *r, struct err *e)
@@ -247,8 +250,9 @@ int swarm_nodes_get(struct req *r, struct err *e)
 	for (const struct node *n = all.v; n < all.v + all.n; n++) {
 		if (!filters_match_prefix(&f, "id", n->id) ||
 		    !filters_match_prefix(&f, "name", n->name) ||
-		    !filters_match(&f, "role", spec_of(n).role) ||
-		    !filters_match(&f, "membership", STR("accepted")) || !has_labels(&f, n))
+		    !filters_match(&f, "role", spec_of(&r->arena, n).role) ||
+		    !filters_match(&f, "membership", STR("accepted")) ||
+		    !has_labels(&r->arena, &f, n))
 			continue;
 		render_node(r, n, leader, json_array_next(&b));
 	}
@@ -292,12 +296,13 @@ int swarm_node_update(struct req *r, struct err *e)
 	const struct node *n = node_of(r, e);
 	struct node_spec spec = { 0 };
 	struct node_update update;
+	struct pairs shown;
 	int64_t version;
 
 	if (!n || req_json(r, node_spec_fields, &spec, e) ||
 	    req_query_i64(r, "version", 0, &version, e))
 		return -1;
-	if (spec.role.n && !str_eq(spec.role, spec_of(n).role))
+	if (spec.role.n && !str_eq(spec.role, spec_of(&r->arena, n).role))
 		return err_set(e, ENOTSUP,
 		               "the role of a node is changed with triton node promote or demote");
 	if (version != version_of(&r->arena, n))
@@ -306,9 +311,10 @@ int swarm_node_update(struct req *r, struct err *e)
 	update = (struct node_update){ .id = n->id,
 		                       .availability = spec.availability,
 		                       .labels = spec.labels };
-	for (size_t i = 0; i < n->labels.n; i++)
-		if (!pairs_get(&spec.labels, n->labels.v[i].key))
-			strs_add(&r->arena, &update.labels_rm, n->labels.v[i].key);
+	shown = node_shown_labels(&r->arena, n);
+	for (size_t i = 0; i < shown.n; i++)
+		if (!pairs_get(&spec.labels, shown.v[i].key))
+			strs_add(&r->arena, &update.labels_rm, shown.v[i].key);
 	if (labels_admit(&r->arena, &spec.labels, ON_NODE, &n->labels, e) ||
 	    api_command(r, CMD_NODE_UPDATE, node_update_fields, &update, NULL, NULL, e))
 		return -1;

@@ -121,8 +121,7 @@ static void status_print(struct admin *c, const struct status *s)
 	else if (!s->quorum)
 		printf("NO QUORUM: this node has no contact with a majority of the voters, so it accepts no changes.\n"
 		       "No snapshots are taken either, so do not reboot a node that has volumes which fail over.\n"
-		       "Bring the other nodes back. If they are gone for good, run `triton install --remove NODE,NODE USER@HOST...`\n"
-		       "with the servers that are left, or see `triton help recover`.\n\n");
+		       "Bring the other nodes back. If they are gone for good, a manager's status says below what to type.\n\n");
 	printf("Data center  %.*s, up %.*s\n", STR_ARG(s->datacenter), STR_ARG(table_span(&c->arena, s->uptime_s)));
 	if (s->docker.n)
 		printf("Docker API   tcp://%.*s\n", STR_ARG(s->docker));

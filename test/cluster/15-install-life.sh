@@ -15,6 +15,7 @@ test_a_server_is_retired_and_a_wiped_one_replaced() {
 	is "$(stat -c %a "$LAPTOP/.triton/backup.key")" 600
 	converge --backup $BUCKET --alert https://hooks.slack.com/services/T/B/X
 	is "$(jq -c .done <<<"$result")" '[]'
+	has "$(triton_install --yes --backup $BUCKET $N1)" "Keep a copy of the backup key"
 	refused 'there is no node "n9"' triton_install --yes --remove n9 $N1
 	refused "name a manager that stays" triton_install --yes --remove n1 $N1
 
@@ -52,6 +53,7 @@ test_the_majority_is_lost() {
 	server 2 sh -c 'iptables -A INPUT -s 10.77.0.3 -j DROP'
 	until_is 20 false eval 'server 3 triton status --json | jq .quorum'
 	refused "Service task of account deploy: 0 of 1 tasks run" server 3 triton status
+	has "$out" '`triton install --remove n1,n2 root@198.51.100.3`'
 	refused "node n2 still answers" triton_install --yes --remove n1,n2 $N3
 	servers_lose 2
 	refused "only copy of" triton_install --yes --remove n1,n2 $N3
@@ -59,6 +61,8 @@ test_the_majority_is_lost() {
 		'`triton storage check --as admin`'
 	converge --force
 	end_state_holds
+	backup_now
+	t storage check
 }
 
 late_image_make() { deploy export plain | deploy import - late; }
@@ -151,12 +155,16 @@ test_the_laptop_follows_the_nodes() {
 	[[ $(context_host) = tcp://198.51.100.[23]:2376 ]]
 	deploy ps
 	has "$(t status)" 'run `triton node promote n4 --as admin`'
-	has "$(triton_install --yes $N2 $N3 root@198.51.100.4)" "make this worker a manager"
+	has "$(triton_install --yes -k .ssh/id_ed25519 $N2 $N3 root@198.51.100.4)" "make this worker a manager"
 	is "$(t status --json | jq .state.voters)" 3
 
 	server_off "$(context_host | sed 's/.*\.\(.\):.*/\1/')"
 	until_ok 20 t account list
 	until_ok 20 deploy ps
+	is "$(deploy node inspect n4 -f '{{len .Spec.Labels}}')" 0
+	until_ok 40 advised_removal
+	[[ $(advised_removal) = "triton install -k ~/.ssh/id_ed25519 --remove n"[23]" "*"root@198.51.100.4" ]]
+	has "$(advice_paste)" "has 2 nodes"
 
 	server 4 triton key remove deploy "$(server 4 triton key list deploy --json | jq -r '.[0].name')"
 	has "$(triton_install --yes root@198.51.100.4)" "Profile deploy: its key is no longer on the account"

@@ -23,7 +23,7 @@ test_backups_go_on_without_the_leader() {
 	schedule_begin
 	has "$(schedule)" "takes no backups"
 	docker_at 1 run --rm -v data:/v -e constraint:node==n$(($(leader) % 3 + 1)) bb:1 sh -c 'echo rows >/v/table'
-	has "$(schedule dest --key key --every 5s --keep 1)" "every 5s, keeping the last 1"
+	has "$(schedule dest --key key --every 5s --keep 1 2>&1)" "every 5s, keeping the last 1" "Keep a copy of the key"
 	is "$(shown '.nodes | split(",") | sort | join(" ")') $(shown .dest)" "n1 n2 n3 $PWD/dest"
 	echo other >other
 	refused "the key does not open the backups in $PWD/dest" schedule dest --key other

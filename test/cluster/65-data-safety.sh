@@ -59,9 +59,9 @@ paste() { # COMMAND
 	on 1 env HOME="$C/laptop" DOCKER_CERT_PATH="$C/laptop/.triton/docker/ann" \
 		DOCKER_HOST=tcp://10.77.0.1:2376 bash -c 'triton() { "$0" "$@"; }; eval "$1"' "$TRITON" "$1"
 }
-alerted_command() {
-	jq -er '.body.problems[] | select(.type == "node" and .severity == "critical").text | split("`")[1]' \
-		"$C/hooks/requests"
+alerted_command() { # [RECEIVER]
+	jq -er --arg to "${1:-hook}" 'select(.to == $to).body.problems[] |
+		select(.type == "node" and .severity == "critical").text | split("`")[1]' "$C/hooks/requests"
 }
 
 # limit test_a_site_returns_with_the_command_of_the_alert 300
@@ -76,6 +76,7 @@ test_a_site_returns_with_the_command_of_the_alert() {
 	receiver=$!
 	blog_image_import
 	operator alert add http://10.77.0.9:8099/hook --after 5s
+	paste "triton alert add http://10.77.0.9:8099/admin --after 5s --as admin"
 	has "$(operator datacenter show)" "default-snapshot 5m"
 
 	for node in n1 n2; do operator node drain $node; done
@@ -93,6 +94,8 @@ test_a_site_returns_with_the_command_of_the_alert() {
 	power_off 3
 	until_ok 60 alerted_command
 	refused 'is on node n3, which is lost; `triton status`' compose up -d
+	until_ok 60 alerted_command admin
+	is "$(alerted_command admin | head -n 1)" "triton node remove n3 --as admin"
 	said=$(paste "$(alerted_command | head -n 1)")
 	says "ann/blog_db is now on node n[12], with the files of blog_db@default-.* old" echo "$said"
 	is "$(grep -c deleted <<<"$said")" 0
@@ -234,6 +237,19 @@ test_a_backup_names_what_is_lost_for_good() {
 	docker_at 1 rmi lonely
 	is "$(operator backup --data "$C/1/dest" --key "$C/key" --json | jq .lost_images)" null
 	is "$(operator status | grep -c lacks)" 0
+}
+
+test_a_failed_failover_leaves_no_remark_once_its_node_is_back() {
+	safety_begin 3
+	volume_on n3 broken -o snapshot=1h -o failover=snapshot
+	ann run -d --restart always -v broken:/d bb:1 sh -c 'echo to-be-damaged >/d/file; sleep 1000'
+	until_is 30 to-be-damaged file_of broken
+	laptop volume snapshot broken
+	power_off 3
+	grep -rl to-be-damaged "$C"/[12]/data/{objects,fs} | xargs sed -i s/to-be-damaged/was-destroyed/
+	until_ok 90 says "failover failed" listed broken .last_restore
+	power_on 3
+	until_is 60 "ready n3 " listed broken '"\(.state) \(.node) \(.last_restore // "")"'
 }
 
 writer() { # NAME FLAG...: on n3, with a volume that fails over

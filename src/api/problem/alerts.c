@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
+#include "model/remedy.h"
 #include "store/view_records.h"
 
 #include <sys/param.h>
@@ -152,6 +153,15 @@ static void delivery_drop(struct delivery *d)
 
 /* --- watching --- */
 
+/* An operator's laptop usually has an ordinary account too, which is its default. The built-in
+ * account belongs to root on a node, who needs no such flag. */
+static struct problem problem_for_reader(struct req *r, struct problem p)
+{
+	if (who(r)->operator_ && !str_is(who(r)->login, OPERATOR_ACCOUNT))
+		p.text = remedy_add_flag(&r->arena, p.text, "triton ", "--as", who(r)->login);
+	return p;
+}
+
 /* Makes a delivery if a message is due. */
 static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
                 const struct alert_report *report, struct strs silenced, struct err *e)
@@ -168,7 +178,7 @@ static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
 	for (const struct problem *p = all.v; p < all.v + all.n; p++)
 		if (!str_is(p->kind, "receiver") || !str_eq(p->name, to->name) ||
 		    !str_eq(p->account, to->account)) /* it is not told of its own failure */
-			ARENA_APPEND(&r->arena, &in.found, *p);
+			ARENA_APPEND(&r->arena, &in.found, problem_for_reader(r, *p));
 	in.now_ms = clock_mono_ms();
 	if (!alert_plan(&r->arena, &in, &w->since, &m))
 		return 0;

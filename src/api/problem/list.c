@@ -27,7 +27,7 @@ static const struct problem_type {
 	} records;
 	bool for_accounts; /* implied by `check_record`; other types are for operators only */
 } types[] = {
-	{ PROBLEM_NODE_DOWN, .check_node = check_node_down },
+	{ PROBLEM_NODE_DOWN, .find = find_down_nodes },
 	{ "disk", .check_node = check_node_disk },
 	{ "raid", .check_node = check_node_raid },
 	{ "filesystem", .check_node = check_node_filesystem },

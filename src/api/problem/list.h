@@ -63,9 +63,9 @@ problem_finder find_restart_problems, find_failover_problems;
 /* api/service/log_collect.c */
 record_check check_kept_logs;
 /* nodes.c */
-node_check check_node_down, check_node_disk, check_node_raid, check_node_filesystem,
-	check_node_host, check_node_clock;
-problem_finder find_encryption_problems, find_exposed_links, find_missing_voters;
+node_check check_node_disk, check_node_raid, check_node_filesystem, check_node_host,
+	check_node_clock;
+problem_finder find_down_nodes, find_encryption_problems, find_exposed_links, find_missing_voters;
 /* connectivity.c */
 problem_finder find_unreachable_nodes;
 /* data.c */

@@ -4,6 +4,7 @@
 #include "model/check.h"
 #include "model/node_address.h"
 #include "model/node_kind.h"
+#include "model/node_ssh.h"
 #include "model/system.h"
 #include "model/tidy.h"
 
@@ -12,36 +13,101 @@
 #define DISK_WARNING_PERCENT  15 /* free */
 #define DISK_CRITICAL_PERCENT 5
 
-void check_node_down(struct arena *a, const struct node_status *n, struct problem *p)
+/* Without a quorum no node is declared lost, and the silent managers can only go together. */
+static struct str silent_managers(const struct problem_search *s)
 {
+	const struct node_statuses *all = &s->dc->nodes;
+	struct strs names = { 0 };
+
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++)
+		if (n->server && !str_is(n->state, "up") && !str_is(n->role, "worker"))
+			strs_add(s->a, &names, n->name);
+	return strs_join(s->a, &names, ',');
+}
+
+static int survivors_read(const struct problem_search *s, struct nodes *out, struct err *e)
+{
+	const struct node_statuses *all = &s->dc->nodes;
+
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++) {
+		struct node record = { 0 };
+
+		if (!str_is(n->state, "up"))
+			continue;
+		if (view_get(s->t, s->a, key_make(s->a, KEY_NODE, n->id), node_fields, &record, e) <
+		    0)
+			return -1;
+		ARENA_APPEND(s->a, out, record);
+	}
+	return 0;
+}
+
+/* `triton install` does more, such as making a third manager, but needs SSH. */
+static const char *removal_command(struct arena *a, struct str name, const struct nodes *survivors)
+{
+	struct str install = install_remove_command(a, name, survivors);
+
+	return install.n ? install.p : arena_printf(a, "triton node remove %.*s", STR_ARG(name)).p;
+}
+
+static struct str recovery_remedy(const struct problem_search *s, const struct nodes *survivors)
+{
+	struct str names = silent_managers(s);
+	struct str install = install_remove_command(s->a, names, survivors);
+
+	return arena_printf(
+		s->a, "there is no quorum; bring it back, or %s `%s` if %s gone for good",
+		install.n ? "run" : "see", install.n ? install.p : "triton help recover",
+		str_find(names, ',') < 0 ? "it is" : "all silent managers are");
+}
+
+static void node_down_report(struct problem_search *s, const struct node_status *n,
+                             const struct nodes *survivors)
+{
+	struct problem p = { .kind = STR("node"), .name = n->name };
 	struct str why = n->problem;
 
-	if (str_is(n->state, "up"))
-		return;
 	if (str_starts(why, n->id)) /* "ID: connect to ..." */
 		why = str_drop(why, n->id.n + 2);
+	why = why.n ? arena_printf(s->a, "%.*s; ", STR_ARG(why)) : STR("");
 	if (n->planned.n) {
-		p->wait = WAIT_LONG;
-		p->text = arena_printf(a, "it is %.*s; start it, or run `triton node remove %.*s`",
-		                       STR_ARG(n->planned), STR_ARG(n->name));
-	} else if (str_is(n->state, "lost") && !n->server) {
-		p->text =
-			arena_printf(a,
-		                     "it is known only from the backup; when all data is restored, "
-		                     "run `triton node remove --force %.*s`",
-		                     STR_ARG(n->name));
+		p.wait = WAIT_LONG;
+		problem_reportf(s, p, "it is %.*s; start it, or run `%s`", STR_ARG(n->planned),
+		                removal_command(s->a, n->name, survivors));
+	} else if (!n->server && str_is(n->state, "lost")) {
+		problem_reportf(s, p,
+		                "it is known only from the backup; when all data is restored, "
+		                "run `triton node remove --force %.*s`",
+		                STR_ARG(n->name));
+	} else if (s->stale && !str_is(n->role, "worker")) {
+		p.level = PROBLEM_CRITICAL;
+		problem_reportf(s, p, "%s%s", why.p, recovery_remedy(s, survivors).p);
 	} else if (str_is(n->state, "lost")) {
-		p->level = PROBLEM_CRITICAL;
-		p->text = arena_printf(
-			a,
-			"%.*s%sit is lost; bring it back, or run `triton node remove "
-			"%.*s` if it is gone for good, which restores its volumes on other nodes "
-			"without the writes since their newest copies",
-			STR_ARG(why), why.n ? "; " : "", STR_ARG(n->name));
+		p.level = PROBLEM_CRITICAL;
+		problem_reportf(
+			s, p,
+			"%sit is lost; bring it back, or run `%s` if it is gone for good, "
+			"which restores its volumes on other nodes without the writes since "
+			"their newest copies",
+			why.p, removal_command(s->a, n->name, survivors));
 	} else {
-		p->text = arena_printf(a, "%.*s; check its network, and `triton log` on that node",
-		                       STR_ARG(why));
+		problem_reportf(s, p, "%scheck its network, and `triton log` on that node", why.p);
 	}
+}
+
+int find_down_nodes(struct problem_search *s, struct err *e)
+{
+	const struct node_statuses *all = &s->dc->nodes;
+	struct nodes survivors = { 0 };
+
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++) {
+		if (str_is(n->state, "up"))
+			continue;
+		if (!survivors.n && survivors_read(s, &survivors, e))
+			return -1;
+		node_down_report(s, n, &survivors);
+	}
+	return 0;
 }
 
 void check_node_disk(struct arena *a, const struct node_status *n, struct problem *p)

@@ -226,7 +226,10 @@ static int install(struct install *i, const char **outcome, struct err *e)
 		if (plan_run(i, e))
 			return -1;
 	} while (i->plan_is_partial);
-	if ((i->plan.n && survey_again(i, e)) || end_state_check(i, &unmet, e))
+	if (i->plan.n && survey_again(i, e))
+		return -1;
+	ssh_labels_update(i);
+	if (end_state_check(i, &unmet, e))
 		return -1;
 	summary_print(i, unmet);
 	if (!i->lacks_images || !workloads_have_problems(i))

@@ -105,6 +105,11 @@ converge() { # ARGUMENT...
 
 problems() { t status --json | jq -r '.problems[]? | select(.severity != "notice") | "\(.type): \(.text)"'; }
 
+advised_removal() { # the command, as the laptop's status prints it
+	{ t status || :; } | sed -n 's/^critical *Node .*run `\([^`]*\)`.*/\1/p' | sort -u | grep .
+}
+advice_paste() { laptop env PATH="${RELEASE:-$C/release}:$PATH" setsid -w sh -c "$(advised_removal) --yes"; }
+
 end_state_holds() {
 	local status name
 	until_is 30 '' problems
@@ -197,6 +202,7 @@ event_lose_majority() {
 	servers_lose $(managers | grep -vx "$drawn")
 	servers_draw 0 1 2
 	converge --force
+	backup_now # the objects that were given up must not keep it from being complete
 }
 
 event_lose_all() {
@@ -233,4 +239,5 @@ life() { # SEED EVENTS
 		"event_$drawn"
 		end_state_holds
 	done
+	backup_now
 }

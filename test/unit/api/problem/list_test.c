@@ -18,3 +18,16 @@ TEST(one_account_leaves_room_for_the_problems_of_others)
 	CHECK(str_is(all.found.v[all.found.n - 1].account, "quiet"));
 	CHECK(own.found.n == PROBLEMS_MAX && own.left_out == PROBLEMS_MAX);
 }
+
+TEST(an_operators_remedy_for_a_volume_names_its_account)
+{
+	auto_arena a = ARENA_INIT;
+	struct problem_search all = { .a = &a, .lasting = &a }, own = all;
+	struct problem p = { .account = STR("ann"), .text = STR("run `triton volume undelete 1`") };
+
+	own.account = p.account;
+	problem_report(&all, p);
+	problem_report(&own, p);
+	CHECK_STR(all.found.v[0].text, "run `triton volume undelete 1 --account ann`");
+	CHECK_STR(own.found.v[0].text, "run `triton volume undelete 1`");
+}

@@ -4,22 +4,34 @@
 #include "api/service/services.h"
 #include "unit/test.h"
 
-const char *reader_problems(struct view *view, struct arena *a, struct str login)
+static const char *lines_of(struct view *view, struct arena *a, struct principal *reader,
+                            const struct status *dc)
 {
 	struct api api = { .view = view };
 	struct listener listener = { .ctx = &api };
-	struct principal owner = { .login = login };
-	struct req r = { .listener = &listener, .principal = &owner };
+	struct req r = { .listener = &listener, .principal = reader };
 	struct str lines = STR("");
 	struct problems all;
 	struct err e;
 
-	REQUIRE_OK(problems_read_own(&r, &all, &e), e);
+	REQUIRE_OK(problems_read(&r, dc, &all, &e), e);
 	for (const struct problem *p = all.v; p < all.v + all.n; p++)
 		lines = arena_printf(a, "%s%.*s %.*s: %.*s\n", lines.p, STR_ARG(p->type),
 		                     STR_ARG(p->name), STR_ARG(p->text));
 	arena_release(&r.arena);
 	return lines.p;
+}
+
+const char *reader_problems(struct view *view, struct arena *a, struct str login)
+{
+	return lines_of(view, a, &(struct principal){ .login = login }, NULL);
+}
+
+const char *reader_all_problems(struct view *view, struct arena *a, const struct status *dc)
+{
+	struct principal admin = { .login = STR("admin"), .operator_ = true, .stale = !dc->quorum };
+
+	return lines_of(view, a, &admin, dc);
 }
 
 struct tasks reader_tasks(struct view *view, struct arena *a, struct service s)

@@ -3,12 +3,16 @@
 #ifndef UNIT_API_PROBLEM_READER_H
 #define UNIT_API_PROBLEM_READER_H
 
+#include "model/admin.h"
 #include "model/service.h"
 #include "model/service_progress.h"
 #include "store/view.h"
 
 /* One line for each problem: "type name: text". */
 const char *reader_problems(struct view *view, struct arena *a, struct str login);
+/* The same for an operator. `dc` takes the place of the survey. */
+const char *reader_all_problems(struct view *view, struct arena *a, const struct status *dc);
+
 struct tasks reader_tasks(struct view *view, struct arena *a, struct service s);
 struct service_progress reader_progress(struct view *view, struct arena *a, struct service s);
 
