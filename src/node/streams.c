@@ -2,6 +2,7 @@
  * can (node/ask.c), and only then the client is answered. */
 #include "node/node.h"
 
+#include "base/clock.h"
 #include "codec/rec.h"
 #include "image/change.h"
 #include "node/forward.h"
@@ -11,6 +12,7 @@
 #include "node/report.h"
 #include "node/spec.h"
 #include "node/start.h"
+#include "node/volume/transfer.h"
 #include "os/caps.h"
 #include "os/fd.h"
 #include "runtime/logs.h"
@@ -236,12 +238,18 @@ int op_health(struct ipc_req *r, void *in, struct err *e)
 
 /* --- exec --------------------------------------------------------------------------------------------- */
 
+#define THAW_AGAIN_MS 20
+#define THAW_WAIT_MS  25000                           /* less than the api role waits, so that nothing starts once its client has failed */
+
 struct exec_asked {
 	struct arena      arena;                      /* of what the call points to */
 	struct exec_call  call;
 	struct ipc_token *token;
 	int               mine, theirs;               /* of its stream; -1: detached */
 	bool              helped;                     /* it was given a stand-in for its agent */
+	struct node_role *n;
+	struct loop_timer again;                      /* while a snapshot has frozen its container */
+	int64_t           until_ms;                   /* monotonic: the end of that wait */
 };
 
 static void exec_done(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e);
@@ -357,6 +365,30 @@ static int exec_check_unstarted(struct ipc_req *r, const struct exec_call *q, st
 	return x.started ? err_set(e, EEXIST, "Error: Exec command %.*s has already run", STR_ARG(q->id)) : 0;
 }
 
+/* The owner knows nothing of a snapshot's freeze, so it must only delay an exec. */
+static void exec_send_when_thawed(struct loop_timer *t)
+{
+	struct exec_asked *k = list_entry(t, struct exec_asked, again);
+	struct local *l = map_get(&k->n->locals, k->call.container);
+	struct err why;
+
+	if (!l || l->phase != RUNNING) {
+		not_running(k->call.container, &why);
+	} else if (!cgroup_is_frozen(&k->n->rt.cgroups, l->id.p)) { /* else so is what makes execs, and its shim would wait for that */
+		exec_send(l, k);
+		return;
+	} else if (l->rec.want_paused || !freeze_covers(l)) {
+		err_set(&why, EBUSY, "Container %.*s is paused, unpause the container before exec", STR_ARG(l->id));
+	} else if (clock_mono_ms() < k->until_ms) {
+		loop_after(&k->n->loop, t, THAW_AGAIN_MS);
+		return;
+	} else {
+		err_set(&why, EAGAIN, "container %.*s is frozen for a snapshot of its files; try again", STR_ARG(l->id));
+	}
+	ipc_token_fail(k->token, &why);
+	exec_free(k);
+}
+
 int op_exec_start(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct exec_call *q = in;
@@ -366,8 +398,6 @@ int op_exec_start(struct ipc_req *r, void *in, struct err *e)
 
 	if (!l || exec_check_unstarted(r, q, e))
 		return -1;
-	if (cgroup_is_frozen(&l->n->rt.cgroups, arena_cstr(r->arena, l->id))) /* so is what makes execs, and its shim would wait for that */
-		return err_set(e, EBUSY, "Container %.*s is paused, unpause the container before exec", STR_ARG(l->id));
 	if (!q->config.detach && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds))
 		return err_sys(e, "socketpair");
 	k = calloc(1, sizeof(*k));
@@ -377,7 +407,10 @@ int op_exec_start(struct ipc_req *r, void *in, struct err *e)
 	k->mine = fds[0];
 	k->theirs = fds[1];
 	rec_copy(&k->arena, exec_call_fields, &k->call, q);
-	exec_send(l, k);
+	k->n = l->n;
+	k->again.fire = exec_send_when_thawed;
+	k->until_ms = clock_mono_ms() + THAW_WAIT_MS;
+	exec_send_when_thawed(&k->again);
 	return 0;
 }
 

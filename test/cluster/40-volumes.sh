@@ -242,6 +242,22 @@ frozen() { # CONTAINER_ID
 	grep -qsxE 'FROZEN|1' /sys/fs/cgroup{,/freezer}/triton-cl$$-2/"$1"/{freezer.state,cgroup.freeze}
 }
 
+test_an_exec_waits_for_the_freeze_of_a_snapshot() {
+	local id client loops=() loop
+	id=$(d run -d --stop-timeout 0 -v written:/d bb:1 sh -c 'dd if=/dev/urandom of=/d/big bs=1M count=32
+		busybox mkfifo /nap; while :; do echo >>/d/big; read -t 0.01 <>/nap; done')
+	until_ok 20 d exec "$id" busybox test -p /nap
+	(for loop in 1 2 3; do t volume snapshot written; done) &
+	client=$!
+	for loop in 1 2 3; do
+		while alive $client; do d exec "$id" busybox true; done &
+		loops+=($!)
+	done
+	wait $client
+	for loop in "${loops[@]}"; do wait "$loop"; done
+	d rm -f "$id"
+}
+
 test_only_a_pause_outlives_serve() {
 	local id paused copy pids client
 	paused=$(d run -d -e constraint:node==n2 -v busy:/d bb:1 sh -c "$IDLE")
