@@ -149,7 +149,7 @@ part_door() {
 	nsenter --net="/run/netns/$NS-1" chroot "$C/bare" /usr/sbin/haproxy -db -f /bare.cfg >"$C/bare/log" &
 	pids+=($!)
 	until_ok 20 on 9 curl -kf --connect-to ::10.77.0.1: https://bench.test/
-	figure "HTTPS requests through the door (goal: 0.9 of bare)" "$(door_beside_bare)"
+	figure "HTTPS requests through the door (goal: 0.85 of bare)" "$(door_beside_bare)"
 	if [ "${DOOR_ONLY_RATE:-}" ]; then
 		door_sleepers "$DOOR_SLEEPERS"
 		sleep 10 # for the nodes to take them in

@@ -56,3 +56,29 @@ test_a_container_is_no_proxy_although_its_node_is() {
 		until_is 20 "308 403" as_proxy "$door" "${inside[@]}"
 	done
 }
+
+forwarding_headers() { get 1 www.example.test "$@" | grep -E '^HTTP_(X_)?(FORWARDED|REAL)' | sort | xargs; } # PATH FLAG...
+status_of_name() { # NAME: in the handshake and in the request, although it may be no valid name
+	printf 'GET / HTTP/1.0\r\nHost: %s\r\n\r\n' "$1" |
+		on 9 timeout 10 openssl s_client -quiet -connect 10.77.0.1:443 -servername "$1" 2>/dev/null | awk 'NR == 1 { print $2 }'
+}
+
+# The usual request has rules of its own (src/door/haproxy.cfg).
+test_unusual_requests_get_the_headers_and_the_share_of_usual_ones() {
+	local header wanted='HTTP_X_FORWARDED_FOR=10.77.0.9 HTTP_X_FORWARDED_PROTO=https HTTP_X_REAL_IP=10.77.0.9'
+	guards_begin --connections 64
+	site ann www
+	site ann any 'host=*.example.test'
+	until_is 10 www get 1 www.example.test
+	until_is 10 200 status_of_name other.example.test
+	is "$(status_of_name '*.example.test')" 421
+	is "$(forwarding_headers /cgi-bin/env/%41)" "$wanted"
+	for header in 'Accept: */*' 'Host: WWW.example.test:443' {Forwarded,X-Forwarded-{For,Proto},X-REAL-IP,X_Real_IP}': 192.0.2.7'; do
+		is "$(forwarding_headers /cgi-bin/env -H "$header" --http1.1)" "$wanted" "$header"
+		is "$(forwarding_headers /cgi-bin/env -H "$header" --http2)" "$wanted" "$header"
+	done
+	never_answer ann www
+	streams www.example.test /cgi-bin/never/%41 1
+	until_ok 10 has_answered www.example.test $((100 - 64 * 3 / 4)) 503
+	is "$(code www.example.test)" 503 "a usual request beside them"
+}
