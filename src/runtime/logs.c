@@ -129,6 +129,7 @@ struct copy {
 	char *line;                                   /* LOGS_LINE_BYTES; what is read but not ended by a line feed */
 	size_t have;
 	bool goes_on[2];                              /* stdout, stderr: the last that was written is a piece of a longer line */
+	int64_t tail_end;                             /* the size of the newest file when its last lines were counted */
 	bool over;                                    /* a line after `until` was met */
 };
 
@@ -188,15 +189,16 @@ static int line_out(struct copy *c, char *line, size_t n, struct err *e)
 	return buf_ok(&c->pending) ? 0 : err_set(e, E2BIG, "a log line is too long");
 }
 
-/* All whole lines from where `fd` stands. */
-static int file_out(struct copy *c, int fd, struct err *e)
+/* The whole lines in the next `left` bytes from where `fd` stands. */
+static int part_out(struct copy *c, int fd, int64_t left, struct err *e)
 {
 	ssize_t got = 0;
 
-	while (!c->over && (got = read(fd, c->line + c->have, LOGS_LINE_BYTES - c->have)) > 0) {
+	while (!c->over && left > 0 && (got = read(fd, c->line + c->have, (size_t)MIN(left, (int64_t)(LOGS_LINE_BYTES - c->have)))) > 0) {
 		size_t n = c->have + (size_t)got, at = 0;
 		char *lf;
 
+		left -= got;
 		while (!c->over && (lf = memchr(c->line + at, '\n', n - at))) {
 			size_t len = (size_t)(lf - (c->line + at));
 
@@ -212,6 +214,11 @@ static int file_out(struct copy *c, int fd, struct err *e)
 	return got < 0 ? err_sys(e, "read the log") : 0;
 }
 
+static int file_out(struct copy *c, int fd, struct err *e)
+{
+	return part_out(c, fd, INT64_MAX, e);
+}
+
 /* --- which part --------------------------------------------------------------------------------------- */
 
 static const char *file_name(int i, char name[16])
@@ -220,8 +227,8 @@ static const char *file_name(int i, char name[16])
 	return name;
 }
 
-/* Stand where the last *lines lines of the file begin; *lines is how many are still missing. */
-static int seek_tail(int fd, int64_t *lines, struct err *e)
+/* Stand where the last *lines lines of the file begin; *lines is how many are still missing, and *size where they end. */
+static int seek_tail(int fd, int64_t *lines, int64_t *size, struct err *e)
 {
 	char block[64 << 10];
 	struct stat st;
@@ -230,7 +237,7 @@ static int seek_tail(int fd, int64_t *lines, struct err *e)
 
 	if (fstat(fd, &st))
 		return err_sys(e, "look at the log");
-	for (end = st.st_size; end > 0;) {
+	for (*size = end = st.st_size; end > 0;) {
 		size_t n = end < (off_t)sizeof(block) ? (size_t)end : sizeof(block);
 		ssize_t got = pread(fd, block, n, end - (off_t)n);
 
@@ -324,7 +331,7 @@ static int span_out(struct copy *c, int fd, struct err *e)
 /* Descriptors of the files to show, newest first, each standing where to begin. *n are open, also after an error. */
 static int files_open(struct copy *c, int *fds, size_t *n, struct err *e)
 {
-	int64_t lines = c->q->tail;
+	int64_t lines = c->q->tail, size = INT64_MAX;
 	struct err why;
 	char name[16];
 
@@ -340,9 +347,11 @@ static int files_open(struct copy *c, int *fds, size_t *n, struct err *e)
 		}
 		fds[(*n)++] = fd;
 		if (lines == 0)
-			lseek(fd, 0, SEEK_END);
-		else if (lines > 0 && seek_tail(fd, &lines, e))
+			size = lseek(fd, 0, SEEK_END);
+		else if (lines > 0 && seek_tail(fd, &lines, &size, e))
 			return -1;
+		if (*n == 1)
+			c->tail_end = size;
 		if (c->q->from.file && file_id(fd) == c->q->from.file) {
 			lseek(fd, MAX(lseek(fd, 0, SEEK_CUR), c->q->from.offset), SEEK_SET);
 			break;
@@ -472,7 +481,10 @@ int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, 
 	e->code = 0;
 	rc = files_open(&c, fds, &n, e);
 	for (size_t i = n; i-- > 0;) {
-		rc = rc ? rc : q->undecoded ? span_out(&c, fds[i], e) : file_out(&c, fds[i], e);
+		/* Lines that have come since would be more than were asked for. */
+		int64_t left = i > 0 || q->follow ? INT64_MAX : c.tail_end - lseek(fds[i], 0, SEEK_CUR);
+
+		rc = rc ? rc : q->undecoded ? span_out(&c, fds[i], e) : part_out(&c, fds[i], left, e);
 		if (i > 0)
 			close(fds[i]);
 	}

@@ -80,6 +80,23 @@ static int lines_in_order(int out)
 	return n;
 }
 
+/* The full pipe holds the reader up in the middle of the file. */
+TEST(a_tail_has_no_line_that_came_meanwhile)
+{
+	const struct logs_query q = { .stdout_ = true, .tty = true, .tail = 20000 };
+	struct box b = box_make(10 << 20);
+	int p[2];
+
+	write_lines(&b, (int)q.tail);
+	REQUIRE(pipe2(p, O_CLOEXEC) == 0);
+	if (fork() == 0)
+		copy_and_exit(&b, &q, -1, p[1]);
+	close(p[1]);
+	REQUIRE(fd_readable(p[0], 10000));
+	write_lines(&b, 1);
+	CHECK_INT(lines_in_order(p[0]), q.tail);
+}
+
 TEST(a_slow_reader_misses_no_file)
 {
 	struct box b = box_make(200000);
