@@ -66,7 +66,7 @@ status_of_name() { # NAME: in the handshake and in the request, although it may 
 # The usual request has rules of its own (src/door/haproxy.cfg).
 test_unusual_requests_get_the_headers_and_the_share_of_usual_ones() {
 	local header wanted='HTTP_X_FORWARDED_FOR=10.77.0.9 HTTP_X_FORWARDED_PROTO=https HTTP_X_REAL_IP=10.77.0.9'
-	guards_begin --connections 64
+	guards_begin --connections 64 --trusted-proxy none
 	site ann www
 	site ann any 'host=*.example.test'
 	until_is 10 www get 1 www.example.test
