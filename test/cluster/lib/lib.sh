@@ -239,19 +239,19 @@ groups_remove() { find /sys/fs/cgroup -ignore_readdir_race -depth -type d -path 
 # What is there all the same, after a node that did not stop.
 cluster_sweep() {
 	local p
-	for p in $(find /proc/[0-9]*/exe -maxdepth 0 -lname "$C/triton*" 2>/dev/null | cut -d/ -f3); do kill -KILL "$p" 2>/dev/null; done
-	for p in $(grep -ls "/triton-cl$$-" /proc/[0-9]*/cgroup | cut -d/ -f3); do kill -KILL "$p" 2>/dev/null; done
+	for p in $(find /proc/[0-9]*/exe -maxdepth 0 -lname "$C/triton*" 2>/dev/null | cut -d/ -f3); do kill -KILL "$p" 2>/dev/null || :; done
+	for p in $(grep -ls "/triton-cl$$-" /proc/[0-9]*/cgroup | cut -d/ -f3); do kill -KILL "$p" 2>/dev/null || :; done
 	for p in /sys/fs/cgroup/freezer/triton-cl$$-*/*/freezer.state; do [ ! -e "$p" ] || echo THAWED >"$p"; done # or they cannot die
 	sleep 0.2
 	grep -e "$C/" -e "$RUN/" /proc/self/mountinfo | cut -d' ' -f5 | tac | xargs -r -n1 umount -l
-	until_ok "${SWEEP_SECONDS:-0}" groups_remove >/dev/null
+	until_ok "${SWEEP_SECONDS:-0}" groups_remove >/dev/null || [ -z "${SWEEP_SECONDS:-}" ]
 }
 
 cluster_destroy() {
 	local i pid
 	for i in "$RUN"/*/; do
 		i=$(basename "$i")
-		for pid in $(awk '{ print $2 }' "$RUN/$i/roles" 2>/dev/null); do [ "$pid" != 0 ] && kill -CONT "$pid" 2>/dev/null; done
+		for pid in $(awk '{ print $2 }' "$RUN/$i/roles" 2>/dev/null); do [ "$pid" != 0 ] && kill -CONT "$pid" 2>/dev/null || :; done
 		pid=$(serve_pid "$i")
 		alive "$pid" && kill -USR1 "$pid"     # stops its containers, too
 	done
