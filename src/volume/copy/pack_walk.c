@@ -166,14 +166,15 @@ static void await_rest(struct packer *p, int fd, struct stat *st)
 }
 
 /* A large file without a stamp must be dealt with during the freeze anyway. If it cannot be cloned,
- * one reading now leaves less to put aside then. XFS passes quickly over the extents that two files
- * share already, so a clone now shortens the one in the freeze. */
+ * one reading now leaves less to put aside then. A first snapshot reads it twice, since much
+ * changes while all of it is stored. XFS passes quickly over the extents that two files share
+ * already, so a clone now shortens the one in the freeze. */
 static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
 {
 	if (st->st_size <= LARGE_BYTES)
 		return false;
 	if (!clone_update(p, fd, st, LARGE_BYTES))
-		return p->passes > 0;
+		return p->passes >= (p->known ? 1 : 2);
 	if (copy_write_back(fd) && p->fs.f_type == XFS_SUPER_MAGIC)
 		clone_update(p, fd, st, st->st_size);
 	return true;

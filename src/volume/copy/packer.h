@@ -37,7 +37,7 @@ struct packer {
 	struct map packs; /* id -> struct pack_use */
 	struct pack_use *open;
 	int64_t pack_bytes;           /* at which the open one is sent */
-	struct manifest_block *known; /* a hash table of the previous manifest's blocks */
+	struct manifest_block *known; /* a hash table of the previous manifest's blocks, or NULL */
 };
 
 int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct err *e);

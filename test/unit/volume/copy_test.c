@@ -302,6 +302,7 @@ struct snapshot {
 
 static struct map packs;             /* id -> struct buf */
 static void (*between_passes)(void); /* may be NULL */
+static int more_live_passes;
 
 static int scratch_file(void)
 {
@@ -378,6 +379,8 @@ static struct snapshot snapshot_after(struct snapshot previous)
 	copy_stream_put(&stream, &(struct copy_frame){ COPY_BLOCKS, .data = previous.packs }, &e);
 	copy_stream_put(&stream, &(struct copy_frame){ COPY_DATA, .data = previous.manifest }, &e);
 	if (order(&stream, PACK_LIVE, &s)) {
+		for (int i = 0; i < more_live_passes; i++)
+			order(&stream, PACK_LIVE, &s);
 		if (between_passes)
 			between_passes();
 		order(&stream, PACK_FROZEN, &s);
@@ -535,6 +538,21 @@ TEST(a_snapshot_reads_and_stores_only_what_has_changed)
 	s = snapshot_after(s);
 	CHECK_INT(s.stored, 0);
 	unpack(&s, NULL);
+}
+
+TEST(only_a_first_snapshot_reads_a_busy_file_twice_before_the_freeze)
+{
+	const int64_t size = 8 * COPY_BLOCK;
+	struct snapshot first;
+
+	fill("db", 0, size);
+	map_file("db", size);
+	more_live_passes = 3;
+	first = snapshot_after((struct snapshot){ 0 });
+	if (first.read < size)
+		SKIP("the file system of /tmp clones files");
+	CHECK_INT(first.read / size, 3);
+	CHECK_INT(snapshot_after(first).read / size, 2);
 }
 
 TEST(with_a_barrier_an_open_file_is_read_once_and_its_watchers_see_no_write)
