@@ -126,16 +126,14 @@ int task_find(struct req *r, struct view_txn *t, struct str ref, struct service 
 }
 
 /* A node's report changes `state` at once, and `serving` follows only with the planner's next step.
- * The planner takes the task of a lost node out of the rotation, but a job has none. */
+ * The same holds for the loss of a node. A job has no rotation. */
 static bool task_runs(struct view_txn *view, const struct service *s, const struct task *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct node n = { 0 };
 
-	if (t->state != TASK_RUNNING)
+	if (t->state != TASK_RUNNING || (!mode_is_job(s->spec.mode) && !t->serving))
 		return false;
-	if (!mode_is_job(s->spec.mode))
-		return t->serving;
 	view_get(view, &a, key_make(&a, KEY_NODE, t->node), node_fields, &n, NULL);
 	return !node_is_lost(&n);
 }

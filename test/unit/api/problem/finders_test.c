@@ -440,6 +440,15 @@ TEST(a_job_that_misses_its_turn_is_listed_with_a_timeout_that_ends_the_run)
 	CHECK_LISTED("failed: the run took longer than its triton.schedule.timeout");
 }
 
+TEST(a_task_stops_counting_as_soon_as_its_node_is_lost)
+{
+	open_datacenter(2);
+	put.template.container.mounts = failover_mount("data");
+	deploy();
+	node_set(started(1).node, "lost");
+	CHECK_LISTED("service web: 0 of 1 tasks run: ");
+}
+
 TEST(a_jobs_task_on_a_lost_node_does_not_count_as_running)
 {
 	struct task first;
