@@ -176,8 +176,8 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 		p.wait = WAIT_LONG;
 		problem_reportf(
 			s, p,
-			"its data is not restored yet: run `triton restore --data`, or repeat "
-			"`triton install --restore`");
+			"its data is not restored yet: if the restore has been interrupted, repeat "
+			"your `triton install --restore` or `triton restore --data` unchanged");
 	} else if (b->inherited && backup_job(s)) {
 		p.wait = WAIT_LONG;
 		problem_reportf(s, p, BACKUP_PAUSED);

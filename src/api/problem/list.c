@@ -96,6 +96,8 @@ void problem_report(struct problem_search *s, struct problem p)
 		             "brings back");
 		p.level = PROBLEM_NOTICE;
 	}
+	if (s->restoring && p.wait == WAIT_USUAL) /* nobody is alerted to the restore's own work */
+		p.wait = WAIT_LONG;
 	if (has_room(s, p.account)) {
 		if (!s->account.n)
 			p.text = remedy_add_flag(s->lasting, p.text, "triton volume ", "--account",

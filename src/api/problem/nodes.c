@@ -75,6 +75,7 @@ static void node_down_report(struct problem_search *s, const struct node_status 
 		problem_reportf(s, p, "it is %.*s; start it, or run `%s`", STR_ARG(n->planned),
 		                removal_command(s->a, n->name, survivors));
 	} else if (!n->server && str_is(n->state, "lost")) {
+		p.wait = WAIT_LONG;
 		problem_reportf(s, p,
 		                "it is known only from the backup; when all data is restored, "
 		                "run `triton node remove --force %.*s`",

@@ -214,3 +214,18 @@ TEST(during_a_restore_no_remedy_gives_up_what_it_will_bring_back)
 	CHECK_LISTED("service web: it waits for the data of the backup");
 	CHECK(!strstr(listed(), "prune") && !strstr(listed(), "build it again"));
 }
+
+TEST(a_restore_sends_no_alert_about_its_own_work)
+{
+	open_datacenter("mm", "10.0.0");
+	image_set_content(false);
+	service_create();
+	service_step();
+	CHECK(*reader_urgent_problems(view, &f.a, &dc));
+	dc.nodes.v[1].server = 0;
+	dc.nodes.v[1].state = STR("lost");
+	dc.backup.restoring = STR("20990101");
+	put(STR(KEY_BACKUP), backup_status_fields, &dc.backup);
+	CHECK_LISTED("node node2: it is known only from the backup");
+	CHECK_STR(reader_urgent_problems(view, &f.a, &dc), "");
+}

@@ -5,7 +5,7 @@
 #include "unit/test.h"
 
 static const char *lines_of(struct view *view, struct arena *a, struct principal *reader,
-                            const struct status *dc)
+                            const struct status *dc, bool only_urgent)
 {
 	struct api api = { .view = view };
 	struct listener listener = { .ctx = &api };
@@ -16,22 +16,30 @@ static const char *lines_of(struct view *view, struct arena *a, struct principal
 
 	REQUIRE_OK(problems_read(&r, dc, &all, &e), e);
 	for (const struct problem *p = all.v; p < all.v + all.n; p++)
-		lines = arena_printf(a, "%s%.*s %.*s: %.*s\n", lines.p, STR_ARG(p->type),
-		                     STR_ARG(p->name), STR_ARG(p->text));
+		if (!only_urgent || (p->level != PROBLEM_NOTICE && p->wait != WAIT_LONG))
+			lines = arena_printf(a, "%s%.*s %.*s: %.*s\n", lines.p, STR_ARG(p->type),
+			                     STR_ARG(p->name), STR_ARG(p->text));
 	arena_release(&r.arena);
 	return lines.p;
 }
 
 const char *reader_problems(struct view *view, struct arena *a, struct str login)
 {
-	return lines_of(view, a, &(struct principal){ .login = login }, NULL);
+	return lines_of(view, a, &(struct principal){ .login = login }, NULL, false);
 }
 
 const char *reader_all_problems(struct view *view, struct arena *a, const struct status *dc)
 {
 	struct principal admin = { .login = STR("admin"), .operator_ = true, .stale = !dc->quorum };
 
-	return lines_of(view, a, &admin, dc);
+	return lines_of(view, a, &admin, dc, false);
+}
+
+const char *reader_urgent_problems(struct view *view, struct arena *a, const struct status *dc)
+{
+	struct principal admin = { .login = STR("admin"), .operator_ = true };
+
+	return lines_of(view, a, &admin, dc, true);
 }
 
 struct tasks reader_tasks(struct view *view, struct arena *a, struct service s)

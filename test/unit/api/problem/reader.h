@@ -13,6 +13,9 @@ const char *reader_problems(struct view *view, struct arena *a, struct str login
 /* The same for an operator. `dc` takes the place of the survey. */
 const char *reader_all_problems(struct view *view, struct arena *a, const struct status *dc);
 
+/* Those of them that an alert would name within a minute. */
+const char *reader_urgent_problems(struct view *view, struct arena *a, const struct status *dc);
+
 struct tasks reader_tasks(struct view *view, struct arena *a, struct service s);
 struct service_progress reader_progress(struct view *view, struct arena *a, struct service s);
 
