@@ -14,12 +14,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define MOVES     "/triton/v1/moves"
 #define SNAPSHOTS "/triton/v1/snapshots"
 
 #define OUTAGE_MS      20000   /* that any wait survives: an election, a restart */
 #define REBOOT_MS      600000  /* of the node that is asked */
-#define REPLACE_MS     600000  /* for which a drain waits for the next task to leave */
 #define SEARCH_MS      3600000 /* for a file in a snapshot that must be read from its start */
 #define POLL_ANSWER_MS 15000   /* then the connection is given up for a new one */
 
@@ -94,10 +92,8 @@ void volume_progress(const struct admin *c, struct str line)
 	shown = line;
 }
 
-/* Asks about work that goes on in the data center whatever happens to this connection. If it is
- * `patient`, it waits for as long as the data center says that a node or the quorum is missing. */
-static int poll_work(struct admin *c, struct str path, bool patient, const struct field *f,
-                     void *out, struct err *e)
+int volume_poll(struct admin *c, struct str path, bool patient, const struct field *f, void *out,
+                struct err *e)
 {
 	int answer_ms = c->http.answer_ms, rc;
 	int64_t failing_ms = 0;
@@ -164,305 +160,6 @@ static int list(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
-/* --- moves --- */
-
-static struct str activity_of(struct arena *a, const struct migration *m)
-{
-	if (!str_is(m->state, "running"))
-		return m->state;
-	if (m->switched)
-		return STR("starting the containers");
-	if (m->held)
-		return STR("stopping the containers and copying the rest");
-	if (m->waiting.n)
-		return arena_printf(a, "waiting for %.*s", STR_ARG(m->waiting));
-	if (str_is(m->phase, "begin"))
-		return m->attempt ? STR("preparing") : STR("queued");
-	return arena_printf(a, "copying, %lld%% of %.*s", (long long)migration_percent(m),
-	                    STR_ARG(table_size(a, m->bytes_total)));
-}
-
-static int follow(struct admin *c, struct migration *m, struct err *e)
-{
-	struct arena *a = &c->arena;
-	struct str path = admin_path(c, MOVES "/", arena_cstr(a, m->id), "?wait=1");
-	int rc = 0;
-
-	while (!rc && str_is(m->state, "running")) {
-		struct migration now = { 0 };
-
-		volume_progress(c, arena_printf(a, "%.*s: %.*s", STR_ARG(m->name),
-		                                STR_ARG(activity_of(a, m))));
-		rc = poll_work(c, path, true, migration_fields, &now, e);
-		if (!rc)
-			*m = now;
-	}
-	volume_progress(c, STR(""));
-	if (rc)
-		return err_wrap(e, "cannot follow the move of %.*s (see `triton volume moves`)",
-		                STR_ARG(m->name));
-	if (str_is(m->state, "aborted") && m->error.n)
-		return err_set(e, EIO, "the move of %.*s was aborted: %.*s", STR_ARG(m->name),
-		               STR_ARG(table_clean(a, m->error)));
-	if (!m->switched)
-		return err_set(e, EIO, "%.*s stays on node %.*s; the move to %.*s %s%.*s",
-		               STR_ARG(m->name), STR_ARG(m->source_name), STR_ARG(m->target_name),
-		               m->error.n ? "failed: " : "was ",
-		               STR_ARG(m->error.n ? table_clean(a, m->error) : m->state));
-	if (m->error.n)
-		return err_set(e, EIO, "%.*s", STR_ARG(table_clean(a, m->error)));
-	if (c->json)
-		return 0;
-	printf("Moved %.*s to node %.*s: %.*s in %zu volume%s", STR_ARG(m->name),
-	       STR_ARG(m->target_name), STR_ARG(table_size(a, m->bytes_total)), m->volumes.n,
-	       m->volumes.n == 1 ? "" : "s");
-	if (m->containers.n)
-		printf(" and %zu container%s, with a pause of %.1f s", m->containers.n,
-		       m->containers.n == 1 ? "" : "s", (double)m->downtime_ms / 1000);
-	else if (m->paused_users)
-		printf(", with a pause of %.1f s", (double)m->downtime_ms / 1000);
-	if (m->paused_users)
-		printf("; %lld of its users kept running", (long long)m->paused_users);
-	puts(".");
-	return 0;
-}
-
-int volume_move(struct admin *c, const char *name, const char *node, struct migration *m,
-                struct err *e)
-{
-	struct str path = admin_query(c, admin_path(c, VOLUMES "/", name, "/move"), "node", node);
-
-	return volume_request(c, "POST", path, migration_fields, m, e) ?: follow(c, m, e);
-}
-
-static int move(struct admin *c, char **word, struct err *e)
-{
-	struct migration m = { 0 };
-	int rc;
-
-	if (word[1] && !word[1][0])
-		return err_set(e, EINVAL, "the name of the node is empty");
-	rc = volume_move(c, word[0], word[1], &m, e);
-	if (c->json && m.id.n)
-		admin_print_json(migration_fields, &m);
-	return rc;
-}
-
-static int moves(struct admin *c, char **word, struct err *e)
-{
-	struct table t = volume_table(c, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
-	struct migrations all = { 0 };
-
-	(void)word;
-	if (volume_request(c, "GET", str_of(c->all ? MOVES "?all=1" : MOVES), NULL, NULL, e) ||
-	    admin_decode_list(c, migration_fields, &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		const struct migration *m = &all.v[i];
-
-		if (c->all)
-			table_cell(&t, m->account);
-		table_row(&t, m->name, m->source_name, m->target_name,
-		          table_number(&t, (int64_t)m->volumes.n),
-		          table_number(&t, (int64_t)m->containers.n),
-		          table_size(&c->arena, m->bytes_total), activity_of(&c->arena, m),
-		          m->error);
-	}
-	admin_report_table(c, &t);
-	return 0;
-}
-
-static int act(struct admin *c, const char *name, const char *query, const char *done,
-               struct err *e)
-{
-	if (volume_request(c, "POST", admin_path(c, MOVES "/", name, query), NULL, NULL, e))
-		return -1;
-	admin_report(c, "The move of %s is %s.", name, done);
-	return 0;
-}
-
-static int abort_move(struct admin *c, char **word, struct err *e)
-{
-	return act(c, word[0], "?action=abort", "aborted", e);
-}
-
-static int finalize(struct admin *c, char **word, struct err *e)
-{
-	return act(c, word[0], "?action=finalize", "finalized", e);
-}
-
-/* Adds what has left the node to `all`. The rest is in `stayed`. */
-static int evacuate_once(struct admin *c, const char *node, struct evacuation *all,
-                         struct evacuation *stayed, struct err *e)
-{
-	struct evacuation begun = { 0 };
-	struct arena *a = &c->arena;
-
-	c->owner = NULL;
-	if (volume_request(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"),
-	                   evacuation_fields, &begun, e))
-		return -1;
-	all->kept = begun.kept;
-	*stayed = (struct evacuation){ .refused = begun.refused };
-	for (size_t i = 0; i < begun.moves.n; i++) {
-		struct migration *m = &begun.moves.v[i];
-		struct evacuation *outcome;
-		int rc;
-
-		c->owner = arena_cstr(a, m->account);
-		rc = follow(c, m, e);
-		outcome = m->switched ? all : stayed;
-		ARENA_APPEND(a, &outcome->moves, *m);
-		if (rc)
-			strs_add(a, &outcome->refused, arena_printf(a, "%s: %s", c->owner, e->msg));
-	}
-	return 0;
-}
-
-static struct str problem_line(struct arena *a, const struct problem *p)
-{
-	return table_clean(
-		a,
-		arena_printf(a, "%.*s: %.*s %.*s stays: %.*s", STR_ARG(p->account),
-	                     STR_ARG(p->kind), STR_ARG(p->name),
-	                     STR_ARG(p->text.n ? p->text : STR("its replacement is not ready"))));
-}
-
-static int leftovers_get(struct admin *c, const char *node, struct node_detail *d, struct err *e)
-{
-	*d = (struct node_detail){ 0 };
-	c->owner = NULL;
-	return poll_work(c, admin_path(c, "/triton/v1/nodes/", node, ""), false, node_detail_fields,
-	                 d, e);
-}
-
-static void print_removed_count(const char *node, const struct node_detail *d)
-{
-	if (d->removed_volumes)
-		printf("Node %s still keeps the files of %lld removed volume%s, which would go "
-		       "with "
-		       "it; see `triton volume list --removed --all`.\n",
-		       node, (long long)d->removed_volumes, d->removed_volumes == 1 ? "" : "s");
-}
-
-int node_print_staying(struct admin *c, const char *node, struct err *e)
-{
-	struct node_detail d;
-
-	if (leftovers_get(c, node, &d, e))
-		return -1;
-	for (size_t i = 0; i < d.staying.n; i++)
-		printf("account %.*s\n", STR_ARG(problem_line(&c->arena, &d.staying.v[i])));
-	print_removed_count(node, &d);
-	return 0;
-}
-
-static size_t count_tasks(const struct problems *all)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < all->n; i++)
-		n += str_is(all->v[i].kind, "task");
-	return n;
-}
-
-/* Waits for the services to replace their tasks, and adds what is left then to `refused`. Moves
- * that were refused have named their containers and volumes already. */
-static int await_replacements(struct admin *c, const char *node, const struct strs *kept,
-                              struct strs *refused, struct err *e)
-{
-	int64_t until_ms = 0, fewest = INT64_MAX;
-	bool only_tasks = refused->n > 0;
-	struct arena *a = &c->arena;
-	struct node_detail d;
-
-	for (;; clock_sleep_ms(300)) {
-		size_t tasks;
-
-		if (leftovers_get(c, node, &d, e))
-			return -1;
-		if (d.room.containers < fewest) {
-			fewest = d.room.containers;
-			until_ms = clock_mono_ms() + REPLACE_MS;
-		}
-		tasks = count_tasks(&d.leaving);
-		if (!tasks || clock_mono_ms() > until_ms)
-			break;
-		volume_progress(
-			c, arena_printf(a, "replacing %zu task%s", tasks, tasks == 1 ? "" : "s"));
-	}
-	volume_progress(c, STR(""));
-	for (size_t i = 0; i < d.staying.n + d.leaving.n; i++) {
-		const struct problem *p =
-			i < d.staying.n ? &d.staying.v[i] : &d.leaving.v[i - d.staying.n];
-
-		if (str_is(p->kind, "volume") &&
-		    strs_has(kept,
-		             arena_printf(a, "%.*s/%.*s", STR_ARG(p->account), STR_ARG(p->name))))
-			continue;
-		if (!only_tasks || str_is(p->kind, "task"))
-			strs_add(a, refused, problem_line(a, p));
-	}
-	return 0;
-}
-
-/* Moves that stop the same container cannot run at once, so it takes rounds. A move that has failed
- * or was aborted ends them. */
-static int evacuate_in_rounds(struct admin *c, const char *node, struct evacuation *all,
-                              struct evacuation *stayed, struct err *e)
-{
-	size_t before;
-
-	do {
-		before = all->moves.n;
-		if (evacuate_once(c, node, all, stayed, e))
-			return -1;
-	} while (stayed->refused.n && !stayed->moves.n && all->moves.n > before);
-	return 0;
-}
-
-int node_evacuate(struct admin *c, const char *node, struct err *e)
-{
-	struct evacuation all = { 0 }, stayed;
-	struct arena *a = &c->arena;
-	struct strs ignored = { 0 };
-	struct node_detail left;
-
-	c->http.answer_ms = 600000;
-	if (evacuate_in_rounds(c, node, &all, &stayed, e))
-		return -1;
-	/* Until it has ended, a global task ties its other volumes to one that stays. */
-	if (all.kept.n && stayed.refused.n && !stayed.moves.n &&
-	    (await_replacements(c, node, &all.kept, &ignored, e) ||
-	     evacuate_in_rounds(c, node, &all, &stayed, e)))
-		return -1;
-	for (size_t i = 0; i < stayed.moves.n; i++)
-		ARENA_APPEND(a, &all.moves, stayed.moves.v[i]);
-	for (size_t i = 0; i < stayed.refused.n; i++)
-		strs_add(a, &all.refused, stayed.refused.v[i]);
-	if (await_replacements(c, node, &all.kept, &all.refused, e) ||
-	    leftovers_get(c, node, &left, e))
-		return -1;
-	fflush(stdout);
-	if (c->json)
-		admin_print_json(evacuation_fields, &all);
-	else if (!all.refused.n && all.kept.n)
-		printf("Node %s is drained. It keeps only the volumes that global services have on "
-		       "each node: %.*s\n",
-		       node, STR_ARG(table_clean(a, strs_join(a, &all.kept, ' '))));
-	else if (!all.refused.n)
-		printf("Node %s is drained, and has no containers or volumes left.\n", node);
-	if (!c->json)
-		print_removed_count(node, &left);
-	for (size_t i = 0; !c->json && i < all.refused.n; i++)
-		fprintf(stderr, "account %.*s\n", STR_ARG(table_clean(a, all.refused.v[i])));
-	return all.refused.n ? err_set(e, EBUSY,
-	                               "node %s is drained, but not everything has moved; fix the "
-	                               "causes and repeat the command",
-	                               node)
-	                     : 0;
-}
-
 /* --- snapshots --- */
 
 static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan *plan,
@@ -480,7 +177,7 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
 			                                STR_ARG(table_size(a, plan->bytes_total))));
 		clock_sleep_ms(wait_ms);
 		*plan = (struct snapshot_plan){ 0 };
-		if (poll_work(c, path, false, snapshot_plan_fields, plan, e))
+		if (volume_poll(c, path, false, snapshot_plan_fields, plan, e))
 			return -1;
 		if (!str_eq(plan->name, name))
 			return err_set(e, EIO,
@@ -636,7 +333,7 @@ int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *
 		                                restore_activity(a, r).p));
 		clock_sleep_ms(wait_ms);
 		*r = (struct volume_restore){ 0 };
-		if (poll_work(c, path, true, volume_restore_fields, r, e))
+		if (volume_poll(c, path, true, volume_restore_fields, r, e))
 			return err_wrap(e, "cannot follow the restore (see `triton volume list`)");
 		if (!str_eq(r->id, id))
 			return err_set(e, EIO,
@@ -714,10 +411,10 @@ int tool_volume(int argc, char **argv)
 		{ "list", 0, list, ADMIN_TAKES_ALL | ADMIN_TAKES_REMOVED },
 		{ "undelete", 1, volume_undelete, ADMIN_TAKES_TO },
 		{ "purge", 1, volume_purge, 0 },
-		{ "move", 1, move, ADMIN_OPTIONAL_WORD },
-		{ "moves", 0, moves, ADMIN_TAKES_ALL },
-		{ "abort", 1, abort_move, 0 },
-		{ "finalize", 1, finalize, 0 },
+		{ "move", 1, volume_move_verb, ADMIN_OPTIONAL_WORD },
+		{ "moves", 0, volume_list_moves, ADMIN_TAKES_ALL },
+		{ "abort", 1, volume_abort_move, 0 },
+		{ "finalize", 1, volume_finalize_move, 0 },
 		{ "snapshot", 1, snapshot, ADMIN_OPTIONAL_WORD },
 		{ "set", 2, set, ADMIN_MORE_WORDS },
 		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },

@@ -1,4 +1,4 @@
-/* What the files of `triton volume` share, also with `triton node remove`. */
+/* What the files of `triton volume` share, also with `triton node drain` and `remove`. */
 #ifndef TOOL_VOLUME_H
 #define TOOL_VOLUME_H
 
@@ -11,6 +11,10 @@
 /* A request for the account that --account names. It decodes the answer if `f` is given. */
 int volume_request(struct admin *c, const char *method, struct str path, const struct field *f,
                    void *out, struct err *e);
+/* Asks about work that goes on in the data center whatever happens to this connection. If it is
+ * `patient`, it waits for as long as the data center says that a node or the quorum is missing. */
+int volume_poll(struct admin *c, struct str path, bool patient, const struct field *f, void *out,
+                struct err *e);
 /* With --all, the table begins with a column for the account. */
 struct table volume_table(struct admin *c, const char *columns);
 /* One line that is rewritten on a terminal, else a line for each change. Empty: the end. */
@@ -19,9 +23,18 @@ void volume_progress(const struct admin *c, struct str line);
 void volume_warn_unkept(struct admin *c, const struct volume_restore *r);
 /* Shows its progress until it has ended, and leaves the outcome in `r`. */
 int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *e);
+
+/* --- volume_move.c --- */
+
+/* Shows its progress until it has ended. Fails unless it has switched. */
+int volume_follow_move(struct admin *c, struct migration *m, struct err *e);
 /* Begins a move and follows it. With `node` NULL, triton chooses one. */
 int volume_move(struct admin *c, const char *name, const char *node, struct migration *m,
                 struct err *e);
+int volume_move_verb(struct admin *c, char **word, struct err *e);
+int volume_list_moves(struct admin *c, char **word, struct err *e);
+int volume_abort_move(struct admin *c, char **word, struct err *e);
+int volume_finalize_move(struct admin *c, char **word, struct err *e);
 
 /* --- volume_removed.c --- */
 
