@@ -72,6 +72,7 @@ iso: usb ## also write build/triton.iso, with the files in ISO_FILES (triton.con
 .PHONY: dist
 DIST_CLIENTS ?= $(if $(shell command -v zig || command -v micromamba),$(addprefix build/client/triton-darwin-,arm64 x86_64))
 dist: ## install what is missing, build, write a release to build/dist
+	@packaging/dist-check "$$DIST_URL"
 	@packaging/zones --current
 	@+$(MAKE) --no-print-directory deb ARCH=aarch64 IMAGE_DAYS=0
 	@+$(MAKE) --no-print-directory programs
