@@ -82,12 +82,14 @@ static void source_rules(struct nft *t, struct cidr subnet, struct ip self, bool
 		nft_masquerade(t);
 }
 
-/* Without a task, the packet is for the bridge itself. */
+/* Without a task, the packet is for the bridge itself. So is an invalid one of a connection that
+ * goes on, which the network's table drops. */
 static void refusal_rules(struct nft *t)
 {
 	nft_chain(t, "input", NFT_FILTER, NFT_INPUT, FILTER, NFT_ACCEPT);
 	nft_rule(t, "input");
 	nft_daddr_in(t, NFT_IS, set_names[ADDRESSES]);
+	nft_ct_new(t);
 	nft_l4proto(t, IPPROTO_TCP);
 	nft_reject_tcp(t);
 	nft_rule(t, "input");

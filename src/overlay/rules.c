@@ -189,16 +189,25 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_masquerade(n);
 }
 
-/* Say no at once rather than let clients wait. `among`: a set of addresses, or NULL. */
+static void to_refuse(struct nft *n, const char *chain, const char *from, struct cidr to, const char *among)
+{
+	nft_rule(n, chain);
+	nft_iif(n, NFT_IS, from);
+	if (to.bits)
+		nft_daddr(n, NFT_IS, to);
+	if (among)
+		nft_daddr_in(n, NFT_IS, among);
+}
+
+/* Say no at once rather than let clients wait. `among`: a set of addresses, or NULL.
+ * NAT leaves alone a packet that conntrack finds invalid, so a reset for it might end a connection that is in order. */
 static void refuse(struct nft *n, const char *chain, const char *from, struct cidr to, const char *among)
 {
+	to_refuse(n, chain, from, to, among);
+	nft_ct_invalid(n);
+	nft_verdict(n, NFT_DROP);
 	for (int tcp = 1; tcp >= 0; tcp--) {
-		nft_rule(n, chain);
-		nft_iif(n, NFT_IS, from);
-		if (to.bits)
-			nft_daddr(n, NFT_IS, to);
-		if (among)
-			nft_daddr_in(n, NFT_IS, among);
+		to_refuse(n, chain, from, to, among);
 		if (tcp)
 			nft_l4proto(n, IPPROTO_TCP);
 		nft_counter(n);
@@ -268,6 +277,12 @@ static void node_input(struct nft *n, const struct rules_node *r)
 	nft_service_in(n, RULES_STORES);
 	nft_verdict(n, NFT_ACCEPT);
 	refuse(n, "input", r->uplinks, anywhere, NULL);
+	for (int by_ip = 1; by_ip >= 0; by_ip--) {        /* or the host would reset it; see refuse() */
+		nft_rule(n, "input");
+		nft_ct_invalid(n);
+		nft_port_in_map(n, by_ip ? RULES_PORTS_IP : RULES_PORTS_ANY, by_ip);
+		nft_verdict(n, NFT_DROP);
+	}
 	if (r->vxlan_port) {
 		nft_rule(n, "input");
 		nft_l4proto(n, IPPROTO_UDP);
@@ -347,6 +362,7 @@ static void network_input(struct nft *n, const struct side *s, const struct over
 	nft_verdict(n, NFT_ACCEPT);
 	nft_rule(n, "input");                             /* a port that is being withdrawn: already gone here */
 	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
+	nft_ct_new(n);
 	nft_l4proto(n, IPPROTO_TCP);
 	nft_reject_tcp(n);
 	refuse(n, "input", OVERLAY_BRIDGE, s->family == 6 ? (struct cidr){ net->gateway6, 128 } : (struct cidr){ net->gateway, 32 }, NULL);

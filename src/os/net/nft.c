@@ -360,6 +360,11 @@ void nft_ct_new(struct nft *n)
 	conntrack(n, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_NEW));
 }
 
+void nft_ct_invalid(struct nft *n)
+{
+	conntrack(n, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+}
+
 void nft_ct_dnat(struct nft *n)
 {
 	conntrack(n, NFT_CT_STATUS, IPS_DST_NAT);
@@ -519,16 +524,24 @@ void nft_dnat_map_by_source(struct nft *n, const char *map)
 	nat(n, NFT_NAT_DNAT, SLOT(0), SLOT(1));
 }
 
-void nft_dnat_map(struct nft *n, const char *map, bool by_ip)
+static uint32_t address_words(const struct nft *n)
 {
-	uint32_t words = n->family == NFT_IPV6 ? 4 : 1;   /* of an address */
+	return n->family == NFT_IPV6 ? 4 : 1;
+}
 
+void nft_port_in_map(struct nft *n, const char *map, bool by_ip)
+{
 	meta(n, NFT_META_L4PROTO, SLOT(0));
 	if (by_ip)
 		destination(n, 1);
-	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, SLOT(by_ip ? 1 + words : 1));
+	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, SLOT(by_ip ? 1 + address_words(n) : 1));
 	lookup(n, NFT_IS, map, true);
-	nat(n, NFT_NAT_DNAT, SLOT(0), SLOT(words));
+}
+
+void nft_dnat_map(struct nft *n, const char *map, bool by_ip)
+{
+	nft_port_in_map(n, map, by_ip);
+	nat(n, NFT_NAT_DNAT, SLOT(0), SLOT(address_words(n)));
 }
 
 /* --- asking --- */

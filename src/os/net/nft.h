@@ -97,6 +97,7 @@ void nft_icmp_type(struct nft *n, uint8_t type);                 /* in a bridge'
 void nft_daddr_local(struct nft *n);                             /* an address of this namespace */
 void nft_ct_established(struct nft *n);                          /* established or related */
 void nft_ct_new(struct nft *n);
+void nft_ct_invalid(struct nft *n);
 void nft_ct_dnat(struct nft *n);                                 /* the connection was redirected by a published port */
 void nft_ct_daddr_in(struct nft *n, const char *set);            /* the IPv4 destination before any NAT */
 void nft_ether_type(struct nft *n, uint16_t type);
@@ -106,6 +107,7 @@ void nft_arp_ethernet_ipv4(struct nft *n);                       /* well-formed:
 void nft_arp_sender(struct nft *n, struct ip ip);                /* in a bridge's table, after nft_ether_type */
 void nft_arp_request_for(struct nft *n, struct cidr net);        /* these two in a table of NFT_ARP */
 void nft_arp_clear_sender(struct nft *n);                        /* its IP address */
+void nft_port_in_map(struct nft *n, const char *map, bool by_ip); /* that nft_dnat_map() would find */
 void nft_service_in(struct nft *n, const char *set);             /* protocol, destination address and port */
 
 void nft_saddr_in(struct nft *n, enum nft_cmp c, const char *set); /* a set of NFT_KEY_IP or NFT_KEY_IP6 */
