@@ -378,6 +378,19 @@ test_sync_names_or_spares_what_a_container_has_changed() {
 	has_not "$out" plain
 }
 
+test_a_failed_health_check_is_shown_with_its_output() {
+	folder_begin sick
+	compose_file <<-'END'
+		services:
+		  web:
+		    <<: *idle
+		    healthcheck: {test: "$CHECK", interval: 200ms, retries: 2}
+	END
+	CHECK=true deploy
+	CHECK='echo no database; exit 1' refused "sick is back at the version before" deploy
+	has "$out" "web: its health check has failed with status 1?  web | no database"
+}
+
 test_a_label_added_with_docker_replaces_no_task() {
 	local task
 	folder_begin relabel

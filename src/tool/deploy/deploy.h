@@ -133,6 +133,8 @@ void show_plan(struct deploy *d, const struct plan *plan);
 /* Shows the lines of a task's log but for the first `*shown`, and counts them. */
 void show_log(struct deploy *d, const char *key, const struct json *task, const char *tail,
               size_t *shown);
+/* The last result of the health check of a task, if that was a failure. */
+void show_failed_check(struct deploy *d, const char *key, const struct json *task);
 void show_snapshots(struct deploy *d);
 struct strs show_addresses(struct deploy *d);
 void show_json(struct deploy *d, const struct plan *plan, const char *outcome,

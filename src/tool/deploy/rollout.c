@@ -235,8 +235,9 @@ static void failure_show(struct deploy *d, const struct run *run, const struct j
 		     json_is(task, "Status/State", "complete")))
 			json_append(d->a, ended, "", task);
 	}
-	show_log(d, run->key, culprit ?: task_newest(ended->first ? ended : tasks), LAST_LINES,
-	         &(size_t){ 0 });
+	culprit = culprit ?: task_newest(ended->first ? ended : tasks);
+	show_log(d, run->key, culprit, LAST_LINES, &(size_t){ 0 });
+	show_failed_check(d, run->key, culprit);
 }
 
 static void finish(struct rollout *r, struct run *run, const char *word)

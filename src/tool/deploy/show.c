@@ -239,6 +239,27 @@ void show_log(struct deploy *d, const char *key, const struct json *task, const 
 	}
 }
 
+void show_failed_check(struct deploy *d, const char *key, const struct json *task)
+{
+	const char *id = json_text(task, "Status/ContainerStatus/ContainerID");
+	const struct json *container, *last = NULL;
+	struct str output, line;
+	struct err ignored;
+
+	if (!*id)
+		return;
+	container = deploy_get(d, d->a, arena_printf(d->a, "/containers/%s/json", id), &ignored);
+	JSON_EACH (result, json_at(container, "State/Health/Log"))
+		last = result;
+	if (!json_int(last, "ExitCode"))
+		return;
+	deploy_say(d, "%s: its health check has failed with status %lld", key,
+	           (long long)json_int(last, "ExitCode"));
+	for (output = str_of(json_text(last, "Output"));
+	     output.n && str_next(&output, '\n', &line);)
+		deploy_say(d, "  %s | %.*s", key, STR_ARG(line));
+}
+
 /* --- the end --- */
 
 /* The tree holds the files of the account's other projects too, so it is not to be restored. */
