@@ -184,3 +184,15 @@ test_a_node_does_not_grow_over_a_public_network_in_clear_text() {
 	refused "only a public network, in clear text" triton_install --yes $N1 $N2
 	is "$(traces 2)" ''
 }
+
+test_a_restore_admits_a_laptop_that_is_newer_than_the_backup() {
+	life_begin 1
+	backup_now
+	laptop_wipe
+	converge --backup $BUCKET
+	has "$result" "this machine lacks the backups' key"
+	servers_add 2
+	servers_lose 1
+	restore
+	end_state_holds
+}

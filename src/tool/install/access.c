@@ -195,6 +195,24 @@ static int profile_mend(struct install *i, const struct step *step, struct err *
 	return 0; /* the summary says that it does not work */
 }
 
+/* A backup does not know the keys of a laptop that was set up after it. */
+static int profile_restore(struct install *i, const struct step *step, struct err *e)
+{
+	struct login *l = step->login;
+	struct profile p;
+	int exists, has = 0;
+
+	if (profile_mend(i, step, e) || profile_load(i->a, l->name, &p, e))
+		return -1;
+	if (profile_try(i->a, &p) != PROFILE_REJECTED)
+		return 0;
+	if ((exists = login_key_choose(i, l, e)) <= 0)
+		return exists;
+	if (FIND_BY(&i->dc.accounts, login, p.account) && (has = key_is_on(i, p.account, l, e)) < 0)
+		return -1;
+	return !has && account_add(i, step, e) ? -1 : profile_make(i, step, e);
+}
+
 /* Whether it is this data center's although it trusts another CA, as after a rotation. */
 static bool profile_is_outdated(struct install *i, const struct profile *p)
 {
@@ -216,7 +234,12 @@ static void plan_profile_mend(struct install *i, struct login *l, struct profile
 
 	EACH_LEAVER (leaver, i)
 		nodes_leave |= leaver->node != NULL;
-	if (nodes_leave || profile_try(i->a, p) == PROFILE_UNANSWERED)
+	if (i->flags.restore && i->dc.status.backup.restoring.n)
+		plan_add(i, (struct step){ .run = profile_restore, .login = l },
+		         "point the profile %s at the restored data center, and add this machine's "
+		         "key if the backup lacks it",
+		         l->name);
+	else if (nodes_leave || profile_try(i->a, p) == PROFILE_UNANSWERED)
 		plan_add(i, (struct step){ .run = profile_mend, .login = l },
 		         "point the profile %s at a manager that answers", l->name);
 }

@@ -249,6 +249,11 @@ static int plan_backups(struct install *i, struct err *e)
 		             STR_ARG(s->dest), STR_ARG(s->nodes));
 	else if (s->enabled && !s->paused && backup_predates_removal(i))
 		plan_add(i, (struct step){ .run = backup_take }, "take a backup");
+	else if (i->flags.backup && access(backup_key_path(i), F_OK))
+		install_warn(i, NULL,
+		             "this machine lacks the backups' key, %s; make sure that you have a "
+		             "copy, since nothing can be restored without it",
+		             backup_key_path(i));
 	return 0;
 }
 
