@@ -67,7 +67,7 @@ int rundir_roles(struct arena *a, const char *run_dir, struct role_lines *out, s
 	if (read_text(a, arena_printf(a, "%s/roles", run_dir).p, &text, &why))
 		return err_set(e, ESRCH,
 		               "triton serve does not run here: %s (--run-dir DIR names another "
-		               "instance; on a laptop, run `triton setup` first)",
+		               "instance; on a laptop, run `triton install` or `triton setup` first)",
 		               why.msg);
 	out->v = arena_new_n(a, struct role_line, 32);
 	while (out->n < 32 && str_next(&text, '\n', &line)) {

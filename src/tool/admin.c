@@ -107,7 +107,7 @@ static int unreachable(struct admin *c, const struct err *why, struct err *e)
 	if (why->code == EACCES || why->code == EPERM)
 		return err_set(e, EACCES, "%s/docker.sock is for root only; try with sudo", c->run_dir);
 	if (why->code == ENOENT || why->code == ECONNREFUSED)
-		return err_set(e, ECONNREFUSED, "nothing answers on %s/docker.sock; is `triton serve` running there? (--run-dir DIR names another instance; on a laptop, run `triton setup` first)",
+		return err_set(e, ECONNREFUSED, "nothing answers on %s/docker.sock; is `triton serve` running there? (--run-dir DIR names another instance; on a laptop, run `triton install` or `triton setup` first)",
 			       c->run_dir);
 	return err_set(e, why->code, "%s/docker.sock: %s", c->run_dir, why->msg);
 }

@@ -15,8 +15,11 @@ static struct str activity_of(struct arena *a, const struct migration *m)
 		return STR("stopping the containers and copying the rest");
 	if (m->waiting.n)
 		return arena_printf(a, "waiting for %.*s", STR_ARG(m->waiting));
+	if (str_is(m->phase, "begin") && !m->attempt)
+		return STR("queued");
 	if (str_is(m->phase, "begin"))
-		return m->attempt ? STR("preparing") : STR("queued");
+		return m->containers.n ? STR("preparing the images on the new node")
+		                       : STR("preparing");
 	return arena_printf(a, "copying, %lld%% of %.*s", (long long)migration_percent(m),
 	                    STR_ARG(table_size(a, m->bytes_total)));
 }

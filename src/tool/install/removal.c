@@ -312,8 +312,9 @@ static int stop(struct install *i, const struct step *step, struct err *e)
 static void living_volume_announce(struct install *i, struct leaver *l, const struct volume_home *v)
 {
 	if (!v->stays) {
-		install_announce(i, "volume %.*s/%.*s moves, and loses nothing",
-		                 STR_ARG(v->account), STR_ARG(v->name));
+		install_announce(
+			i, "volume %.*s/%.*s moves, and loses nothing; its containers restart",
+			STR_ARG(v->account), STR_ARG(v->name));
 		return;
 	}
 	install_announce(i, "volume %.*s/%.*s loses everything: it belongs to its node",
