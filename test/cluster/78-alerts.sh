@@ -136,6 +136,19 @@ test_receivers_are_checked_and_follow_the_rules_for_outgoing_requests() {
 	is "$(cat "$C/hooks1/requests")" ""
 }
 
+test_the_last_manager_tells_the_operators_that_the_quorum_is_lost() {
+	quorum_told() { requests "$1" '.body.problems[] | select(.type == "quorum" and .name == "n1").status' | xargs; }
+	begin
+	operator alert add "$HOOK/boss" --after 5s
+	laptop ann alert add "$HOOK/ann" --after 5s
+	link_down 2 && link_down 3
+	until_is 60 firing quorum_told boss
+	link clear
+	until_is 60 "firing resolved" quorum_told boss
+	is "$(quorum_told ann)" ''
+	until_ok 20 none_is_lost
+}
+
 test_a_lost_node_is_one_message_and_a_lost_quorum_ends_the_heartbeat() {
 	local lost other before name
 	begin

@@ -30,7 +30,8 @@ def entries():
 
 
 def firing():
-    last = {(p["type"], p["account"], p["name"]): p for p in entries()}
+    """A node that restarts does not resolve its alert about the quorum."""
+    last = {(p["type"], p["account"], p["name"]): p for p in entries() if p["type"] != "quorum"}
     return [problem for problem in last.values() if problem["status"] == "firing"]
 
 

@@ -7,6 +7,7 @@
 #include "api/problem/message.h"
 #include "base/agreed_time.h"
 #include "base/backoff.h"
+#include "base/find.h"
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
@@ -20,6 +21,9 @@
 #define RETRY_FIRST_MS   2000
 #define RETRY_MAX_MS     300000
 #define STATE_WAIT_MS    5000
+#define NO_QUORUM_MIN_MS 30000 /* no election or restart takes that long */
+
+#define PROBLEM_NO_QUORUM "quorum" /* a type that only alerts have */
 
 /* A message is repeated unchanged until it has arrived, so that a receiver that was down still
  * hears of a problem that has ended since. */
@@ -36,6 +40,8 @@ struct watch {
 	int64_t pause_ms, beat_ms; /* until the next look; when the next heartbeat is due */
 	struct map since;          /* for alert_plan() */
 	struct delivery delivery;
+	int64_t no_quorum_ms; /* since when; 0 while there is one */
+	bool told_no_quorum;
 };
 
 int alert_report_read(struct view_txn *t, struct arena *a, const struct alert_receiver *to,
@@ -237,14 +243,80 @@ static void look(struct req *r, struct watch *w, const struct alert_receiver *to
 	}
 }
 
-static bool leads(struct req *r)
+/* --- without a quorum --- */
+
+/* By this node's copy of the state, however old that is. */
+static bool wants_quorum_alerts(struct req *r, const struct alert_receiver *to)
+{
+	struct alert_silences silences;
+	struct account owner = { 0 };
+	auto_view t = { 0 };
+	struct err e;
+
+	if (to->heartbeat || api_view(r, &t, &e) ||
+	    alert_silences_read(&t, &r->arena, to->account, &silences, &e) ||
+	    view_get(&t, &r->arena, key_make(&r->arena, KEY_ACCOUNT, to->account), account_fields,
+	             &owner, &e) < 0)
+		return false;
+	((struct principal *)r->principal)->operator_ = owner.operator_;
+	return owner.operator_ && !owner.disabled && !FIND_BY(&silences, name, to->name) &&
+	       !FIND_BY(&silences, name, STR(PROBLEM_NO_QUORUM));
+}
+
+static int quorum_post(struct req *r, const struct alert_receiver *to, bool resolved, struct err *e)
+{
+	struct problem p = { .type = STR(PROBLEM_NO_QUORUM),
+		             .kind = STR("node"),
+		             .severity = problem_severity(PROBLEM_CRITICAL),
+		             .level = PROBLEM_CRITICAL };
+	struct alert_message m = { 0 };
+	struct node self = { 0 };
+
+	if (api_get(r, key_make(&r->arena, KEY_NODE, api_of(r)->node_id), node_fields, &self, e) <
+	    0)
+		return -1;
+	p.name = self.name;
+	if (!resolved)
+		p.text = STR("it has no contact with a majority of the managers. If they are down, "
+		             "no task is replaced and no snapshot taken; `triton status` says what "
+		             "to do");
+	ARENA_APPEND(&r->arena, resolved ? &m.resolved : &m.firing, problem_for_reader(r, p));
+	return post(r, STR_NONE, to, alert_body(&r->arena, api_of(r)->datacenter, to->host, &m), e);
+}
+
+/* There is no leader to send this, and nothing can be recorded. So each manager that is left speaks
+ * for itself, and remembers only until it restarts. */
+static void quorum_look(struct req *r, struct watch *w, const struct alert_receiver *to,
+                        const struct state_status *s)
+{
+	int64_t now_ms = clock_mono_ms(), wait_ms = MAX(to->period_s * 1000, NO_QUORUM_MIN_MS);
+	bool lacks, is_due;
+	struct err e;
+
+	if (!wants_quorum_alerts(r, to))
+		return;
+	lacks = !s->leader && !s->removed && api_fresh(api_of(r), &r->arena, &e);
+	w->no_quorum_ms = lacks ? w->no_quorum_ms ?: now_ms : 0;
+	is_due = w->told_no_quorum ? !lacks : lacks && now_ms - w->no_quorum_ms >= wait_ms;
+	if (!is_due)
+		return;
+	if (quorum_post(r, to, !lacks, &e))
+		log_failed("an alert was not delivered", &e, L("account", to->account),
+		           L("receiver", to->name));
+	else
+		w->told_no_quorum = lacks;
+}
+
+/* --- a receiver's thread --- */
+
+static struct state_status state_status_of(struct req *r)
 {
 	struct state_status s = { 0 };
 	struct err e;
 
-	return api_role_call(r, api_of(r)->state, OP_STATE_STATUS, NULL, NULL, state_status_fields,
-	                     &s, STATE_WAIT_MS, &e) == 0 &&
-	       s.leader;
+	api_role_call(r, api_of(r)->state, OP_STATE_STATUS, NULL, NULL, state_status_fields, &s,
+	              STATE_WAIT_MS, &e);
+	return s;
 }
 
 static void watch_reset(struct watch *w)
@@ -276,8 +348,11 @@ static void watch(struct req *r, struct str id)
 	struct watch w = { 0 };
 
 	while (receiver_find(r, id, &to)) {
+		struct state_status s = state_status_of(r);
+
 		w.pause_ms = MIN(to.period_s * 1000 / LOOKS_PER_PERIOD, LOOK_MAX_MS);
-		if (leads(r))
+		quorum_look(r, &w, &to, &s);
+		if (s.leader)
 			look(r, &w, &to);
 		else
 			watch_reset(&w);
