@@ -123,23 +123,39 @@ static int snapshot_offer(struct search *s, const struct volume_snapshot *it, in
 	return readable;
 }
 
-/* The volume was equal to the snapshot that it was restored from, which may be another volume's. */
+static int64_t began_ns(const struct volume_snapshot *it)
+{
+	return it->order - (it->created.ns - it->began.ns);
+}
+
+/* The volume was equal to the snapshot that it was restored from, which may be another volume's.
+ * The restore has discarded only what came after that, so the volume's earlier ones are the last
+ * resort. */
 static int origin_find(struct search *s, struct err *e)
 {
+	const struct volume_snapshot *origin;
 	struct volume_snapshots all;
 	struct str volume, name;
+	int found;
 
 	if (!str_cut(s->last.origin, '@', &volume, &name))
 		return 0;
 	if (snapshots_list(s->state, s->v->account, volume, &all, e))
 		return -1;
-	return snapshot_offer(s, FIND_BY(&all, name, name), s->since_ns, e) < 0 ? -1 : 0;
+	origin = FIND_BY(&all, name, name);
+	found = snapshot_offer(s, origin, s->since_ns, e);
+	if (!origin || !str_eq(volume, s->v->name) || s->q.unattended)
+		return found < 0 ? -1 : 0;
+	for (size_t i = (size_t)(origin - all.v);
+	     !found && i-- > 0 && all.v[i].order >= s->v->created.ns;)
+		found = snapshot_offer(s, &all.v[i], began_ns(&all.v[i]), e);
+	return found < 0 ? -1 : 0;
 }
 
 /* A snapshot is as old as its beginning, but keeps its place if the time had been set back. */
 static int64_t time_of(const struct search *s, const struct volume_snapshot *it)
 {
-	return MAX(it->order - (it->created.ns - it->began.ns), s->since_ns);
+	return MAX(began_ns(it), s->since_ns);
 }
 
 static int snapshot_find(struct search *s, struct err *e)

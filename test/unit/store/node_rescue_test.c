@@ -181,6 +181,32 @@ TEST(a_copy_whose_restore_has_failed_gives_way_to_an_older_one)
 	close_datacenter();
 }
 
+TEST(if_a_restores_origin_is_lost_an_earlier_snapshot_is_the_last_resort)
+{
+	struct volume_restore done = { .id = STR("1"),
+		                       .installed = true,
+		                       .origin = STR("data@new") };
+	struct object_change only_at_home = { .path = STR("/alice/stor/volume-snapshots/data/new"),
+		                              .object = { .blob = STR("aaaaaaaaaaaaaaaaaaaaaaaa"),
+		                                          .size = 5000,
+		                                          .md5 = STR("0123456789abcdef"),
+		                                          .copies = 1 },
+		                              .holders = { &data.node, 1 } };
+	int64_t old_ns;
+
+	open_datacenter();
+	snapshot_put(old_ns = f.now_ns);
+	f.now_ns += NS_PER_MINUTE;
+	REQUIRE_OK(fixture_run(&f, CMD_OBJECT_PUT, object_change_fields, &only_at_home, NULL, NULL),
+	           f.e);
+	done.origin_installed.ns = f.now_ns + NS_PER_MINUTE;
+	put(STR(KEY_RESTORE "/alice/data"), volume_restore_fields, &done);
+	CHECK_STR(newest_copy().ref, "data@old");
+	CHECK_INT(newest_copy().time_ns, old_ns);
+	CHECK_INT(copy_for((struct copy_query){ .unattended = true }).kind, VOLUME_COPY_NONE);
+	close_datacenter();
+}
+
 TEST(an_upgraded_data_center_is_told_how_to_get_default_snapshots)
 {
 	open_datacenter();
