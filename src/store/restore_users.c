@@ -436,15 +436,19 @@ static int abandon(struct users *all, struct container *ct, struct err *e)
 	return take_empty_volumes(all, ct, e);
 }
 
-/* Then the restore of its other volume takes it along, or says why not. */
+/* Then the restore of its other volume takes it along, or says why not. The restore of a backup
+ * comes to each volume in turn. */
 static bool awaits_restore(const struct users *all, const struct container *ct)
 {
 	for (size_t i = 0; i < ct->mounts.n; i++) {
 		struct volume_restore other = { 0 };
 		struct volume v;
 
-		if (other_volume(all, &ct->mounts.v[i], &v) &&
-		    restore_load(all->c, v.name, &other, NULL) == 1 && restore_is_running(&other) &&
+		if (!other_volume(all, &ct->mounts.v[i], &v))
+			continue;
+		if (all->backup.restoring.n && place_lost(all->c, v.node))
+			return true;
+		if (restore_load(all->c, v.name, &other, NULL) == 1 && restore_is_running(&other) &&
 		    !other.switched)
 			return true;
 	}

@@ -102,6 +102,9 @@ void problem_report(struct problem_search *s, struct problem p)
 		if (!s->account.n)
 			p.text = remedy_add_flag(s->lasting, p.text, "triton volume ", "--account",
 			                         p.account);
+		if (!s->account.n)
+			p.text = remedy_add_flag(s->lasting, p.text, "triton sync ", "--as",
+			                         p.account);
 		append(s, p);
 		s->kept++;
 	} else {

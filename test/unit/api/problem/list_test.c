@@ -1,4 +1,5 @@
 #include "api/problem/list.h"
+#include "model/binds.h"
 #include "unit/test.h"
 
 TEST(one_account_leaves_room_for_the_problems_of_others)
@@ -30,4 +31,14 @@ TEST(an_operators_remedy_for_a_volume_names_its_account)
 	problem_report(&own, p);
 	CHECK_STR(all.found.v[0].text, "run `triton volume undelete 1 --account ann`");
 	CHECK_STR(own.found.v[0].text, "run `triton volume undelete 1`");
+}
+
+TEST(an_operator_is_told_to_sync_a_missing_bind_as_its_account)
+{
+	auto_arena a = ARENA_INIT;
+	struct problem_search s = { .a = &a, .lasting = &a };
+
+	problem_report(&s, (struct problem){ .account = STR("alice"), .text = STR(BIND_REMEDY) });
+	REQUIRE(s.found.n == 1);
+	CHECK(str_ends(s.found.v->text, STR("`triton sync PATH --as alice`")));
 }
