@@ -65,10 +65,11 @@ int rundir_roles(struct arena *a, const char *run_dir, struct role_lines *out, s
 	struct err why;
 
 	if (read_text(a, arena_printf(a, "%s/roles", run_dir).p, &text, &why))
-		return err_set(e, ESRCH,
-		               "triton serve does not run here: %s (--run-dir DIR names another "
-		               "instance; on a laptop, run `triton install` or `triton setup` first)",
-		               why.msg);
+		return err_set(
+			e, ESRCH,
+			"triton serve does not run here: %s (--run-dir DIR names another "
+			"instance; on a laptop, run `triton install` or `triton setup` first)",
+			why.msg);
 	out->v = arena_new_n(a, struct role_line, 32);
 	while (out->n < 32 && str_next(&text, '\n', &line)) {
 		struct role_line *r = &out->v[out->n];

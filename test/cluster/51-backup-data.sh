@@ -96,6 +96,7 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	is "$(s3_curl /vault/x//y) $(s3_curl "$kept" -X DELETE)" "NoSuchKey 404 AccessDenied 403"
 	[ ! -e parts ] || intact parts files/parts
 	is "$(bob 3 exec db cat /v/table /anonymous/table | xargs)" "rows more"
+	is "$(admin volume list --all | grep -c "stays on its lost node")" 0
 	until_is 30 'boot boot second' bob 3 exec box sh -c 'echo $(cat /boots /file; ls /bin/vi 2>/dev/null)'
 	if [ "${TEST_LONG:-}" ]; then # these wait for the failover
 		until_ok 40 on 3 curl -sf -m 1 -o /dev/null http://10.77.0.3:8080/bin/busybox

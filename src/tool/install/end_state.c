@@ -71,7 +71,7 @@ static void check_login(struct install *i, const struct login *l, struct strs *u
 				 i->a,
 				 "Profile %s: its key is no longer on the account; to get a new "
 				 "one, delete %.*s and that key's file (install makes "
-		                 "~/.ssh/triton-%s), and repeat this command",
+				 "~/.ssh/triton-%s), and repeat this command",
 				 l->name, STR_ARG(p.dir), l->name));
 	else if (health == PROFILE_UNANSWERED)
 		strs_add(i->a, unmet,
