@@ -152,3 +152,89 @@ test_a_file_replaces_a_server_and_a_device_takes_a_restore() {
 	is "$(data_source 3) $(data_read)" "$disk xfs kept"
 	is "$(steps "$@")" '[]'
 }
+
+# --- Debian's kernel and udev, under qemu: quotas, and disks that change places ---
+
+# The machine is server 1 to the laptop. Its ports are forwarded, and it can reach nothing.
+machine_boot() { # DISK...: their order decides their names
+	local disk port drives=() network=user,restrict=on,model=virtio
+	for disk; do drives+=(-drive "file=$DISKS/$disk,format=raw,if=virtio,cache=unsafe"); done
+	for port in 22 2376 8443; do network+=,hostfwd=tcp:198.51.100.1:$port-:$port; done
+	nsenter --net="/run/netns/$NS-1" timeout 1800 qemu-system-x86_64 -accel tcg,thread=single -m 1536 \
+		-cpu max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off -nodefaults -no-reboot \
+		-display none -serial "file:$C/console" -nic "$network" "${drives[@]}" \
+		-kernel "$SERVER_TREE"/boot/vmlinuz-* -initrd "$SERVER_TREE"/boot/initrd.img-* \
+		-append "root=LABEL=root rw console=ttyS0 quiet mitigations=off norandmaps cryptomgr.notests" </dev/null &
+	machine_pid=$!
+	until_ok 150 machine true || fail "$(tail "$C/console")"
+}
+machine() { laptop ssh -o ConnectTimeout=20 $N1 "$@"; }
+
+machine_off() {
+	machine systemctl poweroff || :
+	wait "$machine_pid"
+	machine_pid=''
+}
+
+machine_create() {
+	local root=$C/server1/upper
+	server_prepare 1
+	rm "$root"/etc/systemd/system/systemd-*.service
+	mkdir -p "$root"/etc/systemd/{network,system/multi-user.target.wants}
+	printf '[Match]\nType=ether\n[Network]\nAddress=10.0.2.15/24\nGateway=10.0.2.2\n' >"$root/etc/systemd/network/all.network"
+	ln -s /lib/systemd/system/systemd-networkd.service "$root/etc/systemd/system/multi-user.target.wants"
+	cp -aln "$SERVER_TREE/." "$root" 2>/dev/null || cp -an "$SERVER_TREE/." "$root" || :
+	mke2fs -q -t ext4 -L root -d "$root" "$DISKS/root" 10G
+	rm -rf "$C/server1"
+	public_place_create 1
+}
+
+machine_world_create() {
+	command -v qemu-system-x86_64 >/dev/null && [ "$(uname -m)" = x86_64 ] || skip "needs qemu on x86-64"
+	servers_want_a_kernel
+	world_create
+	mkdir "$DISKS"
+	trap '[ -z "${machine_pid:-}" ] || kill $machine_pid; place_remove 1; world_destroy; rm -rf "$DISKS"' EXIT
+	RELEASE=$(release_bare)
+	machine_create
+}
+
+has_quotas() { is "$(machine triton status --json | jq '.nodes[0].quotas')" true; }
+
+test_under_qemu_a_device_has_quotas_and_may_move_or_be_missing() {
+	machine_world_create
+	truncate -s 3G "$DISKS"/{data,other}
+	machine_boot root data other
+	machine 'mkswap /dev/vdc && swapon /dev/vdc'
+	refused "/dev/vdc is in use as swap" triton_install --yes --data-disk /dev/vdc $N1
+	triton_install --yes --data-disk /dev/vdb $N1
+	has_quotas
+	machine_off
+
+	machine_boot other root data
+	until_ok 100 machine triton status
+	is "$(machine findmnt -no SOURCE /var/lib/triton)" /dev/vdc
+	machine_off
+
+	machine_boot other root
+	machine systemctl is-system-running --wait || :
+	is "$(machine systemctl is-active triton multi-user.target | xargs)" "inactive active"
+	machine "$(sed -n '/^systemctl disable --now triton var/,/daemon-reload/p' "$ROOT/docs/disks.md")"
+	rm -r "$LAPTOP/.triton"
+	refused "needs --yes" triton_install --data-disk file:2g $N1
+}
+
+test_under_qemu_a_file_has_quotas_and_stays_whole() {
+	machine_world_create
+	machine_boot root
+	triton_install --yes --data-disk file:2g $N1
+	machine_off
+	machine_boot root
+	until_ok 100 machine triton status
+	has_quotas
+	refused "not supported" machine fstrim /var/lib/triton
+	is "$(machine losetup -n -O DIO | xargs)" 1
+	(($(machine "stat -c '%b * %B' /var/lib/triton.xfs") >= 2 << 30))
+	machine "$(sed -n '/^fallocate/,/^xfs_growfs/ { s/200G/3G/; p }' "$ROOT/docs/disks.md")"
+	(($(machine "stat -f -c '%b * %S' /var/lib/triton") > 2 << 30))
+}

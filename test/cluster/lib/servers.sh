@@ -25,6 +25,12 @@ servers_want_docker() {
 	SERVER_TREE+=-docker
 }
 
+# Before world_create: the tree can boot as a virtual machine.
+servers_want_a_kernel() {
+	SERVER_PACKAGES+=,udev,xfsprogs,linux-image-cloud-amd64
+	SERVER_TREE+=-vm
+}
+
 server_tree() {
 	local mirror
 	[ ! -d "$SERVER_TREE" ] || return 0
