@@ -121,21 +121,21 @@ test_a_self_signed_certificate_with_the_account_key_is_accepted() {
 }
 
 test_a_certificate_without_a_login_follows_its_key() {
-	local who="curl -sS --cacert $DOCKER_CERT_PATH/ca.pem --cert $TMP/cert.pem --key $TMP/k https://$DOCKER_ADDR/info"
+	local who=(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" --cert "$TMP/cert.pem" --key "$TMP/k" "https://$DOCKER_ADDR/info")
 	ssh-keygen -q -t rsa -b 2048 -m PEM -N '' -f "$TMP/k"
 	with_account kim "$TMP/k.pub"
 	openssl req -x509 -key "$TMP/k" -subj "/CN=Kim's laptop" -days 2 -out "$TMP/cert.pem" 2>/dev/null
-	is "$($who | jq -r .SDCAccount)" kim
+	is "$("${who[@]}" | jq -r .SDCAccount)" kim
 	"$TRITON" key rm kim "$(ssh-keygen -l -f "$TMP/k.pub" | cut -d' ' -f2)" --run-dir "$RUN" >/dev/null
 	"$TRITON" key add me "$TMP/k.pub" --run-dir "$RUN" >/dev/null
-	is "$($who | jq -r .SDCAccount)" me
+	is "$("${who[@]}" | jq -r .SDCAccount)" me
 	"$TRITON" key rm me "$(ssh-keygen -l -f "$TMP/k.pub" | cut -d' ' -f2)" --run-dir "$RUN" >/dev/null
 }
 
 # form (b)
 test_the_certificate_that_setup_makes_is_as_documented() {
 	local text
-	text=$(openssl x509 -in "$DOCKER_CERT_PATH/cert.pem" -noout -text)
+	text=$(openssl x509 -in "$DOCKER_CERT_PATH/cert.pem" -noout -text -nameopt oneline)
 	has "$text" "MD5:"
 	has "$text" "Subject: CN = me"
 	has "$text" "TLS Web Client Authentication"

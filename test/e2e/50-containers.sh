@@ -304,7 +304,7 @@ test_a_range_of_ports_gives_the_first_that_is_free() {
 	docker run -d --name range3 -p 18090-18091:80-81 busybox sleep 100 >/dev/null
 	has "$(docker port range3)" "81/tcp -> 0.0.0.0:18091"
 	docker rm -f range3 >/dev/null
-	refused "invalid" docker run --rm -p 18091-18090:80 busybox true
+	refused "nvalid" docker run --rm -p 18091-18090:80 busybox true
 }
 
 test_ports_that_nobody_publishes() {

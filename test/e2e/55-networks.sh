@@ -403,8 +403,10 @@ test_networks_survive_a_restart_of_the_node_role() {
 
 # limit test_compose_makes_and_removes_its_networks 90
 test_compose_makes_and_removes_its_networks() {
+	local first
 	command -v docker-compose >/dev/null || skip "there is no docker-compose (packaging/deps test installs it)"
 	unset REQUESTS_CA_BUNDLE CURL_CA_BUNDLE
+	export COMPOSE_COMPATIBILITY=true # Compose 2 then names containers as Compose 1 does
 	mkdir "$TMP/shop" && cd "$TMP/shop"
 	cat >docker-compose.yml <<-'END'
 		version: "2.4"
@@ -429,7 +431,9 @@ test_compose_makes_and_removes_its_networks() {
 	is "$(resolves shop_db_1 app)" 10.44.0.9
 	is "$(resolves shop_app_1 front)" "$(ip_on shop_app_1 shop_default)"
 	is "$(links_of shop_app_1)" "eth0 eth1 "
-	has "$(docker-compose up -d 2>&1)" "shop_app_1 is up-to-date"
+	first=$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' shop_app_1)
+	docker-compose up -d
+	is "$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' shop_app_1)" "$first"
 	docker-compose restart
 	is "$(resolves shop_app_1 db)" "$(ip_on shop_db_1 shop_deep)"
 	docker-compose down

@@ -464,6 +464,8 @@ test_network_of_a_build() {
 	docker image prune -f >/dev/null
 }
 
+no_build_is_left() { [ -z "$(ls "$DATA/fs/build")" ]; }
+
 test_a_cancelled_client_ends_the_build() {
 	mkdir -p "$TMP/ctx"
 	printf 'FROM busybox\nRUN sleep 300\n' >"$TMP/ctx/Dockerfile"
@@ -474,7 +476,7 @@ test_a_cancelled_client_ends_the_build() {
 	kill -9 $pid
 	wait $pid || true
 	wait_for 10 sh -c '[ "$(docker ps -aq | wc -l)" = 0 ]'
-	wait_for 10 sh -c "[ \$(ls $DATA/fs/build | wc -l) = 0 ]"
+	wait_for 10 no_build_is_left
 }
 
 test_a_cancelled_client_ends_a_quiet_build_that_has_much_to_say() {
@@ -499,7 +501,7 @@ test_a_build_ends_with_the_role_that_drives_it() {
 		[ $role = api ] || { wait_for 20 docker version; kill %% 2>/dev/null || true; }   # it may have heard of it
 		wait || true
 		wait_for 20 sh -c '[ "$(docker ps -aq 2>&1 | wc -l)" = 0 ]'
-		wait_for 10 sh -c "[ \$(ls $DATA/fs/build | wc -l) = 0 ]"
+		wait_for 10 no_build_is_left
 	done
 }
 
@@ -559,7 +561,7 @@ test_i01_a_context_does_not_leave_its_root() {
 	evil <<<$'add("hard", type=tarfile.LNKTYPE, linkname="../../../../etc/passwd")'
 	is "$(evil_build)" 400
 	[ ! -e /etc/evil ] && [ ! -e "$DATA/evil" ] && [ ! -e "$DATA/fs/evil" ] || fail "the build wrote outside its tree"
-	wait_for 10 sh -c "[ \$(ls $DATA/fs/build | wc -l) = 0 ]"
+	wait_for 10 no_build_is_left
 }
 
 test_i02_links_in_a_context_end_in_it() {
@@ -606,7 +608,7 @@ test_i12_contexts_that_are_no_archives() {
 	is "$(evil_build)" 413
 	: >"$TMP/evil.tar"
 	is "$(evil_build)" 400
-	wait_for 10 sh -c "[ \$(ls $DATA/fs/build | wc -l) = 0 ]"
+	wait_for 10 no_build_is_left
 }
 
 test_i13_a_context_of_an_archive_that_grows() {

@@ -29,8 +29,13 @@ names_of() { # COMMAND
 	esac
 }
 
+need_docker_without_plugins() {
+	! docker --help | grep -q '^  [a-z]*\*' || skip "this docker has plugins, whose commands are not its own"
+}
+
 test_every_command_has_a_test() {
 	local command name missing="" n=0
+	need_docker_without_plugins
 	cat test/e2e/*.sh test/e2e/lib/*.sh | grep -v '^ *#' | sed 's/docker \(--[a-z-]*[= ][^ ]* \)*/docker /' >"$TMP/tests"
 	while read -r command; do
 		n=$((n + 1))
@@ -45,6 +50,7 @@ test_every_command_has_a_test() {
 
 # limit test_every_option_has_a_test 120
 test_every_option_has_a_test() {
+	need_docker_without_plugins
 	python3 test/e2e/lib/options.py >"$TMP/missing" || fail "no test for $(paste -sd, "$TMP/missing")"
 }
 
@@ -276,7 +282,7 @@ test_names_with_slashes_are_names() {
 	refused 'create a/b: "a/b" includes invalid characters' docker volume create a/b
 	refused 'create a/b: "a/b" includes invalid characters' docker run -v a/b:/x busybox
 	refused "plugin \"a/b\" not found" docker plugin rm a/b
-	refused "value is empty" docker start ''
+	refused "failed to start containers" docker start '' # newer clients refuse it themselves
 	api_refused 404 "No such exec instance" GET /exec/a/b/json
 	api_refused 404 "No such container: a%2fb" GET /containers/a%252fb/json
 }

@@ -172,7 +172,7 @@ registry_start() {
 	command -v docker-registry >/dev/null || return 1
 	mkdir -p "$dir/data" "$DATA/certs.d/$REGISTRY"
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$dir/ca.key" -out "$dir/ca.crt" -days 2 \
-		-subj "/CN=e2e registry authority" 2>/dev/null &&
+		-subj "/CN=e2e registry authority" -addext keyUsage=keyCertSign 2>/dev/null &&
 	openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$dir/key.pem" -out "$dir/csr" -subj "/CN=registry" 2>/dev/null &&
 	openssl x509 -req -in "$dir/csr" -CA "$dir/ca.crt" -CAkey "$dir/ca.key" -CAcreateserial -days 2 -out "$dir/cert.pem" \
 		-extfile <(echo "subjectAltName=IP:127.0.0.1,DNS:localhost") 2>/dev/null || return 1

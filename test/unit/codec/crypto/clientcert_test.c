@@ -78,7 +78,7 @@ TEST(the_key_itself_as_the_old_script_makes_it)
 	REQUIRE(KEYTOOL("openssl", "x509", "-req", "-days", "365", "-in", csr, "-signkey", key, "-out", cert) == 0);
 	REQUIRE_OK(x509_from_pem(&a, keytool_read(&a, cert), &der, &e), e);
 	REQUIRE_OK(x509_parse(&a, der, &x, &e), e);
-	CHECK_INT(x.version, 1);
+	CHECK(x.version == 1 || x.version == 3);     /* the latter from OpenSSL 3.2 on */
 	s = store_of(&a, &x.key);
 	REQUIRE_OK(clientcert_account(&a, der, x.not_before, find, &s, &c, &e), e);
 	CHECK(!c.by_key);
