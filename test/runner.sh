@@ -2,6 +2,12 @@
 
 mkdir -p build/test
 
+# The tests use flags that Debian 12's docker 20.10 lacks.
+use_recent_docker() {
+	[[ $(docker --version 2>/dev/null) != 'Docker version 20.'* ]] || PATH=$PWD/build/cache/docker-cli/usr/bin:$PATH
+}
+use_recent_docker
+
 speed_up_clients() {
 	# A short-lived Go program such as docker spends much of its time collecting garbage.
 	export GOGC=${GOGC:-800}
