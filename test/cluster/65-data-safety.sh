@@ -93,7 +93,9 @@ test_a_site_returns_with_the_command_of_the_alert() {
 
 	power_off 3
 	until_ok 60 alerted_command
-	refused 'is on node n3, which is lost; `triton status`' compose up -d
+	if [[ $(compose version --short) != 1.* ]]; then # which sends no start, and calls them up to date
+		refused 'is on node n3, which is lost; `triton status`' compose up -d
+	fi
 	until_ok 60 alerted_command admin
 	is "$(alerted_command admin | head -n 1)" "triton node remove n3 --as admin"
 	said=$(paste "$(alerted_command | head -n 1)")
