@@ -60,8 +60,8 @@ paste() { # COMMAND
 		DOCKER_HOST=tcp://10.77.0.1:2376 bash -c 'triton() { "$0" "$@"; }; eval "$1"' "$TRITON" "$1"
 }
 alerted_command() { # [RECEIVER]
-	jq -er --arg to "${1:-hook}" 'select(.to == $to).body.problems[] |
-		select(.type == "node" and .severity == "critical").text | split("`")[1]' "$C/hooks/requests"
+	jq -r --arg to "${1:-hook}" 'select(.to == $to).body.problems[] |
+		select(.type == "node" and .severity == "critical").text | split("`")[1]' "$C/hooks/requests" | grep .
 }
 
 # limit test_a_site_returns_with_the_command_of_the_alert 300
