@@ -93,7 +93,7 @@ test_a_site_returns_with_the_command_of_the_alert() {
 
 	power_off 3
 	until_ok 60 alerted_command
-	if [[ $(compose version --short) != 1.* ]]; then # which sends no start, and calls them up to date
+	if [[ $(compose version --short) != 1.* ]]; then # Compose 1 starts nothing, so nothing is refused
 		refused 'is on node n3, which is lost; `triton status`' compose up -d
 	fi
 	until_ok 60 alerted_command admin
