@@ -96,6 +96,7 @@ enum {
 	RECORDS_NODE_RESCUE = 12,                     /* a lost node's removal restores its volumes: older leaders would delete them */
 	RECORDS_LATE_MD5 = 12,                        /* a snapshot's packs have no MD5: older leaders would refuse them */
 	RECORDS_AUTHORS = 12,                         /* every container and template names its author: older nodes send none */
+	RECORDS_PROJECTS = 13,                        /* keys project/ (model/project.h), and a volume for each project's bound data */
 };
 extern const int triton_records;
 
