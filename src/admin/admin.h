@@ -23,7 +23,7 @@ int admin_accounts(struct req *r, struct err *e), admin_account_add(struct req *
 	admin_account_grant(struct req *r, struct err *e),
 	admin_keys(struct req *r, struct err *e), admin_key_add(struct req *r, struct err *e),
 	admin_nodes(struct req *r, struct err *e), admin_node_show(struct req *r, struct err *e), admin_node_update(struct req *r, struct err *e),
-	admin_node_removal_plan(struct req *r, struct err *e),
+	admin_node_removal_plan(struct req *r, struct err *e), admin_node_df(struct req *r, struct err *e),
 	admin_node_remove(struct req *r, struct err *e), admin_key_rm(struct req *r, struct err *e), admin_usage(struct req *r, struct err *e), admin_status(struct req *r, struct err *e), admin_dump(struct req *r, struct err *e),
 	admin_token_add(struct req *r, struct err *e), admin_packages(struct req *r, struct err *e), admin_package_add(struct req *r, struct err *e),
 	admin_package_remove(struct req *r, struct err *e);

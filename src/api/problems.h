@@ -19,6 +19,9 @@ int task_mounts_read(struct view_txn *t, struct arena *a, const struct task *tas
 int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *task,
                        struct str *notice, struct err *e);
 
+/* Fills in s->services_down and s->services_lack_images. */
+int services_down_read(struct view_txn *t, struct arena *a, struct status *s, struct err *e);
+
 /* Fills `staying` and `leaving` of a drained node. */
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e);
 

@@ -76,6 +76,8 @@ struct status {
 	struct backup_status backup;
 	struct str problem;
 	struct problems problems, services;           /* services: those of the type "service" */
+	struct strs services_down;                    /* ACCOUNT/NAME of those that should have a running task, and have none */
+	bool services_lack_images;                    /* the image of one of those has no content */
 	bool rotating;                                /* a rotation of the CA is unfinished */
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

@@ -123,7 +123,7 @@ struct command_done { int64_t revision; struct str payload; };
 extern const struct field command_done_fields[];
 /* alone: one node, so that what is here is all there is. current: a leader is known and its state is here, so who has no record is
  * no member. */
-struct revision { int64_t n; bool alone, current; int64_t booted_ns; }; /* booted_ns: see base/agreed_time.h */
+struct revision { int64_t n; bool alone, current; int64_t booted_ns; bool sole_voter; }; /* booted_ns: see base/agreed_time.h */
 extern const struct field revision_fields[];
 #define NODE_REMOVED "this node was removed from the data center; to use the machine again, first save what you need from fs/volumes in its data directory, which may be the newest or only copy; then delete its data directory and join it with a new token"
 struct state_status { int64_t revision, term, last_index, snapshot_index, log_bytes; bool leader, outside, removed; struct str node; int64_t server, leader_server, members, voters; };

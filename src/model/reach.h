@@ -38,6 +38,8 @@ struct reach {
 	struct str object;
 	const struct site *site; /* if the tie is a volume, and sites were given */
 	bool home_is_down;       /* no node can reach that volume now */
+	const struct site *all;  /* if so, those of all the container's mounts */
+	size_t mounts;
 };
 
 /* As `node`, this means one that has neither the container nor its volumes. */

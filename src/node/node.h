@@ -78,7 +78,7 @@ struct node_role {
 	int64_t         link_speed;                   /* link_shares_open() */
 	int64_t         low_memory;                   /* eviction_open() */
 	struct pairs    listeners;                    /* of serve: model/listeners.h */
-	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, dns_dirty, remotes_dirty,
+	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, sole_voter, dns_dirty, remotes_dirty,
 			nodes_dirty,          /* another node's record has changed */
 			ips_telling,          /* that the machine has other addresses now is on its way to the state */
 			volumes_dirty,        /* one may have gone unheard, and another have its name */

@@ -98,6 +98,7 @@ struct replica_status {
 	uint64_t server, leader_server;               /* its own id; the leader's, 0: unknown */
 	size_t   members, voters;
 	bool     leader, alone;                       /* alone: nobody else takes part */
+	bool     sole_voter;                          /* nobody else votes */
 	int64_t  leading_ms;                          /* for how long it has been the leader */
 	int64_t  booted_ns;                           /* see base/agreed_time.h; 0: not known yet */
 	bool     outside;                             /* it takes no part in the log, and follows one that does */

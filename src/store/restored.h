@@ -17,6 +17,9 @@ void restored_unmark(struct pairs *labels); /* removes that label */
 int restored_mark(struct arena *a, struct str key, struct str *val, struct str node,
                   int64_t made_ns, struct str data, struct err *e);
 
+/* The same for an image. */
+void restored_mark_image(struct arena *a, struct image *image, struct str node);
+
 /* The node that is to pull the image again. Empty if the image has content or does not exist. */
 struct str restored_image_node(struct view_txn *t, struct arena *a, struct str account,
                                struct str id);

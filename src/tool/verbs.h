@@ -6,6 +6,7 @@
 #include "tool/admin.h"
 
 int node_disk(struct admin *c, char **word, struct err *e);         /* disks.c */
+int node_df(struct admin *c, char **word, struct err *e);           /* node_df.c */
 int node_report_write(struct admin *c, char **word, struct err *e); /* node_report.c */
 int datacenter_rotate(struct admin *c, char **word, struct err *e); /* rotate.c */
 
