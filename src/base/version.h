@@ -96,6 +96,9 @@ enum {
 	RECORDS_NODE_RESCUE = 12,                     /* a lost node's removal restores its volumes: older leaders would delete them */
 	RECORDS_LATE_MD5 = 12,                        /* a snapshot's packs have no MD5: older leaders would refuse them */
 	RECORDS_AUTHORS = 12,                         /* every container and template names its author: older nodes send none */
+	RECORDS_VOLUME_ID = 13,                       /* an undelete keeps a volume's id: older nodes would delete its default snapshots */
+	RECORDS_READ_BACK = 13,                       /* backup_status.scheduled: older leaders would not keep it up to date */
+	RECORDS_DRAFTS = 13,                          /* the packs of a failed default snapshot stay: older nodes would restore them */
 	RECORDS_PROJECTS = 13,                        /* keys project/ (model/project.h), and a volume for each project's bound data */
 };
 extern const int triton_records;

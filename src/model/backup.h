@@ -13,6 +13,7 @@
 struct backup_run {
 	struct str name;
 	struct field_time started, expires;
+	bool by_job;
 };
 
 DEFINE_LIST(backup_runs, struct backup_run);
@@ -25,25 +26,60 @@ struct backup_losses {
 /* How a node refuses such an image, after MSG_NO_SUCH_IMAGE. */
 #define BACKUP_IMAGE_LOST "its last copy went with a removed node"
 
+/* A repository is read back in so many parts (model/backup_rotation.h). */
+#define BACKUP_PARTS 28
+#define BACKUP_WHOLE ((INT64_C(1) << BACKUP_PARTS) - 1) /* a set of parts has a bit for each */
+
+struct backup_part {
+	struct field_time read;
+};
+
+struct backup_place {
+	struct str repository;  /* restic's id of it */
+	struct str endpoint;    /* of a bucket */
+	struct str credentials; /* a hash of the AWS_ variables and the CA */
+	bool versioned;         /* as in struct bucket */
+};
+
+/* The repository of the schedule, which is the only one that the data center can open. */
+struct scheduled_backups {
+	bool recorded; /* releases up to 0.6.0 have kept only `last_good` */
+	struct backup_place place;
+	struct backup_run good;    /* the last one that counts */
+	struct backup_run pending; /* it is stored, and is being read back */
+	struct backup_losses pending_lost;
+	LIST_OF(struct backup_part) parts; /* none until all has been read once */
+	struct field_time checked;         /* the last reading, whatever it found */
+	struct field_time verified;        /* every part has been read since then */
+	struct str damage;
+};
+
 struct backup_status {
-	struct field_time last_good; /* when the last complete one began */
+	struct field_time last_good; /* when the last complete one began, wherever it is */
 	struct str error;            /* of the last one */
 	struct backup_runs runs;
 	bool unfinished;      /* one has begun since the last good one */
 	struct str restoring; /* the backup whose state is restored, but not yet all its data */
 	bool inherited;       /* a schedule is that of the data center which the state came from */
 	struct backup_losses lost; /* of the last good one */
+	struct scheduled_backups scheduled;
 	struct str unknown;
 };
 extern const struct field backup_status_fields[];
+
+/* The backup that the data center would restore from. Its name may be unknown. */
+struct backup_run backup_scheduled_good(const struct backup_status *s);
 
 /* Blobs that were deleted from this time on must keep their files. INT64_MAX: none. */
 int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns);
 
 struct backup_step {
-	struct str action; /* begin, renew, end, restored, scheduled */
+	struct str action; /* begin, renew, end, read, restored, scheduled */
 	struct str name, error;
 	struct backup_losses lost; /* with `end` */
+	struct backup_place place; /* other actions than `scheduled` have only the repository */
+	bool by_job;               /* with `begin` */
+	int64_t parts;             /* with `read`, whose `error` is the damage */
 };
 extern const struct field backup_step_fields[];
 

@@ -104,6 +104,10 @@ const struct field volume_fields[] = {
 	FIELD(151, volume, networks, "networks",  FIELD_NO_JSON),
 	FIELD(152, volume, affinities, "affinities", FIELD_NO_JSON),
 	FIELD(85, volume, bind, "bind", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
+	FIELD(86, volume, past.id, "id", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
+	FIELD(87, volume, past.from, "past_from", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
+	FIELD(88, volume, past.until, "past_until", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
+	FIELD(89, volume, past.returned, "returned", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume, unknown),
 	FIELD_END
 };

@@ -53,6 +53,13 @@ struct image_tag {
 };
 extern const struct field image_tag_fields[];
 
+/* What an undelete hands on to the volume that gets the files under their old name. */
+struct volume_past {
+	int64_t id;
+	struct field_time from, until;                /* when the name last stood for these files */
+	struct field_time returned;
+};
+
 struct volume {
 	struct str   name, account, node, driver;     /* driver: "local" */
 	struct pairs labels, options;
@@ -64,11 +71,14 @@ struct volume {
 	struct strs  networks;                        /* ids; its containers must be on one of them (store/volume_terms.h) */
 	struct str   affinities;                      /* that chose its first home, as in the label of sched/rules.h */
 	struct pairs bind;                            /* an ordinary account's type, o and device (model/binds.h); then `options` is empty */
+	struct volume_past past;
 	struct str   unknown;
 };
 extern const struct field volume_fields[];
 extern const struct field volume_size_fields[];       /* of the same record: for volume_quota() */
 int64_t volume_quota(const struct volume *v);         /* bytes that it may take of its node's disk; 0 for memory and paths of the machine */
+/* Snapshots and backups refer to this. It is the time of its first creation, which no other volume shares. */
+static inline int64_t volume_id(const struct volume *v) { return v->past.id ?: v->created.ns; }
 int volume_name_check(struct str name, struct err *e);  /* EINVAL in Docker's words */
 
 struct network {

@@ -6,6 +6,8 @@
 #define MSG_NO_SUCH_IMAGE   "No such image"
 #define MSG_NO_SUCH_VOLUME  ": no such volume"
 #define MSG_NO_BIND_SOURCE  "bind source path does not exist"
+#define MSG_WRONG_KEY       " is not the key of "
+#define MSG_WRONG_JOB_KEY   "the key does not open the backups in "
 #define MSG_NO_SYSTEM_IMAGE "is not installed"
 #define MSG_TASK_TERMINATED "termination of task " /* and the task's id */
 

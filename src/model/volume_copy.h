@@ -15,7 +15,7 @@ enum volume_copy_kind {
 struct volume_copy {
 	enum volume_copy_kind kind;
 	int64_t time_ns;    /* it lacks the writes since then */
-	struct str ref;     /* VOLUME@NAME, or the id of a removed volume */
+	struct str ref;     /* VOLUME@NAME, the id of a removed volume, or a backup's name */
 	bool manual;        /* a backup that the data center cannot read by itself */
 	struct str drained; /* the name of the node that has the files, if it takes no containers */
 };

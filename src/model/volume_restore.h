@@ -26,8 +26,9 @@ struct volume_restore {
 	struct str source_name, target_name;
 	struct str snapshot; /* VOLUME@NAME. A failover has none until its driver has chosen */
 	struct field_time taken;
-	bool failover;    /* begun by the scheduler */
-	bool from_backup; /* its driver first fetches the snapshot from the scheduled backup */
+	bool failover;     /* begun by the scheduler */
+	bool from_backup;  /* its driver first fetches the snapshot from the scheduled backup */
+	struct str backup; /* its name, unless a release up to 0.6.0 took it */
 	bool source_lost, switched, installed;
 	struct str state; /* running, successful, failed */
 	struct str error;

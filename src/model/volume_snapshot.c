@@ -10,6 +10,7 @@ static const struct field default_turn_fields[] = {
 	FIELD(3, default_turn, error, "error", 0),
 	FIELD(4, default_turn, snapshot, "snapshot", 0),
 	FIELD(5, default_turn, current, "current", 0),
+	FIELD(6, default_turn, retry, "retry", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -41,6 +42,7 @@ const struct field volume_snapshot_fields[] = {
 	FIELD(6, volume_snapshot, schedule, "schedule", FIELD_NO_JSON),
 	FIELD(7, volume_snapshot, added, "added", 0),
 	FIELD(8, volume_snapshot, by_default, "default", FIELD_OMIT_EMPTY),
+	FIELD(9, volume_snapshot, scheduled, "scheduled", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

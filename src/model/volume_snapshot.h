@@ -51,6 +51,7 @@ struct default_turn {
 	/* From the last turn that succeeded: the volume was equal to this snapshot at that time. */
 	struct str snapshot;
 	struct field_time current;
+	bool retry; /* the cause of `error` may have passed, so the next turn comes soon */
 };
 
 struct snapshot_plan {
@@ -75,10 +76,10 @@ struct volume_snapshot {
 	struct str volume, name, path;
 	struct field_time created;
 	int64_t size, added;     /* of the archive; what it did not share when it was taken */
-	struct str schedule;     /* the creation time of the volume whose schedule took it */
+	struct str schedule;     /* the id of the volume whose schedule took it */
 	int64_t order;           /* `created`, or later if the time had been set back */
 	struct field_time began; /* it may lack the writes since then, as storing it takes time */
-	bool by_default;
+	bool by_default, scheduled;
 	struct str blob;
 };
 extern const struct field volume_snapshot_fields[];

@@ -22,6 +22,7 @@ struct object_tree {
 	             struct err *e);
 	void *txn;
 	struct arena *a;
+	struct strs silent; /* as in struct view_txn */
 };
 
 enum object_place { PLACE_TREE, PLACE_FLAT, PLACE_HISTORY }; /* keys.h */

@@ -24,6 +24,7 @@ struct view;
 struct view_txn {
 	struct view *view;
 	void        *mdb;                             /* MDB_txn; NULL when not begun */
+	struct strs  silent;                          /* the reader may name nodes that would be declared lost if there were a quorum */
 };
 
 /* Open the state kept below `state_dir` (<data dir>/state). Waits until the state role has opened it in this boot,

@@ -27,7 +27,7 @@ static int tree_first(void *txn, struct str prefix, struct str from, struct pair
 
 struct object_tree object_tree_of(struct view_txn *t, struct arena *a)
 {
-	return (struct object_tree){ tree_get, tree_first, t, a };
+	return (struct object_tree){ tree_get, tree_first, t, a, t->silent };
 }
 
 static int holder_read(struct view_txn *t, struct arena *a, const struct storage *settings,

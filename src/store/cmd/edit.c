@@ -32,7 +32,7 @@ static int tree_first(void *txn, struct str prefix, struct str from, struct pair
 struct edit edit_of(struct command_env *c, struct str login)
 {
 	return (struct edit){ .c = c,
-		              .tree = { tree_get, tree_first, c->t, c->a },
+		              .tree = { tree_get, tree_first, c->t, .a = c->a },
 		              .login = login };
 }
 

@@ -94,5 +94,5 @@ static int present_first(void *ctx, struct str prefix, struct str from, struct p
 
 struct object_tree changes_former_state(struct changes *all)
 {
-	return (struct object_tree){ former_get, present_first, all, &all->a };
+	return (struct object_tree){ former_get, present_first, all, .a = &all->a };
 }
