@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/json_format.h"
 #include "model/backup.h"
 #include "model/backup_schedule.h"
@@ -16,6 +17,7 @@
 #include "sched/cron.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #define LABEL_DEST "com.triton.backup.dest"
 #define LABEL_KEEP "com.triton.backup.keep"
@@ -30,7 +32,7 @@ struct setup {
 	struct backup_schedule in;
 	bool is_directory;
 	struct str schedule, secret;
-	struct str repository;  /* what tells it from others */
+	struct backup_finding found;
 	struct strs ids, names; /* of the nodes that have it */
 };
 
@@ -89,10 +91,28 @@ static int job_find(struct req *r, struct service *out, struct err *e)
 	return 0;
 }
 
-/* Ends the pause of a restored data center. */
-static int note_decision(struct req *r, struct err *e)
+/* The key is left out, since it may be weak. Whether it is right shows when it is tried. */
+static struct backup_place place_of(struct arena *a, const struct setup *s)
 {
-	const struct backup_step scheduled = { STR("scheduled"), .name = STR(BACKUP_JOB) };
+	const struct pairs *env = &s->in.access.env;
+	struct strs lines = { 0 };
+
+	strs_add(a, &lines, s->in.access.ca);
+	for (const struct pair *v = env->v; v < env->v + env->n; v++)
+		strs_add(a, &lines, arena_printf(a, "%.*s=%.*s", STR_ARG(v->key), STR_ARG(v->val)));
+	qsort(lines.v, lines.n, sizeof *lines.v, str_order);
+	return (struct backup_place){
+		.repository = s->found.repository,
+		.endpoint = backup_endpoint(s->in.dest, env),
+		.credentials = hash_sha256_hex(a, strs_join(a, &lines, '\n')),
+		.versioned = s->found.versioned,
+	};
+}
+
+/* Ends the pause of a restored data center. */
+static int note_decision(struct req *r, struct backup_place place, struct err *e)
+{
+	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), .place = place };
 
 	return api_command(r, CMD_BACKUP_STEP, backup_step_fields, &scheduled, NULL, NULL, e);
 }
@@ -107,7 +127,7 @@ static int job_put(struct req *r, const struct setup *s, const struct service *o
 	if (job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
 	    api_service_put(r, old->id.n ? old : NULL, old->version, &q, &(struct pull_call){ 0 },
 	                    &job.id, e) ||
-	    note_decision(r, e))
+	    note_decision(r, place_of(&r->arena, s), e))
 		return -1;
 	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &job, NULL, NULL, e);
 }
@@ -139,6 +159,7 @@ static int check_on(struct req *r, struct setup *s, const struct node *n, const 
 	struct container c = { 0 };
 	struct service_request q;
 	struct str said = STR_NONE;
+	struct backup_finding found = { 0 };
 	int rc;
 
 	if (job_describe(r, s, action, arena_str(&r->arena, n->id), &q, e))
@@ -161,9 +182,12 @@ static int check_on(struct req *r, struct setup *s, const struct node *n, const 
 		rc = err_set(e, EINVAL, "%.*s", STR_ARG(said));
 	if (rc)
 		return err_wrap(e, "node %.*s", STR_ARG(n->name));
-	if (s->repository.n && !str_eq(s->repository, said))
+	said = str_drop(said, strlen(BACKUP_CHECK_FOUND));
+	if (json_decode(&r->arena, said, backup_finding_fields, &found, &(struct err){ 0 }))
+		found.repository = said; /* the node has a release up to 0.6.0 */
+	if (s->ids.n && !str_eq(s->found.repository, found.repository))
 		return 0;
-	s->repository = said;
+	s->found = found;
 	strs_add(&r->arena, &s->ids, n->id);
 	strs_add(&r->arena, &s->names, n->name);
 	return 0;
@@ -201,52 +225,94 @@ static int candidates_read(struct req *r, const struct setup *s, struct nodes *o
 
 /* A repository is created only if no node has one, and then only once. So an empty mount point on
  * another node never gets backups. */
-static int dest_check(struct req *r, struct setup *s, struct err *e)
+static int dest_find(struct req *r, struct setup *s, bool may_create, struct err *e)
 {
 	struct nodes nodes = { 0 };
 
 	if (candidates_read(r, s, &nodes, e))
 		return -1;
-	for (int creating = 0; creating <= 1 && !s->ids.n; creating++)
+	for (int creating = 0; creating <= may_create && !s->ids.n; creating++)
 		for (size_t i = 0; i < nodes.n && s->ids.n < NODES_MAX; i++)
 			if (check_on(r, s, &nodes.v[i], creating && !s->ids.n ? "create" : "find",
 			             e))
 				return -1;
-	return s->ids.n ? 0
-	                : err_set(e, EINVAL, "no manager has the directory %.*s; create it there",
-	                          STR_ARG(s->in.dest));
+	return s->ids.n || !may_create
+	               ? 0
+	               : err_set(e, EINVAL, "no manager has the directory %.*s; create it there",
+	                         STR_ARG(s->in.dest));
+}
+
+/* A restore from there could not tell which data center is meant. */
+static int dest_check_exclusive(struct req *r, const struct setup *s, struct err *e)
+{
+	struct cluster dc = { 0 };
+
+	if (api_get(r, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
+		return -1;
+	if (!s->in.exclusive || !s->found.clusters.n || strs_has(&s->found.clusters, dc.id))
+		return 0;
+	return err_set(
+		e, EEXIST,
+		"%.*s has the backups of another data center; give this one a destination of its "
+	        "own, or bring the other back on empty servers with `triton install --restore`",
+		STR_ARG(s->in.dest));
 }
 
 /* --- requests --- */
 
-static int set(struct req *r, const struct service *old, struct err *e)
+/* Also stores the key and the credentials as a secret, which is swept unless the job gets it. */
+static int setup_read(struct req *r, struct setup *s, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct secret_put secret = { .name = arena_printf(a, BACKUP_JOB "-%s", rand_hex(a, 8).p) };
-	struct setup s = { .secret = secret.name };
 	struct buf access = BUF_INIT(2 * SECRET_BYTES_MAX);
 	struct cron cron;
 	struct str id;
 	int rc;
 
-	if (req_json(r, backup_schedule_fields, &s.in, e) ||
+	*s = (struct setup){ .secret = secret.name };
+	if (req_json(r, backup_schedule_fields, &s->in, e) ||
 	    records_need(r, RECORDS_JOB_SCHEDULES, "a schedule of backups", e))
 		return -1;
-	s.is_directory = str_starts(s.in.dest, STR("/"));
-	s.schedule = arena_printf(a, EVERY "%.*s", STR_ARG(str_head(s.in.every, CRON_TEXT_MAX)));
-	if (s.in.dest.n > DEST_MAX || !(s.is_directory || str_starts(s.in.dest, STR("s3:"))))
+	s->is_directory = str_starts(s->in.dest, STR("/"));
+	s->schedule = arena_printf(a, EVERY "%.*s", STR_ARG(str_head(s->in.every, CRON_TEXT_MAX)));
+	if (s->in.dest.n > DEST_MAX || !(s->is_directory || str_starts(s->in.dest, STR("s3:"))))
 		return err_set(e, EINVAL,
 		               "the destination is s3://BUCKET/PREFIX or an absolute path");
-	if (cron_parse(s.schedule, STR_NONE, &cron, e))
+	if (cron_parse(s->schedule, STR_NONE, &cron, e))
 		return -1;
-	if (s.in.keep < 0 || !s.in.access.key.n)
+	if (s->in.keep < 0 || !s->in.access.key.n)
 		return err_set(e, EINVAL, "give a key, and no negative number to keep");
-	pairs_add(a, &secret.labels, STR(LABEL_DEST), s.in.dest);
-	json_encode(&access, backup_access_fields, &s.in.access);
-	rc = api_secret_put(r, &secret, buf_as_str(&access), &id, e) || dest_check(r, &s, e) ||
-	     job_put(r, &s, old, e);
+	pairs_add(a, &secret.labels, STR(LABEL_DEST), s->in.dest);
+	json_encode(&access, backup_access_fields, &s->in.access);
+	rc = api_secret_put(r, &secret, buf_as_str(&access), &id, e);
 	buf_wipe(&access);
-	return rc ? -1 : 0;
+	return rc;
+}
+
+static int set(struct req *r, const struct service *old, struct err *e)
+{
+	struct setup s;
+
+	if (setup_read(r, &s, e) || dest_find(r, &s, true, e) || dest_check_exclusive(r, &s, e))
+		return -1;
+	return job_put(r, &s, old, e);
+}
+
+static int check(struct req *r, bool *matches, struct err *e)
+{
+	struct backup_status status = { 0 };
+	const struct backup_place *has = &status.scheduled.place;
+	struct setup s;
+
+	if (setup_read(r, &s, e) || dest_find(r, &s, false, e) || dest_check_exclusive(r, &s, e) ||
+	    api_get(r, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
+		return -1;
+	if (!s.ids.n)
+		return err_set(e, ENOENT, "there are no backups in %.*s", STR_ARG(s.in.dest));
+	*matches = str_eq(has->repository, s.found.repository) &&
+	           str_eq(has->credentials, place_of(&r->arena, &s).credentials);
+	return 0;
 }
 
 /* What the job's labels do not say of its setup. */
@@ -346,8 +412,14 @@ static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 	out->every = str_drop(job.spec.schedule, strlen(EVERY));
 	str_to_i64(pairs_value(&job.spec.labels, LABEL_KEEP), &out->keep);
 	out->nodes = pairs_value(&job.spec.labels, LABEL_BACKUP_NODES);
-	out->last_good = status.last_good;
+	out->last_good = out->enabled ? backup_scheduled_good(&status).started : status.last_good;
+	out->endpoint = status.scheduled.place.endpoint;
+	out->versioned = status.scheduled.place.versioned;
+	out->verified = status.scheduled.verified;
 	out->error = status.error.n ? status.error : out->job.message;
+	if (status.scheduled.damage.n)
+		out->error = arena_printf(&r->arena, "%.*s; " BACKUP_DAMAGE_REMEDY,
+		                          STR_ARG(status.scheduled.damage));
 	out->paused = out->enabled && status.inherited;
 	if (out->paused)
 		out->error = STR(BACKUP_PAUSED);
@@ -361,15 +433,17 @@ int admin_backup_schedule(struct req *r, struct err *e)
 	struct backup_schedule out = { 0 };
 	void *caller = r->principal;
 	struct service job;
-	bool failed;
+	bool checks = str_ends(r->head.path, STR("/check")), failed;
 
 	r->principal = &own;
 	failed = job_find(r, &job, e) || (str_is(r->head.method, "PUT") && set(r, &job, e)) ||
-	         (str_is(r->head.method, "POST") && post(r, &job, e)) ||
+	         (str_is(r->head.method, "POST") &&
+	          (checks ? check(r, &out.matches, e) : post(r, &job, e))) ||
 	         (str_is(r->head.method, "DELETE") && job.id.n &&
-	          (api_service_remove(r, &job, e) || note_decision(r, e))) ||
+	          (api_service_remove(r, &job, e) ||
+	           note_decision(r, (struct backup_place){ 0 }, e))) ||
 	         describe(r, &out, e);
-	if (str_is(r->head.method, "PUT") || str_is(r->head.method, "DELETE"))
+	if (checks || str_is(r->head.method, "PUT") || str_is(r->head.method, "DELETE"))
 		secrets_sweep(r);
 	r->principal = caller;
 	return failed ? -1 : reply(r, 200, backup_schedule_fields, &out, e);

@@ -136,6 +136,7 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ PUT,    "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ POST,   "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
+	{ POST,   "/triton/v1/backup/schedule/check",      admin_backup_schedule, ADMIN, "" },
 	{ POST,   "/triton/v1/backup/schedule/images",     admin_backup_schedule_images, ADMIN, "" },
 	{ POST,   "/triton/v1/backup/schedule/run",        admin_backup_schedule, ADMIN, "" },
 	{ DELETE, "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },

@@ -377,17 +377,6 @@ static struct volume_fate fate_of_deleted(struct view_txn *t, struct arena *a,
 	return f;
 }
 
-static struct volume_copy copy_restored_by(const struct volume_restore *r)
-{
-	struct volume_copy copy = { VOLUME_COPY_SNAPSHOT, r->taken.ns, .ref = r->snapshot };
-
-	if (r->removed.n)
-		copy.kind = VOLUME_COPY_FILES;
-	else if (r->from_backup)
-		copy.kind = VOLUME_COPY_BACKUP;
-	return copy;
-}
-
 /* An anonymous volume may have followed its container without its files. */
 static void fate_add(struct removal_plan *p, struct view_txn *t, const struct resident *it,
                      struct node_removed *out)
@@ -411,7 +400,7 @@ static void fate_add(struct removal_plan *p, struct view_txn *t, const struct re
 	view_get(t, a, key_make(a, KEY_NODE, now.node), node_fields, &home, NULL);
 	f.node = home.name;
 	if (restored) {
-		copy = copy_restored_by(&last);
+		copy = volume_copy_of_restore(&last);
 		fate_set_copy(a, &f, &copy);
 		f.error = last.error;
 	}

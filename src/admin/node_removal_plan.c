@@ -44,6 +44,12 @@ static void restore_foresee(struct view_txn *t, struct trial *trial, struct aren
 	view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name), volume_restore_fields, &last,
 	         NULL);
 	if (restore_is_running(&last) && !str_eq(last.target, v->node)) {
+		if (last.snapshot.n || last.removed.n)
+			it->copy = volume_copy_of_restore(&last);
+		else /* a failover, which has yet to ask */
+			volume_newest_copy(object_tree_of(t, a), v,
+			                   (struct copy_query){ .unattended = true }, &it->copy,
+			                   &why);
 		it->to_save = true;
 	} else if (!volume_copy_is_restorable(&it->copy)) {
 		it->error = missing_copy_text(a, it);

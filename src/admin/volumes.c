@@ -5,6 +5,7 @@
 #include "api/drbd_volumes.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
+#include "api/problem/list.h"
 #include "api/removed_volumes.h"
 #include "api/service/services.h"
 #include "api/sizes.h"
@@ -118,12 +119,15 @@ int admin_volumes(struct req *r, struct err *e)
 	struct volume_homes homes;
 	struct volumes all = { 0 };
 	auto_view t = { 0 };
-	auto_lasting lasting = { .state = object_tree_of(&t, &r->arena) };
+	struct strs silent = survey_silent_nodes(r, NULL);
+	auto_lasting lasting = { 0 };
 	struct str prefix;
 
 	if (admin_choose_prefix(r, KEY_VOLUME, &prefix, e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, prefix, volume_fields, sizeof *all.v, &all, e))
 		return -1;
+	t.silent = silent;
+	lasting.state = object_tree_of(&t, &r->arena);
 	homes = (struct volume_homes){ arena_new_n(&r->arena, struct volume_home, all.n), all.n };
 	for (size_t i = 0; i < all.n; i++) {
 		const struct volume *v = &all.v[i];

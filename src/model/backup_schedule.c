@@ -20,6 +20,11 @@ const struct field backup_schedule_fields[] = {
 	FIELD(0, backup_schedule, job.next_run, "next_run", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, last_good, "last_good", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, error, "error", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, endpoint, "endpoint", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, verified, "verified", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, versioned, "versioned", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, exclusive, "exclusive", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, matches, "matches", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -28,3 +33,21 @@ const struct field images_restored_fields[] = {
 	FIELD(2, images_restored, restored, "restored", 0),
 	FIELD_END,
 };
+
+const struct field backup_finding_fields[] = {
+	FIELD(0, backup_finding, repository, "repository", FIELD_REQUIRED),
+	FIELD(0, backup_finding, clusters, "clusters", 0),
+	FIELD(0, backup_finding, versioned, "versioned", 0),
+	FIELD_END,
+};
+
+struct str backup_endpoint(struct str dest, const struct pairs *env)
+{
+	const struct str *url = pairs_get(env, STR("AWS_ENDPOINT_URL_S3"))
+	                                ?: pairs_get(env, STR("AWS_ENDPOINT_URL"));
+
+	if (!str_starts(dest, STR("s3://")))
+		return STR_NONE;
+	return url && url->n ? str_head(*url, url->n - str_ends(*url, STR("/")))
+	                     : STR(BACKUP_AMAZON);
+}

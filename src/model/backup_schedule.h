@@ -17,12 +17,20 @@
 #define BACKUP_AGENT_API    "/api"
 
 /* What the agent prints when it checks a destination; anything else is an error message. The first
- * is followed by what tells one repository from another. */
+ * is followed by a struct backup_finding, as JSON. */
 #define BACKUP_CHECK_FOUND  "found "
 #define BACKUP_CHECK_ABSENT "absent"
 
-/* Given ACCOUNT/VOLUME/CREATED/SNAPSHOT, the agent stores that volume of the backup as that
- * snapshot. It then prints BACKUP_CHECK_FOUND and the backup's time in ns. */
+struct backup_finding {
+	struct str repository;
+	struct strs
+		clusters; /* the ids of the data centers that have backups there; the latest few */
+	bool versioned;
+};
+extern const struct field backup_finding_fields[];
+
+/* Given ACCOUNT/VOLUME/ID/SNAPSHOT[/BACKUP], the agent stores that volume of that backup, or of the
+ * latest, as that snapshot. It then prints BACKUP_CHECK_FOUND and the backup's time in ns. */
 #define BACKUP_AGENT_FETCH "fetch"
 /* Given ACCOUNT/ID,... it loads those images, and prints BACKUP_CHECK_FOUND and their number. */
 #define BACKUP_AGENT_IMAGES "images"
@@ -41,6 +49,15 @@ struct backup_access {
 };
 extern const struct field backup_access_fields[];
 
+#define BACKUP_AMAZON "s3.amazonaws.com"
+/* The server of s3://BUCKET/PREFIX, given the AWS_ variables. Empty for other destinations. */
+struct str backup_endpoint(struct str dest, const struct pairs *env);
+
+#define BACKUP_DAMAGE_REMEDY                                                                  \
+	"start over in another destination with `triton install --backup DEST USER@HOST` or " \
+	"`triton backup schedule DEST --key FILE`. If you have put the files right, run "     \
+	"`triton backup schedule --now`"
+
 /* The body of PUT /triton/v1/backup/schedule, and the answer to GET. */
 #define BACKUP_PAUSED                                                                           \
 	"the schedule is paused since this data center was restored; if the original is gone, " \
@@ -55,7 +72,13 @@ struct backup_schedule {
 	struct str nodes;            /* those that have the directory, with commas */
 	struct service_progress job;
 	struct field_time last_good;
-	struct str error; /* of the last backup */
+	struct str error;    /* of the last backup */
+	struct str endpoint; /* these three are those of struct scheduled_backups */
+	struct field_time verified;
+	bool versioned;
+	bool exclusive; /* of a request: it refuses the repository of another data center */
+	bool matches;   /* of POST .../check: the schedule has this repository and these credentials
+	                 */
 };
 extern const struct field backup_schedule_fields[];
 

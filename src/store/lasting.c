@@ -4,6 +4,7 @@
 #include "model/build.h"
 #include "model/keys.h"
 #include "model/migration.h"
+#include "model/service.h"
 #include "model/volume_default.h"
 #include "store/service/service.h"
 #include "store/state_walk.h"
@@ -50,6 +51,21 @@ static int anonymous_read(struct lasting *l, struct err *e)
 	return more;
 }
 
+/* A service may name a volume that was the anonymous one of a container. */
+static int named_by_services_read(struct lasting *l, struct err *e)
+{
+	auto_state_walk all = { .state = l->state,
+		                .prefix = key_prefix(l->state.a, KEY_TASK_TEMPLATE, l->account) };
+	struct task_template it;
+	int more;
+
+	while ((more = STATE_NEXT(&all, task_template_fields, &it, e)) > 0)
+		for (size_t i = 0; i < it.container.mounts.n; i++)
+			if (it.container.mounts.v[i].name.n)
+				map_put(&l->anonymous, it.container.mounts.v[i].name, l);
+	return more;
+}
+
 bool volume_is_lasting(struct lasting *l, const struct volume *v)
 {
 	struct err e;
@@ -62,7 +78,7 @@ bool volume_is_lasting(struct lasting *l, const struct volume *v)
 	if (!str_eq(l->account, v->account)) {
 		map_release(&l->anonymous);
 		l->account = arena_str(l->state.a, v->account);
-		l->unknown = anonymous_read(l, &e) < 0;
+		l->unknown = anonymous_read(l, &e) < 0 || named_by_services_read(l, &e) < 0;
 	}
 	return l->unknown || map_get(&l->anonymous, v->name);
 }

@@ -18,8 +18,8 @@ struct lasting {
 };
 
 /* Named volumes and the tree of binds are, and the anonymous volumes of containers that are meant
- * to keep running. Those of a task are not, since each new task begins with empty ones. If the
- * state cannot be read, the answer is yes. */
+ * to keep running, or that a service mounts by name. Those of a task are not, since each new task
+ * begins with empty ones. If the state cannot be read, the answer is yes. */
 bool volume_is_lasting(struct lasting *l, const struct volume *v);
 void lasting_release(struct lasting *l);
 #define auto_lasting __attribute__((cleanup(lasting_release))) struct lasting

@@ -110,10 +110,16 @@ static int mark_backup(struct arena *a, struct str *val, struct str data, struct
 
 	if (rec_decode(a, *val, backup_status_fields, &s, e))
 		return -1;
-	for (size_t i = 0; i < s.runs.n; i++)
-		if (str_eq(s.runs.v[i].name, data))
-			s.last_good = s.runs.v[i].started;
-	s = (struct backup_status){ s.last_good, .restoring = data, .inherited = true };
+	for (size_t i = 0; i < s.runs.n; i++) {
+		if (!str_eq(s.runs.v[i].name, data))
+			continue;
+		s.last_good = s.runs.v[i].started;
+		if (s.runs.v[i].by_job)
+			s.scheduled.good = s.runs.v[i];
+	}
+	s.scheduled.pending = (struct backup_run){ 0 };
+	s = (struct backup_status){ s.last_good, .restoring = data, .inherited = true,
+		                    .scheduled = s.scheduled };
 	*val = rec_encode_arena(a, backup_status_fields, &s);
 	return 0;
 }

@@ -54,6 +54,7 @@ static struct volume_snapshot snapshot_of(struct arena *a, struct str directory,
 		.size = o->size,
 		.added = o->parts_etag.n && str_to_i64(header, &added) ? added : o->size,
 		.schedule = arena_str(a, pairs_value(&o->meta.headers, SNAPSHOT_SCHEDULE_HEADER)),
+		.scheduled = pairs_get(&o->meta.headers, STR(SNAPSHOT_SCHEDULE_HEADER)),
 		.by_default = str_starts(directory, STR(DEFAULT_SNAPSHOT_ROOT)),
 		.blob = arena_str(a, o->blob),
 	};
@@ -140,11 +141,11 @@ int snapshots_list_default(struct object_tree state, struct str account, struct 
 	return collect(state, top, volume, out, e);
 }
 
-bool snapshot_is_of(const struct volume_snapshot *s, struct field_time created)
+bool snapshot_is_of(const struct volume_snapshot *s, const struct volume *v)
 {
 	int64_t ns;
 
-	return str_to_i64(s->schedule, &ns) && ns == created.ns;
+	return str_to_i64(s->schedule, &ns) && ns == volume_id(v);
 }
 
 int snapshot_is_orphan(struct object_tree state, struct str account,
@@ -159,10 +160,10 @@ int snapshot_is_orphan(struct object_tree state, struct str account,
 	if (state_get(state, key_make(state.a, KEY_VOLUME, account, s->volume), volume_fields, &v,
 	              e) < 0)
 		return -1;
-	if (snapshot_is_of(s, v.created))
+	if (snapshot_is_of(s, &v))
 		return 0;
 	while ((more = STATE_NEXT(&removed, removed_volume_fields, &it, e)) > 0)
-		if (snapshot_is_of(s, it.volume.created))
+		if (snapshot_is_of(s, &it.volume))
 			return 0;
 	return more < 0 ? -1 : 1;
 }

@@ -2,6 +2,7 @@
 #ifndef STORE_SNAPSHOT_LIST_H
 #define STORE_SNAPSHOT_LIST_H
 
+#include "model/image.h"
 #include "model/volume_snapshot.h"
 #include "object/tree.h"
 
@@ -13,8 +14,8 @@ int snapshots_list(struct object_tree state, struct str account, struct str volu
 int snapshots_list_default(struct object_tree state, struct str account, struct str volume,
                            struct volume_snapshots *out, struct err *e);
 
-/* Whether it was taken by a schedule of the volume that was created at that time. */
-bool snapshot_is_of(const struct volume_snapshot *s, struct field_time created);
+/* Whether it was taken by a schedule of that very volume. */
+bool snapshot_is_of(const struct volume_snapshot *s, const struct volume *v);
 
 /* A default snapshot lasts as long as its volume exists or can be undeleted. 1, 0, -1. */
 int snapshot_is_orphan(struct object_tree state, struct str account,

@@ -35,10 +35,11 @@ static int record_get(const struct search *s, const char *kind, const struct fie
 }
 
 /* A node without a server id is known only from a backup. */
-static bool node_is_in_reach(const struct node *n, struct copy_query q)
+static bool node_is_in_reach(struct object_tree state, const struct node *n, struct copy_query q)
 {
-	return n->id.n && !strs_has(&q.without, n->id) &&
-	       (!str_is(n->state, "lost") || (q.patient && n->server));
+	bool is_down = str_is(n->state, "lost") || strs_has(&state.silent, n->id);
+
+	return n->id.n && !strs_has(&q.without, n->id) && (!is_down || (q.patient && n->server));
 }
 
 static int node_read(struct object_tree state, struct str id, struct node *out, struct err *e)
@@ -51,6 +52,13 @@ static void offer(struct search *s, struct volume_copy copy)
 {
 	if (s->best.kind == VOLUME_COPY_NONE || copy.time_ns > s->best.time_ns)
 		s->best = copy;
+}
+
+/* Whether the name stood for this volume at that time. */
+static bool existed_at(const struct volume *v, int64_t ns)
+{
+	return ns >= MAX(v->created.ns, v->past.returned.ns) ||
+	       (ns >= v->past.from.ns && ns < v->past.until.ns);
 }
 
 /* A copy that could not be restored does not stand in the way of an older one. */
@@ -69,7 +77,7 @@ static int standby_find(struct search *s, struct err *e)
 	if (record_get(s, KEY_DRBD_VOLUME, drbd_volume_public_fields, &copies, e) < 0 ||
 	    (copies.in_sync && node_read(s->state, copies.standby, &standby, e)))
 		return -1;
-	if (node_is_in_reach(&standby, s->q))
+	if (node_is_in_reach(s->state, &standby, s->q))
 		s->best.kind = VOLUME_COPY_STANDBY;
 	return 0;
 }
@@ -89,7 +97,7 @@ static int blob_is_readable(struct object_tree state, struct str id, struct copy
 	for (size_t i = 0; i < b.copies.holders.n; i++) {
 		if (node_read(state, b.copies.holders.v[i], &holder, e))
 			return -1;
-		if (holder_is_bucket(b.copies.holders.v[i]) || node_is_in_reach(&holder, q))
+		if (holder_is_bucket(b.copies.holders.v[i]) || node_is_in_reach(state, &holder, q))
 			return 1;
 	}
 	return 0;
@@ -147,8 +155,22 @@ static int origin_find(struct search *s, struct err *e)
 	if (!origin || !str_eq(volume, s->v->name) || s->q.unattended)
 		return found < 0 ? -1 : 0;
 	for (size_t i = (size_t)(origin - all.v);
-	     !found && i-- > 0 && all.v[i].order >= s->v->created.ns;)
+	     !found && i-- > 0 && existed_at(s->v, all.v[i].order);)
 		found = snapshot_offer(s, &all.v[i], began_ns(&all.v[i]), e);
+	return found < 0 ? -1 : 0;
+}
+
+/* Until an undeleted volume gets a new snapshot, it has those from before its removal. Nothing says
+ * any more whether a restore had discarded them, so a failover takes none. */
+static int past_find(struct search *s, const struct volume_snapshots *all, struct err *e)
+{
+	int found = 0;
+
+	if (s->q.snapshots || (s->q.unattended && volume_fails_over(&s->v->options)))
+		return 0;
+	for (size_t i = all->n; !found && i-- > 0;)
+		if (existed_at(s->v, all->v[i].order))
+			found = snapshot_offer(s, &all->v[i], began_ns(&all->v[i]), e);
 	return found < 0 ? -1 : 0;
 }
 
@@ -175,6 +197,8 @@ static int snapshot_find(struct search *s, struct err *e)
 
 		found = snapshot_offer(s, it, time_ns, e);
 	}
+	if (!found && s->since_ns == s->v->past.returned.ns)
+		return past_find(s, &all, e);
 	if (found <= 0)
 		return found ?: origin_find(s, e);
 	if (plan.turn.current.ns > MAX(s->best.time_ns, s->since_ns))
@@ -204,7 +228,7 @@ static int files_find(struct search *s, struct err *e)
 			return -1;
 		last_resort = node_is_leaving(&keeper) ||
 		              (last_restore_failed(s) && str_eq(s->last.removed, it.id));
-		if (!node_is_in_reach(&keeper, s->q) ||
+		if (!node_is_in_reach(s->state, &keeper, s->q) ||
 		    (last_resort && s->best.kind != VOLUME_COPY_NONE))
 			continue;
 		copy.ref = arena_str(s->state.a, it.id);
@@ -226,7 +250,7 @@ static int any_is_in_reach(struct object_tree state, struct str names, struct co
 
 	while ((more = STATE_NEXT(&all, node_fields, &n, e)) > 0)
 		for (struct str rest = names, name; str_next(&rest, ',', &name);)
-			if (str_eq(name, n.name) && node_is_in_reach(&n, q))
+			if (str_eq(name, n.name) && node_is_in_reach(state, &n, q))
 				return 1;
 	return more;
 }
@@ -257,15 +281,23 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
                        struct volume_copy *out, struct err *e)
 {
 	struct backup_status status = { 0 };
-	int in_reach;
+	struct backup_run own;
+	int in_reach = 0;
 
 	*out = (struct volume_copy){ 0 };
 	if (state_get(state, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
 		return -1;
-	if (status.last_good.ns <= v->created.ns)
+	own = backup_scheduled_good(&status);
+	if (status.scheduled.damage.n && status.last_good.ns == own.started.ns)
 		return 0;
-	in_reach = status.restoring.n ? 0 : backup_is_in_reach(state, q, e);
-	*out = (struct volume_copy){ VOLUME_COPY_BACKUP, status.last_good.ns, .manual = !in_reach };
+	if (own.started.ns && existed_at(v, own.started.ns) && !status.scheduled.damage.n &&
+	    !status.restoring.n)
+		in_reach = backup_is_in_reach(state, q, e);
+	if (in_reach > 0)
+		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, own.started.ns, .ref = own.name };
+	else if (status.last_good.ns && existed_at(v, status.last_good.ns))
+		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, status.last_good.ns,
+			                     .manual = true };
 	return in_reach < 0 ? -1 : 0;
 }
 
@@ -275,7 +307,7 @@ static int search_run(struct search *s, struct err *e)
 {
 	struct volume_copy backup;
 
-	if (!s->q.restorable && standby_find(s, e))
+	if (!s->q.restorable && !s->q.snapshots && standby_find(s, e))
 		return -1;
 	if (s->best.kind == VOLUME_COPY_STANDBY)
 		return 0;
@@ -284,6 +316,8 @@ static int search_run(struct search *s, struct err *e)
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
 	if (snapshot_find(s, e))
 		return -1;
+	if (s->q.snapshots)
+		return 0;
 	if (s->q.unattended && s->best.kind == VOLUME_COPY_SNAPSHOT &&
 	    volume_fails_over(&s->v->options))
 		return 0;
@@ -309,7 +343,8 @@ int volume_newest_copy(struct object_tree state, const struct volume *v, struct 
 		return 0;
 	s.state.a = &scratch;
 	s.q.without = (struct strs){ 0 };
-	strs_add(&scratch, &s.q.without, v->node);
+	if (!q.snapshots)
+		strs_add(&scratch, &s.q.without, v->node);
 	for (size_t i = 0; i < q.without.n; i++)
 		strs_add(&scratch, &s.q.without, q.without.v[i]);
 	if (search_run(&s, e))
@@ -335,8 +370,17 @@ struct copy_restore volume_copy_restore(struct arena *a, const struct volume *v,
 	}
 	restore = arena_new(a, struct volume_restore);
 	*restore = (struct volume_restore){ .volume = v->name,
-		                            .snapshot = copy->ref,
 		                            .taken.ns = copy->time_ns,
 		                            .from_backup = copy->kind == VOLUME_COPY_BACKUP };
+	*(restore->from_backup ? &restore->backup : &restore->snapshot) = copy->ref;
 	return (struct copy_restore){ CMD_RESTORE_BEGIN, volume_restore_fields, restore };
+}
+
+struct volume_copy volume_copy_of_restore(const struct volume_restore *r)
+{
+	if (r->removed.n)
+		return (struct volume_copy){ VOLUME_COPY_FILES, r->taken.ns, .ref = r->removed };
+	if (r->from_backup)
+		return (struct volume_copy){ VOLUME_COPY_BACKUP, r->taken.ns, .ref = r->backup };
+	return (struct volume_copy){ VOLUME_COPY_SNAPSHOT, r->taken.ns, .ref = r->snapshot };
 }

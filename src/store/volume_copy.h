@@ -1,5 +1,19 @@
-/* Finds the newest readable copy of a volume apart from its node. The status, the alerts, refusals
- * and restores all ask here, so what is announced and what is done cannot differ. */
+/* Finds the newest readable copy of a volume apart from its node. These rules hold for all data:
+ *
+ * 1. Lasting data (store/lasting.h) gets default snapshots. It is deleted only by its owner, or by
+ *    a forced removal of its node that has named it.
+ * 2. A copy belongs to a volume_id(), not to a name. The id survives moves and restores, and
+ *    follows the files through an undelete under the same name.
+ * 3. A copy counts only if all of it is within reach without the volume's node. A node that is
+ *    lost is out of reach, and so is one that is silent while there is no quorum.
+ * 4. A backup of the schedule counts from when it has been read back until damage is found. One
+ *    in any other repository is `manual`, and never displaces a copy that triton can restore.
+ * 5. A copy is as old as its beginning. A snapshot of files that a restore has discarded is none.
+ * 6. Only volume_newest_copy() chooses. The status, plans, refusals, failovers and restores all
+ *    ask it. A restore records the copy by its name, and installs that one or changes nothing.
+ * 7. Retention never deletes the newest copy of a volume whose node is lost, or the source of a
+ *    restore. Of the newest default snapshot, a full disk gives up only its own copy.
+ */
 #ifndef STORE_VOLUME_COPY_H
 #define STORE_VOLUME_COPY_H
 
@@ -14,6 +28,7 @@ struct copy_query {
 	bool patient;        /* other nodes that are lost are expected back */
 	bool restorable;     /* the standby of two copies does not count */
 	bool unattended;     /* a failover takes a snapshot, even if another copy is newer */
+	bool snapshots;      /* only those count, and also their parts on the volume's own node */
 };
 
 /* `out` lives in state.a. */
@@ -28,6 +43,10 @@ struct copy_restore {
 };
 struct copy_restore volume_copy_restore(struct arena *a, const struct volume *v,
                                         const struct volume_copy *copy);
+
+/* The copy that a restore has taken, or is taking. */
+struct volume_restore;
+struct volume_copy volume_copy_of_restore(const struct volume_restore *r);
 
 /* The part of that which concerns backups. */
 int volume_backup_copy(struct object_tree state, const struct volume *v, struct copy_query q,

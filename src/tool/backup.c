@@ -33,6 +33,7 @@ const char backup_usage[] =
 	"       triton backup list DEST --key FILE [--volumes [--backup NAME]]\n"
 	"       triton backup verify DEST --key FILE [--backup NAME]\n"
 	"       triton backup schedule [DEST --key FILE [--every SPAN] [--keep N] | --off | --now | --restore-images]\n"
+	"       triton backup schedule DEST --key FILE --check\n"
 	"       triton backup FILE\n"
 	"\n"
 	"With --data it saves the state, objects, images, volumes and the disks of instances: encrypted, and only what DEST lacks.\n"
@@ -67,6 +68,8 @@ const struct option backup_options[] = {
 	OPTION_VALUE(backup_command, key, "key", 0, "FILE", "the key that DEST is encrypted with"),
 	OPTION_VALUE(backup_command, keep, "keep", 0, "N", "afterwards delete all but the last N good backups (default: keep all)"),
 	OPTION_VALUE(backup_command, every, "every", 0, "SPAN", "keep running, and back up at this interval, such as 24h"),
+	OPTION_SWITCH(backup_command, check, "check", 0, "leave the schedule as it is, and only try the key on DEST"),
+	OPTION_SWITCH(backup_command, exclusive, "exclusive", 0, "set no schedule if DEST belongs to another data center"),
 	OPTION_SWITCH(backup_command, off, "off", 0, "end the schedule"),
 	OPTION_SWITCH(backup_command, now, "now", 0, "begin the schedule's next backup at once"),
 	OPTION_SWITCH(backup_command, images, "restore-images", 0, "get the images that no node has any more from the schedule's last backup"),
@@ -230,6 +233,8 @@ int tool_backup(int argc, char **argv)
 	umask(077);
 	if (words > 0 && strcmp(argv[1], "schedule") == 0)
 		return backup_schedule_command(&c, words - 1, argv + 2);
+	if (words >= 0 && (c.check || c.exclusive))
+		words = err_set(&e, EINVAL, "--%s goes with `triton backup schedule`", c.check ? "check" : "exclusive");
 	if (words >= 0 && (c.off || c.now || c.images))
 		words = err_set(&e, EINVAL, "--%s goes with `triton backup schedule`", c.off ? "off" : c.now ? "now" : "restore-images");
 	if (words >= 0 && (c.dest || c.key || c.keep || c.every || c.name || c.full || c.volumes ||

@@ -148,7 +148,7 @@ static void status_print(struct admin *c, const struct status *s)
 	raid_print(&s->nodes);
 	if (s->storage.objects)
 		storage_health_print(&c->arena, &s->storage);
-	backup_status_print(&c->arena, &(struct backup_status){ .last_good = s->backup.last_good, .lost = s->backup.lost, .runs = s->quorum ? s->backup.runs : (struct backup_runs){ 0 } }); /* its errors are problems */
+	backup_status_print(&c->arena, &(struct backup_status){ .last_good = s->backup.last_good, .lost = s->backup.lost, .scheduled = s->backup.scheduled, .runs = s->quorum ? s->backup.runs : (struct backup_runs){ 0 } }); /* its errors are problems */
 	if (s->rotating)
 		printf("CA           a rotation is unfinished; `triton datacenter rotate` goes on with it\n");
 	if (s->problem.n)

@@ -6,6 +6,7 @@
 #include "model/billing.h"
 #include "model/storage_report.h"
 #include "portable/client.h"
+#include "tool/bucket_env.h"
 #include "tool/commands.h"
 #include "tool/request.h"
 
@@ -85,8 +86,7 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 		if (b->versioned)
 			printf("             warning: it keeps versions, so deleting frees "
 			       "nothing. Give it a lifecycle rule\n"
-			       "             with NoncurrentVersionExpiration and "
-			       "ExpiredObjectDeleteMarker.\n");
+			       "             " BUCKET_VERSIONS_REMEDY ".\n");
 	}
 	printf("Settings     ceiling %lld, grace %s, repair-after %s, repair-rate %s%s\n\n",
 	       (long long)r.settings.ceiling, table_span(a, r.settings.grace_s).p,

@@ -4,6 +4,7 @@
 #include "model/bucket.h"
 #include "object/s3_url.h"
 #include "os/trust_store.h"
+#include "tool/bucket_env.h"
 #include "tool/request.h"
 
 #include <errno.h>
@@ -16,27 +17,6 @@ static int ca_read(struct admin *c, struct str *out, struct err *e)
 	if (!path)
 		return err_set(e, ENOENT, "this machine has no CA bundle; set AWS_CA_BUNDLE");
 	return admin_file(c, path, BUCKET_CA_MAX, out, e);
-}
-
-static struct str region_of(struct arena *a, struct str url)
-{
-	struct str choices[] = { str_of(getenv("AWS_REGION")), str_of(getenv("AWS_DEFAULT_REGION")),
-		                 s3_url_region(a, url) };
-
-	for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
-		if (choices[i].n)
-			return choices[i];
-	return STR("us-east-1");
-}
-
-static int check_lasting(const char *variable, struct err *e)
-{
-	if (!str_of(getenv(variable)).n)
-		return 0;
-	return err_set(e, EINVAL,
-	               "%s is set, and a temporary key would expire while objects depend on it; "
-	               "unset it and use a lasting access key",
-	               variable);
 }
 
 int storage_bucket_set(struct admin *c, struct str url, struct err *e)
@@ -54,9 +34,9 @@ int storage_bucket_set(struct admin *c, struct str url, struct err *e)
 		return err_set(
 			e, EINVAL,
 			"put the bucket's key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-	if (check_lasting("AWS_SESSION_TOKEN", e) || check_lasting("AWS_SECURITY_TOKEN", e))
+	if (bucket_env_check_lasting(e))
 		return -1;
-	b.region = region_of(&c->arena, b.url);
+	b.region = bucket_env_region(&c->arena, b.url);
 	if (str_eq_nocase(str_head(url, 6), STR("https:")) && ca_read(c, &b.ca, e))
 		return -1;
 	return admin_send(c, "PUT", route, bucket_fields, &b, e);

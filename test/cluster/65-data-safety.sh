@@ -119,7 +119,7 @@ test_a_laptop_leaves_the_lost_node_that_it_has_removed() {
 }
 
 test_default_snapshots_follow_changes_cost_nothing_and_go_with_the_volume() {
-	local since
+	local since kept
 	safety_begin 2
 	operator account limit ann --storage 1m --objects 1
 	volume_on n2 data
@@ -148,6 +148,14 @@ test_default_snapshots_follow_changes_cost_nothing_and_go_with_the_volume() {
 	ann container prune -f
 	ann volume rm data
 	(($(count data) >= 2)) || fail "the snapshots went before the volume could no longer be undeleted"
+	kept=$(count data)
+	volume_on n2 data
+	laptop volume undelete "$(laptop volume list --removed --json | jq -r '.[] | select(.reason == "removed").id')" --replace
+	ann volume rm data
+	laptop volume undelete data
+	laptop volume purge data
+	is "$(count data)" "$kept"
+	ann volume rm data
 	laptop volume purge data
 	is "$(count data)" 0
 	operator datacenter set default-snapshot 1s
@@ -186,7 +194,7 @@ test_on_one_server_they_keep_to_their_share_and_give_way() {
 
 # limit test_a_removal_restores_from_each_kind_of_copy 300
 test_a_removal_restores_from_each_kind_of_copy() {
-	local said
+	local said announced
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	safety_begin 3
 	operator datacenter set default-snapshot off
@@ -199,6 +207,9 @@ test_a_removal_restores_from_each_kind_of_copy() {
 	ann run --rm -v archived:/d bb:1 sh -c 'echo newer >/d/file'
 	operator backup schedule "$C/dest" --key "$C/key"
 	until_is 90 backup listed archived .newest_copy
+	announced=$(listed archived .newest_copy_time)
+	operator backup --data "$C/1/elsewhere" --key "$C/key"
+	is "$(listed archived .newest_copy_time)" "$announced"
 	volume_on n2 moved
 	laptop volume move moved n3
 	volume_on n3 broken
@@ -221,6 +232,19 @@ test_a_removal_restores_from_each_kind_of_copy() {
 	said=$(operator node remove n3 --force --json)
 	is "$(jq -c '[.deleted_volumes[] | .name, .restore_command]' <<<"$said")" '["broken",null,"cache",null]'
 	is "$(count triton-backup)" 0
+}
+
+test_without_a_quorum_no_snapshot_is_named_whose_copies_are_gone() {
+	safety_begin 3
+	operator node drain n1
+	volume_on n3 data
+	ann run -d --restart always -v data:/d bb:1 sleep 1000
+	laptop volume snapshot data
+	lose 3
+	until_ok 20 says "since the snapshot of" operator status
+	power_off 2
+	until_ok 40 says "the volume has no snapshot" operator status
+	is "$(operator volume list --all --json | jq -r '.[].at_risk')" everything
 }
 
 test_a_backup_names_what_is_lost_for_good() {

@@ -89,18 +89,18 @@ static void snapshot_store(const struct host *h, struct str volume, struct str n
 	};
 	auto_request r = request_begin(OWNER);
 	struct volume_snapshot latest;
+	struct volume v = volume_named(volume);
 	struct volume_restore last;
 	int64_t files_ns;
 
 	api_restore_find(r, volume, &last, &year.e);
 	api_volume_snapshot_find(r, arena_printf(&year.tick, "%.*s@latest", STR_ARG(volume)),
 	                         &latest, &year.e);
-	files_ns = MAX(volume_named(volume).created.ns, last.origin_installed.ns);
+	files_ns = MAX(v.created.ns, last.origin_installed.ns);
 	archive.path = volume_snapshot_path(r, volume, name);
 	if (by_default) {
 		archive.path = default_snapshot_path(&year.tick, STR(OWNER), volume, name);
-		header_add(&archive.object, SNAPSHOT_SCHEDULE_HEADER,
-		           volume_named(volume).created.ns);
+		header_add(&archive.object, SNAPSHOT_SCHEDULE_HEADER, volume_id(&v));
 	}
 	header_add(&archive.object, SNAPSHOT_AFTER_HEADER, MAX(latest.order, files_ns));
 	header_add(&archive.object, WRITES_HEADER, (int64_t)data_snapshot(volume));

@@ -181,6 +181,13 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 	} else if (b->inherited && backup_job(s)) {
 		p.wait = WAIT_LONG;
 		problem_reportf(s, p, BACKUP_PAUSED);
+	} else if (b->scheduled.damage.n) {
+		p.level = PROBLEM_CRITICAL;
+		p.wait = WAIT_NONE;
+		problem_reportf(s, p,
+		                "the scheduled ones cannot be read back, and count as no copy: "
+		                "%.*s; " BACKUP_DAMAGE_REMEDY,
+		                STR_ARG(b->scheduled.damage));
 	} else if (b->error.n) {
 		p.wait = WAIT_NONE;
 		problem_reportf(s, p,

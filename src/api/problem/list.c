@@ -224,11 +224,13 @@ static int search(struct req *r, const struct status *dc, struct problems *out, 
 		                    .listener = r->listener,
 		                    .stale = who(r)->stale,
 		                    .lasting = &r->arena };
+	struct strs silent = survey_silent_nodes(r, dc);
 	struct backup_status backup = { 0 };
 
 	if (api_view(r, &t, e) ||
 	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &backup, e) < 0)
 		return -1;
+	t.silent = silent;
 	s.restoring = backup.restoring.n;
 	for (const struct problem_type *type = types; type->name; type++)
 		if ((dc || type->check_record || type->for_accounts) &&

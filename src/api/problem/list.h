@@ -93,6 +93,10 @@ enum survey_extent { ASK_THIS_NODE, ASK_LIVE_NODES, ASK_ALL_NODES };
  * backups. Blocks. */
 int status_survey(struct req *r, enum survey_extent extent, struct status *s, struct err *e);
 
+/* For view_txn.silent: if there is no quorum, the nodes that do not answer. `dc` is the result of
+ * status_survey(), or NULL to have one made, which blocks. */
+struct strs survey_silent_nodes(struct req *r, const struct status *dc);
+
 /* The problems that the caller may see, the worst first. For an operator, `dc` is the result of
  * status_survey(), or NULL to have one made, which blocks. Call it without an open view. */
 int problems_read(struct req *r, const struct status *dc, struct problems *out, struct err *e);

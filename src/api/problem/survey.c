@@ -157,3 +157,17 @@ int status_survey(struct req *r, enum survey_extent extent, struct status *s, st
 	            &s->nodes); /* it may ask no other */
 	return 0;
 }
+
+struct strs survey_silent_nodes(struct req *r, const struct status *dc)
+{
+	struct status own = { 0 };
+	struct strs ids = { 0 };
+
+	if (!who(r)->stale || (!dc && status_survey(r, ASK_LIVE_NODES, &own, &(struct err){ 0 })))
+		return ids;
+	dc = dc ?: &own;
+	for (size_t i = 0; i < dc->nodes.n; i++)
+		if (!str_is(dc->nodes.v[i].state, "up"))
+			strs_add(&r->arena, &ids, dc->nodes.v[i].id);
+	return ids;
+}

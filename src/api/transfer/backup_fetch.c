@@ -5,6 +5,7 @@
 #include "api/handler.h"
 #include "api/service/services.h"
 #include "base/budget.h"
+#include "base/version.h"
 #include "model/author.h"
 #include "model/backup_schedule.h"
 #include "os/fd.h"
@@ -89,17 +90,30 @@ int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e)
 	struct principal own = { .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
 	struct req job = { .listener = r->listener, .principal = &own };
 	struct volume v = { 0 };
+	int64_t taken_ns = 0;
+	struct err older;
 	int rc;
 
 	if (api_volume_find(r, restore->volume, &v, e))
 		return -1;
 	rc = fetch(&job, BACKUP_AGENT_FETCH,
-	           arena_printf(&job.arena, "%.*s/%.*s/%lld/%.*s", STR_ARG(v.account),
-	                        STR_ARG(v.name), (long long)v.created.ns,
-	                        STR_ARG(restore->snapshot)),
-	           &restore->taken.ns, e);
+	           arena_printf(&job.arena, "%.*s/%.*s/%lld/%.*s%s%.*s", STR_ARG(v.account),
+	                        STR_ARG(v.name), (long long)volume_id(&v),
+	                        STR_ARG(restore->snapshot), restore->backup.n ? "/" : "",
+	                        STR_ARG(restore->backup)),
+	           &taken_ns, e);
 	arena_release(&job.arena);
-	return rc ? err_wrap(e, "fetch it from the backup") : 0;
+	if (rc)
+		return err_wrap(e, "fetch it from the backup");
+	/* Without a name, the time may be that of a backup by hand. Older agents round theirs. */
+	if (!restore->backup.n && taken_ns < restore->taken.ns &&
+	    records_need(r, RECORDS_READ_BACK, "this", &older) == 0)
+		return err_set(e, EINVAL,
+		               "the schedule's last backup is older than the one that was "
+		               "announced; an operator can restore either with %s",
+		               volume_copy_manual_remedy(&r->arena, v.account, v.name).p);
+	restore->taken.ns = taken_ns ?: restore->taken.ns;
+	return 0;
 }
 
 static int lost_images_read(struct req *r, struct strs *out, struct err *e)

@@ -175,7 +175,7 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 {
 	struct blob_parts *parts = arena_new_n(r->state.a, struct blob_parts, all->n);
 	int orphan = snapshot_is_orphan(r->state, r->account, all->v, e);
-	bool present = snapshot_is_of(all->v, r->site.volume.created);
+	bool present = snapshot_is_of(all->v, &r->site.volume);
 	struct volume_snapshots expired;
 
 	if (orphan < 0)

@@ -94,19 +94,19 @@ int api_restore_find(struct req *r, struct str volume, struct volume_restore *ou
 
 int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot *out, struct err *e)
 {
-	struct str ref = arena_printf(&r->arena, "%.*s@latest", STR_ARG(volume));
-	struct volume_restore last;
+	struct copy_query q = { .snapshots = true, .unattended = true };
+	struct volume_copy copy;
 	struct volume v = { 0 };
+	auto_view t = { 0 };
 
-	if (api_volume_find(r, volume, &v, e) ||
-	    (api_restore_find(r, volume, &last, e) && e->code != ENOENT) ||
-	    (api_volume_snapshot_find(r, ref, out, e) && e->code != ENOENT))
+	if (api_volume_find(r, volume, &v, e))
 		return -1;
-	if (last.origin.n && out->order < last.origin_installed.ns)
-		return api_volume_snapshot_find(r, last.origin, out, e);
-	if (out->order < last.origin_installed.ns)
-		return err_set(e, ENOENT, "no snapshot was taken since the volume was undeleted");
-	if (out->order < v.created.ns)
-		return err_set(e, ENOENT, "no snapshot was taken since the volume was created");
-	return 0;
+	q.patient = !api_node_is_lost(r, v.node);
+	if (api_view(r, &t, e) ||
+	    volume_newest_copy(object_tree_of(&t, &r->arena), &v, q, &copy, e))
+		return -1;
+	view_end(&t);
+	if (copy.kind == VOLUME_COPY_NONE)
+		return err_set(e, ENOENT, "no snapshot of the volume's present files can be read");
+	return api_volume_snapshot_find(r, copy.ref, out, e);
 }

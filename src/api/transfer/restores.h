@@ -22,8 +22,7 @@ int api_volume_record(struct req *r, const char *kind, struct str volume, const 
                       void *out, struct err *e);
 /* The volume's last restore. ENOENT. */
 int api_restore_find(struct req *r, struct str volume, struct volume_restore *out, struct err *e);
-/* The newest snapshot of the files that the volume has now: not one of an earlier volume of this
- * name, nor of what a restore has discarded. ENOENT. */
+/* The snapshot that a failover takes, as volume_newest_copy() chooses it. ENOENT. */
 int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot *out,
                        struct err *e);
 

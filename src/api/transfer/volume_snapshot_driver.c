@@ -177,7 +177,7 @@ static struct object_meta meta_of(struct taker *k, const struct volume_snapshot 
 	          arena_printf(a, "%lld", (long long)volume_quota(&k->volume)));
 	if (is_scheduled(k))
 		pairs_add(a, &meta.headers, STR(SNAPSHOT_SCHEDULE_HEADER),
-		          arena_printf(a, "%lld", (long long)k->volume.created.ns));
+		          arena_printf(a, "%lld", (long long)volume_id(&k->volume)));
 	return meta;
 }
 
@@ -252,7 +252,7 @@ static int attempt(struct taker *k, struct err *e)
 /* Only this volume's own: an empty successor of the same name must not push out the good ones. */
 static int prune(struct taker *k, struct err *e)
 {
-	struct str own = arena_printf(&k->r->arena, "%lld", (long long)k->volume.created.ns);
+	struct str own = arena_printf(&k->r->arena, "%lld", (long long)volume_id(&k->volume));
 	struct snapshot_schedule schedule;
 	struct volume_standby standby = { 0 };
 	struct volume_snapshots all, scheduled = { 0 }, expired;

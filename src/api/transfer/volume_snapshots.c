@@ -97,7 +97,7 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 	pairs_set(a, headers, STR(SNAPSHOT_AFTER_HEADER),
 	          arena_printf(a, "%lld", (long long)to->origin_installed.ns));
 	pairs_set(a, headers, STR(SNAPSHOT_SCHEDULE_HEADER),
-	          arena_printf(a, "%lld", (long long)v.created.ns));
+	          arena_printf(a, "%lld", (long long)volume_id(&v)));
 	return object_command(OBJECTS_OF(r), CMD_OBJECT_LINK, &link, NULL, e);
 }
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/backup_rotation.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -34,26 +35,117 @@ static int lease(struct command_env *c, struct backup_status *s, struct backup_r
 	return 0;
 }
 
+/* What is known of one repository says nothing about another. */
+static void repository_set(struct backup_status *s, struct str repository)
+{
+	struct scheduled_backups *own = &s->scheduled;
+
+	if (!own->recorded || (repository.n && str_eq(own->place.repository, repository)))
+		return;
+	if (own->damage.n && s->last_good.ns == own->good.started.ns)
+		s->last_good.ns = 0;
+	*own = (struct scheduled_backups){ .recorded = true, .place = own->place };
+	own->place.repository = repository;
+}
+
+static int begin(struct command_env *c, struct backup_status *s, const struct backup_step *q,
+                 struct err *e)
+{
+	struct backup_run run = { q->name, .started.ns = c->now_ns,
+		                  .by_job = q->by_job && s->scheduled.recorded };
+
+	if (run.by_job && !s->scheduled.place.repository.n) /* the schedule of an earlier release */
+		s->scheduled.place.repository = q->place.repository;
+	if (run.by_job)
+		repository_set(s, q->place.repository);
+	s->unfinished = true;
+	return lease(c, s, run, e);
+}
+
+/* A paused schedule's runs report that as their error. */
+static void schedule_note(struct backup_status *s, struct backup_place place)
+{
+	if (s->inherited || place.repository.n)
+		s->error = STR_NONE;
+	s->inherited = false;
+	repository_set(s, place.repository);
+	if (s->scheduled.recorded)
+		s->scheduled.place = place;
+}
+
+static bool is_of_schedule(const struct backup_status *s, const struct backup_step *q)
+{
+	return q->place.repository.n && str_eq(q->place.repository, s->scheduled.place.repository);
+}
+
+static void count(struct backup_status *s, struct backup_run run, struct backup_losses lost,
+                  bool of_schedule)
+{
+	struct scheduled_backups *own = &s->scheduled;
+
+	if (of_schedule && (own->damage.n || !own->verified.ns))
+		return;
+	if (of_schedule && run.started.ns > own->good.started.ns)
+		own->good = run;
+	if (run.started.ns > s->last_good.ns) {
+		s->last_good = run.started;
+		s->lost = lost;
+	}
+}
+
+static void end(struct backup_status *s, struct backup_run run, const struct backup_step *q)
+{
+	if (!run.by_job) {
+		count(s, run, q->lost, is_of_schedule(s, q));
+	} else if (is_of_schedule(s, q)) {
+		s->scheduled.pending = run;
+		s->scheduled.pending_lost = q->lost;
+	}
+	s->error = STR_NONE;
+	s->unfinished = false;
+}
+
+static int read_back(struct command_env *c, struct backup_status *s, const struct backup_step *q,
+                     struct err *e)
+{
+	struct scheduled_backups *own = &s->scheduled;
+
+	if (!is_of_schedule(s, q))
+		return err_set(e, EBUSY, "the schedule has another destination by now");
+	own->checked.ns = c->now_ns;
+	if (q->error.n)
+		own->damage = str_head(q->error, ERR_MSG_MAX);
+	else
+		backup_parts_note(c->a, own, q->parts, c->now_ns);
+	if (str_eq(q->name, own->pending.name))
+		count(s, own->pending, own->pending_lost, true);
+	own->pending = (struct backup_run){ 0 };
+	return 0;
+}
+
 static int step(struct command_env *c, struct backup_status *s, const struct backup_step *q,
                 struct err *e)
 {
 	struct backup_run run = take_run(&s->runs, q->name, c->now_ns);
 
-	if (str_is(q->action, "begin")) {
-		s->unfinished = true;
-		return lease(c, s, (struct backup_run){ q->name, .started.ns = c->now_ns }, e);
-	}
+	if (!s->scheduled.recorded && records_known(c, RECORDS_READ_BACK))
+		s->scheduled = (struct scheduled_backups){ .recorded = true,
+			                                   .good = backup_scheduled_good(s) };
+	if (str_is(q->action, "begin"))
+		return begin(c, s, q, e);
+	if (str_is(q->action, "read"))
+		return read_back(c, s, q, e);
 	if (str_is(q->action, "restored")) {
 		s->restoring = STR_NONE;
 		return 0;
 	}
 	if (str_is(q->action, "scheduled")) {
-		if (s->inherited) /* a paused schedule's runs report that as their error */
-			s->error = STR_NONE;
-		s->inherited = false;
+		schedule_note(s, q->place);
 		return 0;
 	}
 	if (str_is(q->action, "end") && q->error.n) {
+		if (str_eq(q->name, s->scheduled.pending.name))
+			s->scheduled.pending = (struct backup_run){ 0 };
 		s->error = str_head(q->error, ERR_MSG_MAX);
 		return 0;
 	}
@@ -64,13 +156,8 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		return lease(c, s, run, e);
 	if (!str_is(q->action, "end"))
 		return err_set(e, EINVAL,
-		               "action must be begin, renew, end, restored or scheduled");
-	if (run.started.ns > s->last_good.ns) {
-		s->last_good = run.started;
-		s->lost = q->lost;
-	}
-	s->error = STR_NONE;
-	s->unfinished = false;
+		               "action must be begin, renew, end, read, restored or scheduled");
+	end(s, run, q);
 	return 0;
 }
 

@@ -17,6 +17,7 @@
 #include "store/worker.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 static struct str key_of(struct command_env *c, struct str account, struct str volume)
 {
@@ -101,6 +102,7 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		.taken = q->taken,
 		.failover = q->failover,
 		.from_backup = q->from_backup,
+		.backup = q->backup,
 		.disk = q->disk,
 		.removed = q->removed,
 		.switched = q->switched,
@@ -181,14 +183,32 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	                 e);
 }
 
+/* Under their old name, the files bring their id along, and with it their snapshots and backups. */
+static void identity_restore(struct command_env *c, struct volume *v,
+                             const struct removed_volume *was)
+{
+	const struct volume *old = &was->volume;
+
+	if (records_known(c, RECORDS_VOLUME_ID) && str_eq(v->name, old->name) &&
+	    volume_id(v) != volume_id(old))
+		v->past = (struct volume_past){ .id = volume_id(old),
+			                        .from.ns =
+			                                MAX(old->created.ns, old->past.returned.ns),
+			                        .until = was->removed,
+			                        .returned.ns = c->now_ns };
+}
+
 /* The files that an undelete has put in place are no removed volume any more. */
-static int take_over(struct command_env *c, struct volume_restore *r, const struct volume *v,
+static int take_over(struct command_env *c, struct volume_restore *r, struct volume *v,
                      struct err *e)
 {
 	struct removed_volumes was;
 
 	if (removed_load(c, &(struct strs){ &r->removed, 1 }, &was, e) ||
 	    txn_del(c->t, removed_volume_key(c->a, was.v), e) || snapshot_plan_hasten(c, v, e))
+		return -1;
+	identity_restore(c, v, was.v);
+	if (volume_save(c, v, e))
 		return -1;
 	return was.v->copy.n ? drbd_volume_adopt(c, v, was.v->id, e) : drbd_volume_renew(c, v, e);
 }

@@ -77,6 +77,7 @@ static struct volume renamed(struct command_env *c, const struct volume *was, st
 	}
 	v.name = name;
 	v.hold = STR_NONE;
+	v.past = (struct volume_past){ 0 };
 	return v;
 }
 

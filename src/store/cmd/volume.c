@@ -139,7 +139,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
 
-/* It is a new volume to the nodes and to its snapshots. Two copies are placed once the files are there. */
+/* It is a new volume to the nodes. It gets its id back, and two copies are placed, once the files are there. */
 int volume_recreate(struct command_env *c, struct volume *v, struct err *e)
 {
 	if (event_time(c, &v->created.ns, e) || volume_scope_admit(c, v, e) || drbd_volume_check_new(c, v, e))

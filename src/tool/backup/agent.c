@@ -3,24 +3,29 @@
  * gets a volume for a restore. */
 #include "tool/backup/backup.h"
 
-#include "base/clock.h"
-#include "codec/crypto/pubkey.h"
+#include "base/rand.h"
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "model/backup_schedule.h"
 #include "model/image.h"
+#include "model/messages.h"
 #include "model/secret.h"
+#include "object/s3_client.h"
 #include "os/path.h"
+#include "os/trust_store.h"
+#include "tool/bucket_env.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-#define PRIVATE  "/run" /* a tmpfs */
-#define KEY_FILE PRIVATE "/key"
+#define PRIVATE      "/run" /* a tmpfs */
+#define KEY_FILE     PRIVATE "/key"
+#define CLUSTERS_MAX 6 /* that fit into the line of a check */
+#define PROBE_MS     3000
 
 static int access_install(struct admin *c, struct err *e)
 {
@@ -43,51 +48,76 @@ static int access_install(struct admin *c, struct err *e)
 }
 
 /* ENOENT: there is no repository. */
-static int repository_open(struct admin *c, const char *dest, struct restic *repo, struct err *e)
+static int repository_open(struct admin *c, const char *dest, struct restic *repo,
+                           struct stored *all, struct err *e)
 {
-	struct stored all;
-
 	if (access_install(c, e) || restic_init(repo, &c->arena, dest, KEY_FILE, e))
 		return -1;
 	if (*dest == '/' && access(dest, W_OK))
 		return err_sys(e, "cannot write to %s", dest);
-	if (restic_list(repo, &all, e) == 0)
+	if (restic_list(repo, all, e) == 0)
 		return 0;
-	return e->code == EACCES
-	               ? err_set(e, EACCES, "the key does not open the backups in %s", dest)
-	               : -1;
+	return e->code == EACCES ? err_set(e, EACCES, MSG_WRONG_JOB_KEY "%s", dest) : -1;
 }
 
-/* Prints one line, and nothing else. Each repository has a file `config` of its own. */
+/* A deletion shows that, as for `triton storage set s3`. restic does not tell. */
+static bool bucket_keeps_versions(struct admin *c, const struct restic *repo)
+{
+	struct arena *a = &c->arena;
+	struct str place = str_drop(str_of(repo->location), strlen("s3:"));
+	struct str name = arena_printf(a, "probe-%s", rand_hex(a, 16).p);
+	struct bucket b = { .key_id = str_of(getenv("AWS_ACCESS_KEY_ID")),
+		            .secret = str_of(getenv("AWS_SECRET_ACCESS_KEY")) };
+	const char *ca = getenv("SSL_CERT_FILE") ?: trust_store_path();
+	struct s3_client client;
+	struct err e;
+
+	place.n -= str_ends(place, STR("/"));
+	b.url = arena_printf(a, "%s%.*s", str_contains(place, "://") ? "" : "https://",
+	                     STR_ARG(place));
+	b.region = bucket_env_region(a, b.url);
+	if (str_starts(place, STR(BACKUP_AMAZON "/")))
+		b.url = arena_printf(a, "https://s3.%.*s%.*s", STR_ARG(b.region),
+		                     STR_ARG(str_drop(place, strlen("s3"))));
+	if (!ca || admin_file(c, ca, BUCKET_CA_MAX, &b.ca, &e) ||
+	    s3_client_init(&client, a, &b, &e))
+		return false;
+	client.http.connect_ms = PROBE_MS;
+	if (s3_client_put(&client, name, name, &e) == 0)
+		s3_client_delete(&client, name, &e);
+	http_client_release(&client.http);
+	return client.versioned;
+}
+
+/* Prints one line, and nothing else. */
 static int check(struct admin *c, const char *dest, bool create)
 {
-	struct str config = STR("");
+	auto_buf line = BUF_INIT(ERR_MSG_MAX);
+	struct backup_finding found = { 0 };
+	struct stored all = { 0 };
 	struct err e = { 0 };
 	struct restic repo;
 	int rc;
 
 	if (!freopen("/dev/null", "w", stderr))
 		return 1;
-	rc = repository_open(c, dest, &repo, &e);
+	rc = repository_open(c, dest, &repo, &all, &e);
 	if (rc && e.code == ENOENT && !create)
 		return puts(BACKUP_CHECK_ABSENT) < 0;
 	if (rc && e.code == ENOENT)
 		rc = restic_create(&repo, &e);
-	if (!rc && *dest == '/')
-		rc = admin_file(c, arena_printf(&c->arena, "%s/config", dest).p, 1 << 16, &config,
-		                &e);
-	printf("%s%s\n", rc ? "" : BACKUP_CHECK_FOUND,
-	       rc ? e.msg : hash_sha256_hex(&c->arena, config).p);
-	return rc != 0;
-}
-
-/* A backup is named after the time at which it began. */
-static int64_t time_of(struct arena *a, struct str backup)
-{
-	struct tm t = { 0 };
-
-	return strptime(arena_cstr(a, backup), "%Y%m%d-%H%M%S", &t) ? timegm(&t) * NS_PER_SECOND
-	                                                            : 0;
+	if (rc || restic_identify(&repo, &e)) {
+		puts(e.msg);
+		return 1;
+	}
+	found.repository = repo.id;
+	found.versioned = *dest != '/' && bucket_keeps_versions(c, &repo);
+	for (size_t i = all.backups.n; i-- > 0 && found.clusters.n < CLUSTERS_MAX;)
+		if (!strs_has(&found.clusters, all.backups.v[i].cluster))
+			strs_add(&c->arena, &found.clusters, all.backups.v[i].cluster);
+	json_encode(&line, backup_finding_fields, &found);
+	printf(BACKUP_CHECK_FOUND "%.*s\n", STR_ARG(buf_as_str(&line)));
+	return 0;
 }
 
 /* Prints one line, and nothing else. */
@@ -97,37 +127,58 @@ static int fetch(struct admin *c, const char *dest, struct str wanted)
 	struct volume v = { 0 };
 	struct err e = { 0 };
 	struct restic repo;
-	struct str created;
+	struct str id, snapshot, name;
 
 	if (!freopen("/dev/null", "w", stderr) || !str_next(&wanted, '/', &v.account) ||
-	    !str_next(&wanted, '/', &v.name) || !str_next(&wanted, '/', &created) ||
-	    !str_to_i64(created, &v.created.ns))
+	    !str_next(&wanted, '/', &v.name) || !str_next(&wanted, '/', &id) ||
+	    !str_to_i64(id, &v.past.id))
 		return 2;
-	if (repository_open(c, dest, &repo, &e) ||
-	    backup_stage_volume(c, &repo, &v, wanted, &totals, &e)) {
+	str_cut(wanted, '/', &snapshot, &name);
+	if (repository_open(c, dest, &repo, &(struct stored){ 0 }, &e) ||
+	    backup_stage_volume(c, &repo, name, &v, snapshot, &totals, &e)) {
 		puts(e.msg);
 		return 1;
 	}
-	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)time_of(&c->arena, totals.name));
+	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)totals.began_ns);
 	return 0;
 }
 
 /* Prints one line, and nothing else. */
 static int fetch_images(struct admin *c, const char *dest, struct str wanted)
 {
+	struct backup_status status = { 0 };
 	struct backup_totals totals = { 0 };
 	struct err e = { 0 };
 	struct restic repo;
 
 	if (!freopen("/dev/null", "w", stderr))
 		return 2;
-	if (repository_open(c, dest, &repo, &e) ||
-	    backup_load_images(c, &repo, wanted, &totals, &e)) {
+	if (backup_status_get(c, &status, &e) ||
+	    repository_open(c, dest, &repo, &(struct stored){ 0 }, &e) ||
+	    backup_load_images(c, &repo, status.scheduled.good.name, wanted, &totals, &e)) {
 		puts(e.msg);
 		return 1;
 	}
 	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)(totals.images - totals.problems));
 	return 0;
+}
+
+/* Damage is a problem of its own. It does not fail the run, which would be repeated every few
+ * minutes, and would read all of the repository each time. */
+static int take(struct backup_command *c, struct restic *repo)
+{
+	struct backup_order order = { .by_job = true };
+	struct backup_totals totals = { 0 };
+	struct err e = { 0 };
+	int rc;
+
+	if (!str_to_i64(str_of(c->keep), &order.keep) || order.keep < 0)
+		return 2;
+	c->admin.http.stall_ms = BACKUP_STALL_MS;
+	rc = backup_save(&c->admin, repo, order, &totals, &e);
+	if (rc == 0)
+		backup_totals_print(&c->admin, &totals, "stored");
+	return admin_finish(&c->admin, "backup", rc, &e) && e.code != EUCLEAN;
 }
 
 /* Half-restored data must not push good backups out, nor must a restore that is only a test. And a
@@ -145,12 +196,15 @@ static int save(struct backup_command *c)
 		err_set(&e, EBUSY, "no backup is taken until `triton restore --data` has finished");
 	else if (status.inherited)
 		err_set(&e, EBUSY, BACKUP_PAUSED);
-	else if (repository_open(&c->admin, c->dest, &repo, &e) == 0)
-		return backup_data_command(c, 0, NULL);
+	else if (repository_open(&c->admin, c->dest, &repo, &(struct stored){ 0 }, &e) == 0 &&
+	         restic_identify(&repo, &e) == 0)
+		return take(c, &repo);
 	else if (e.code == ENOENT)
 		err_set(&e, ENOENT,
 		        "the backups in %s are gone; mount them again, or set the schedule anew",
 		        c->dest);
+	if (e.code == ENOENT || e.code == EACCES)
+		backup_report_damage(&c->admin, status.scheduled.place.repository, &e);
 	backup_step(&c->admin,
 	            &(struct backup_step){ STR("end"), STR(BACKUP_JOB), .error = str_of(e.msg) },
 	            NULL, &ignored);
@@ -164,8 +218,9 @@ int backup_agent_main(int argc, char **argv)
 	if (argc != 4)
 		return 2;
 	umask(077);
+	signal(SIGPIPE, SIG_IGN);
 	c.dest = argv[2];
-	c.keep = strcmp(argv[3], "0") == 0 ? NULL : argv[3];
+	c.keep = argv[3];
 	if (strcmp(argv[1], "save") == 0)
 		return save(&c);
 	if (strcmp(argv[1], BACKUP_AGENT_FETCH) == 0)

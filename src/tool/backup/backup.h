@@ -27,11 +27,16 @@
 #include "tool/admin.h"
 #include "tool/backup/restic.h"
 
-#define RESTORE_DATA_DIR "/var/lib/triton"
+#define BACKUP_SCHEDULE_ROUTE "/triton/v1/backup/schedule"
+#define RESTORE_DATA_DIR      "/var/lib/triton"
+
+#define BACKUP_STALL_MS (BACKUP_LEASE_S * 1000 / 2) /* a node may have to fetch an image first */
+
+struct backup_totals;
 
 struct backup_command { /* of `triton backup` and `triton restore` */
 	struct admin admin;
-	bool off, now, images;
+	bool off, now, images, check, exclusive;
 	const char *dest, *key, *keep, *every, *name, *data_dir;
 	const char *volume, *objects, *to;
 	bool full, volumes;
@@ -50,6 +55,7 @@ int restore_data_command(struct backup_command *c, int words, char **word);
 int backup_schedule_command(struct backup_command *c, int words, char **word); /* schedule.c */
 int backup_agent_main(int argc, char **argv);                                  /* agent.c */
 int backup_describe_main(int argc, char **argv);                               /* describe.c */
+void backup_totals_print(struct admin *c, const struct backup_totals *t, const char *outcome);
 bool backup_is_dest(const char *word);
 /* "2 images whose last copy went with a removed node", or nothing. */
 struct str backup_losses_text(struct arena *a, struct backup_losses lost);
@@ -64,28 +70,36 @@ struct backup_totals {
 	int64_t sent;     /* bytes that were new to the destination */
 	int64_t kept;     /* objects that a restore has not replaced */
 	int64_t problems; /* things that were left out */
+	int64_t began_ns; /* of a backup from which a volume was staged */
 	struct backup_losses lost;
 };
 
-/* `keep` 0: all. `full`: it takes over nothing from the backup before. Fails also if it stored a
- * backup that has problems. */
-int backup_save(struct admin *c, struct restic *repo, int64_t keep, bool full,
+struct backup_order {
+	int64_t keep; /* 0: all */
+	bool full;    /* it takes over nothing from the backup before */
+	bool by_job;  /* of the schedule, so it is read back before it counts */
+};
+
+/* Fails also if it stored a backup that has problems. */
+int backup_save(struct admin *c, struct restic *repo, struct backup_order order,
                 struct backup_totals *out, struct err *e);
-/* An empty `name` is the latest good backup. */
-int backup_verify(struct restic *repo, struct str name, struct backup_totals *out, struct err *e);
+/* An empty `name` is the latest good backup. `parts` is as for restic_check(). Unless that is the
+ * whole, only the head of the backup is read besides. */
+int backup_verify(struct restic *repo, struct str name, int64_t parts, struct backup_totals *out,
+                  struct err *e);
 int backup_load_state(struct restic *repo, struct str name, const char *data_dir, struct err *e);
 int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals *out,
                      struct err *e);
-/* Those of the latest good backup that `wanted` lists, as ACCOUNT/ID,... */
-int backup_load_images(struct admin *c, struct restic *repo, struct str wanted,
+/* Those of the backup `name` that `wanted` lists, as ACCOUNT/ID,... */
+int backup_load_images(struct admin *c, struct restic *repo, struct str name, struct str wanted,
                        struct backup_totals *out, struct err *e);
 int backup_pick_volume(struct backup_command *q, struct restic *repo, struct backup_totals *out,
                        struct err *e);
-/* Stores the files of that very volume, from the latest good backup, as the snapshot VOLUME@NAME.
- */
+/* Stores the files of that very volume, from the backup `name`, as the snapshot VOLUME@NAME. */
 struct volume;
-int backup_stage_volume(struct admin *c, struct restic *repo, const struct volume *v,
-                        struct str snapshot, struct backup_totals *out, struct err *e);
+int backup_stage_volume(struct admin *c, struct restic *repo, struct str name,
+                        const struct volume *v, struct str snapshot, struct backup_totals *out,
+                        struct err *e);
 int backup_pick_objects(struct backup_command *q, struct restic *repo, struct backup_totals *out,
                         struct err *e);
 
@@ -99,6 +113,15 @@ DEFINE_LIST(saved_volumes, struct saved_volume);
 /* Of the backup `name`, or of all if that is empty. */
 int backup_list_volumes(struct restic *repo, struct str name, struct saved_volumes *out,
                         struct err *e);
+
+/* --- read_back.c, for the job. EUCLEAN: the data center has been told of damage --- */
+
+/* Reads what is due after the backup `name`, and reports the outcome. */
+int backup_read_back(struct admin *c, struct restic *repo, struct str name, struct err *e);
+/* `e` is why a backup has failed. It stays unless damage is found, which may be the cause. */
+void backup_diagnose(struct admin *c, struct restic *repo, struct err *e);
+/* Reports `e` as damage of that repository, and returns -1. */
+int backup_report_damage(struct admin *c, struct str repository, struct err *e);
 
 /* --- common.c --- */
 

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #define RETRY_NS (15 * NS_PER_MINUTE)
-#define STALL_MS (BACKUP_LEASE_S * 1000 / 2) /* a node may have to fetch an image first */
 
 static const struct field totals_fields[] = {
 	FIELD(0, backup_totals, name, "name", 0),
@@ -53,7 +52,7 @@ static int finish(struct admin *c, const char *command, int rc, const struct err
 	return admin_finish(c, command, rc, e);
 }
 
-static void print_totals(struct admin *c, const struct backup_totals *t, const char *outcome)
+void backup_totals_print(struct admin *c, const struct backup_totals *t, const char *outcome)
 {
 	struct str lost = backup_losses_text(&c->arena, t->lost);
 
@@ -77,7 +76,7 @@ static void print_totals(struct admin *c, const struct backup_totals *t, const c
 static int prepare(struct backup_command *c, const char *dest, struct restic *repo, struct err *e)
 {
 	signal(SIGPIPE, SIG_IGN);
-	c->admin.http.stall_ms = STALL_MS;
+	c->admin.http.stall_ms = BACKUP_STALL_MS;
 	return restic_init(repo, &c->admin.arena, dest, c->key, e);
 }
 
@@ -87,10 +86,11 @@ static int save(struct admin *c, struct restic *repo, int64_t keep, bool full)
 {
 	struct backup_totals totals = { 0 };
 	struct err e = { 0 };
-	int rc = backup_save(c, repo, keep, full, &totals, &e);
+	int rc = backup_save(c, repo, (struct backup_order){ .keep = keep, .full = full }, &totals,
+	                     &e);
 
 	if (rc == 0)
-		print_totals(c, &totals, "stored");
+		backup_totals_print(c, &totals, "stored");
 	return finish(c, "backup", rc, &e);
 }
 
@@ -190,9 +190,9 @@ static int verify(struct backup_command *c, struct restic *repo, struct err *e)
 {
 	struct backup_totals totals = { 0 };
 
-	if (backup_verify(repo, str_of(c->name), &totals, e))
+	if (backup_verify(repo, str_of(c->name), BACKUP_WHOLE, &totals, e))
 		return -1;
-	print_totals(&c->admin, &totals, "intact");
+	backup_totals_print(&c->admin, &totals, "intact");
 	return 0;
 }
 
@@ -283,6 +283,6 @@ int restore_data_command(struct backup_command *c, int words, char **word)
 	else if (!rc && picks)
 		rc = pick(c, &repo, &e);
 	else if (!rc && (rc = backup_load_data(&c->admin, &repo, &totals, &e)) == 0)
-		print_totals(&c->admin, &totals, "restored");
+		backup_totals_print(&c->admin, &totals, "restored");
 	return finish(&c->admin, "restore", rc, &e);
 }

@@ -72,6 +72,9 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 			         c.name);
 	} else if (str_starts(key, STR(KEY_NODE "/"))) {
 		strs_add(keep, &out->nodes, arena_str(keep, str_drop(key, strlen(KEY_NODE "/"))));
+	} else if (str_is(key, KEY_BACKUP)) {
+		return rec_decode(keep, arena_str(keep, val), backup_status_fields, &out->backups,
+		                  e);
 	} else if (str_is(key, KEY_CLUSTER)) {
 		return rec_decode(keep, arena_str(keep, val), cluster_fields, &out->cluster, e);
 	}

@@ -2,6 +2,7 @@
 #ifndef TOOL_BACKUP_CONTENTS_H
 #define TOOL_BACKUP_CONTENTS_H
 
+#include "model/backup.h"
 #include "model/image.h"
 #include "model/object.h"
 
@@ -22,6 +23,7 @@ struct state_tree {
 struct contents {
 	struct arena *a;
 	struct cluster cluster;
+	struct backup_status backups;
 	struct strs nodes; /* their ids */
 	LIST_OF(struct state_tree) trees;
 	LIST_OF(struct saved_image) images;

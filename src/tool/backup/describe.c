@@ -12,12 +12,12 @@
 #include "tool/backup/contents.h"
 #include "tool/backup/inventory.h"
 
+#include <errno.h>
 #include <signal.h>
 
 struct reading {
 	struct arena *a;
 	struct backup_summary out;
-	struct backup_status status;
 	struct door door;
 };
 
@@ -28,8 +28,6 @@ static int record_note(void *ctx, struct str key, struct str val, struct err *e)
 
 	if (str_is(key, KEY_DOOR))
 		return rec_decode(r->a, arena_str(r->a, val), door_fields, &r->door, e);
-	if (str_is(key, KEY_BACKUP))
-		return rec_decode(r->a, arena_str(r->a, val), backup_status_fields, &r->status, e);
 	if (!str_starts(key, STR(KEY_NODE "/")))
 		return 0;
 	if (rec_decode(r->a, arena_str(r->a, val), node_fields, &n, e))
@@ -71,7 +69,7 @@ static int describe(struct restic *repo, struct err *e)
 	    backup_scan(from.state.path, record_note, &r, e) || inventory_read_index(&from, e))
 		return -1;
 	newest = &from.stored.backups.v[from.stored.backups.n - 1];
-	run = FIND_BY(&r.status.runs, name, totals.name);
+	run = FIND_BY(&contents.backups.runs, name, totals.name);
 	r.out.name = totals.name;
 	r.out.newer = newest->complete ? STR_NONE : newest->name;
 	r.out.began = run ? run->started : head.made;
@@ -95,5 +93,10 @@ int backup_describe_main(int argc, char **argv)
 		return 2;
 	signal(SIGPIPE, SIG_IGN);
 	rc = restic_init(&repo, &c.arena, argv[1], argv[2], &e) ?: describe(&repo, &e);
+	if (rc && e.code == ENOTUNIQ)
+		err_set(&e, e.code,
+		        "%s has backups of several data centers, so it takes a restore by hand; "
+		        "see `triton help restore`",
+		        argv[1]);
 	return admin_finish(&c, "restore", rc, &e);
 }

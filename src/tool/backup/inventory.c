@@ -110,7 +110,7 @@ int inventory_choose(struct inventory *c, struct str name, struct err *e)
 		return -1;
 	for (size_t i = 0; i < all->n; i++) {
 		if (!name.n && !str_eq(all->v[i].cluster, all->v[0].cluster))
-			return err_set(e, EINVAL,
+			return err_set(e, ENOTUNIQ,
 			               "%s has backups of several data centers; choose one from "
 			               "`triton backup list` with --backup",
 			               c->repo->dest);

@@ -70,7 +70,8 @@ bool piece_has_hash(struct str name, const struct sha256 *sum);
 
 /* --- reading (inventory.c), in this order --- */
 
-/* Sets c->stored and c->backup. An empty `name` is the latest complete backup. */
+/* Sets c->stored and c->backup. An empty `name` is the latest complete backup. ENOTUNIQ: that is
+ * ambiguous, since several data centers have some. */
 int inventory_choose(struct inventory *c, struct str name, struct err *e);
 /* Reads c->lists, which the first format lacks until the next call. With `state`, it writes the
  * state to c->state.path. */

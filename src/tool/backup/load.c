@@ -269,7 +269,6 @@ static int load_trees(struct loader *l, bool disks, struct err *e)
 static int verify_pieces(struct loader *l, struct err *e)
 {
 	struct inventory *from = &l->from;
-	const struct stored_backups *backups = &from->stored.backups;
 	struct backup_totals *t = from->totals;
 	struct pieces all = inventory_pieces(from, &from->a, STR(""));
 
@@ -290,7 +289,14 @@ static int verify_pieces(struct loader *l, struct err *e)
 		if (!from->first_format && tree_check(from, tree, e))
 			return -1;
 	}
-	/* restic's own check does not know that one of its snapshots needs others. */
+	return 0;
+}
+
+/* restic's own check does not know that one of its snapshots needs others. */
+static int verify_archives(const struct inventory *from, struct err *e)
+{
+	const struct stored_backups *backups = &from->stored.backups;
+
 	for (const struct stored_backup *b = backups->v; b < backups->v + backups->n; b++)
 		if (b->damaged)
 			return err_set(
@@ -300,16 +306,22 @@ static int verify_pieces(struct loader *l, struct err *e)
 	return 0;
 }
 
-int backup_verify(struct restic *repo, struct str name, struct backup_totals *out, struct err *e)
+int backup_verify(struct restic *repo, struct str name, int64_t parts, struct backup_totals *out,
+                  struct err *e)
 {
 	auto_loader l = { .from = inventory_of(repo, out, "Reading") };
 
 	out->problems = read_head(&l, name, e);
-	if (out->problems < 0 || verify_pieces(&l, e))
+	if (out->problems < 0 || (parts == BACKUP_WHOLE && verify_pieces(&l, e)) ||
+	    verify_archives(&l.from, e))
 		return -1;
 	restic_abort(repo, NULL);
-	fprintf(stderr, "Checking every file of %s\n", repo->dest);
-	if (restic_check(repo, e))
+	if (parts == BACKUP_WHOLE)
+		fprintf(stderr, "Checking every file of %s\n", repo->dest);
+	else
+		fprintf(stderr, "Checking %d of %d parts of %s\n",
+		        __builtin_popcountll((uint64_t)parts), BACKUP_PARTS, repo->dest);
+	if (restic_check(repo, parts, e))
 		return -1;
 	return out->problems ? err_set(e, ENODATA, "backup %.*s is intact, but incomplete",
 	                               STR_ARG(out->name))
@@ -332,14 +344,14 @@ int backup_load_state(struct restic *repo, struct str name, const char *data_dir
 	return 0;
 }
 
-int backup_load_images(struct admin *c, struct restic *repo, struct str wanted,
+int backup_load_images(struct admin *c, struct restic *repo, struct str name, struct str wanted,
                        struct backup_totals *out, struct err *e)
 {
 	auto_loader l = { .c = c, .from = inventory_of(repo, out, "Restoring") };
 	struct str list = arena_printf(&l.from.a, ",%.*s,", STR_ARG(wanted));
 	size_t kept = 0;
 
-	if (read_head(&l, STR_NONE, e) < 0)
+	if (read_head(&l, name, e) < 0)
 		return -1;
 	for (size_t i = 0; i < l.contents.images.n; i++) {
 		const struct saved_image *image = &l.contents.images.v[i];

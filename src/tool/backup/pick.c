@@ -64,6 +64,7 @@ static int volume_find(struct inventory *from, struct volume *v, const struct sa
 	struct str name =
 		arena_printf(a, "volumes/%.*s/%.*s", STR_ARG(v->account), STR_ARG(v->name));
 	struct str path = staged_path(a, v->account, first_format_snapshot(a, from, v));
+	const struct backup_run *run;
 	struct contents all;
 
 	if (contents_read(from->state.path, a, &all, e) ||
@@ -72,6 +73,8 @@ static int volume_find(struct inventory *from, struct volume *v, const struct sa
 		return -1;
 	if ((!from->first_format || snapshot->n) && inventory_read_index(from, e))
 		return -1;
+	run = FIND_BY(&all.backups.runs, name, from->backup.name);
+	from->totals->began_ns = run ? run->started.ns : 0;
 	*tree = inventory_tree(from, name);
 	for (size_t i = 0; *tree && i < all.trees.n; i++)
 		if (str_eq(all.trees.v[i].name, name)) {
@@ -120,18 +123,20 @@ int backup_pick_volume(struct backup_command *q, struct restic *repo, struct bac
 	return rc;
 }
 
-int backup_stage_volume(struct admin *c, struct restic *repo, const struct volume *v,
-                        struct str snapshot, struct backup_totals *out, struct err *e)
+int backup_stage_volume(struct admin *c, struct restic *repo, struct str name,
+                        const struct volume *v, struct str snapshot, struct backup_totals *out,
+                        struct err *e)
 {
 	auto_inventory from = inventory_of(repo, out, "Restoring");
 	struct saved_objects source = { 0 };
 	const struct saved_tree *tree;
 	struct volume saved = *v;
 
-	if (open_backup(&from, "", e) || volume_find(&from, &saved, &tree, &source, e))
+	if (open_backup(&from, arena_cstr(&from.a, name), e) ||
+	    volume_find(&from, &saved, &tree, &source, e))
 		return -1;
-	if (saved.created.ns != v->created.ns)
-		return err_set(e, ENOENT, "backup %.*s has only an earlier volume of this name",
+	if (volume_id(&saved) != volume_id(v))
+		return err_set(e, ENOENT, "backup %.*s has only another volume of this name",
 		               STR_ARG(from.backup.name));
 	return tree_stage(c, &from, tree, source.v, v->account, snapshot, volume_quota(&saved),
 	                  false, e);

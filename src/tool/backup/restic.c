@@ -3,8 +3,12 @@
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/json.h"
+#include "model/backup.h"
+#include "model/backup_schedule.h"
+#include "model/messages.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
+#include "tool/bucket_env.h"
 #include "tool/table.h"
 
 #include <errno.h>
@@ -29,14 +33,12 @@
 #define RETRYING     "retrying after"
 #define RETRIED      "operation successful after"
 
-static const char *s3_location(struct arena *a, struct str path)
+static const char *s3_location(struct arena *a, struct str dest)
 {
-	struct str endpoint = str_of(getenv("AWS_ENDPOINT_URL_S3") ?: getenv("AWS_ENDPOINT_URL"));
+	struct pairs env = bucket_env_read(a);
 
-	endpoint.n -= str_ends(endpoint, STR("/"));
-	return arena_printf(a, "s3:%.*s/%.*s",
-	                    STR_ARG((endpoint.n ? endpoint : STR("s3.amazonaws.com"))),
-	                    STR_ARG(path))
+	return arena_printf(a, "s3:%.*s/%.*s", STR_ARG(backup_endpoint(dest, &env)),
+	                    STR_ARG(str_drop(dest, strlen("s3://"))))
 	        .p;
 }
 
@@ -48,7 +50,7 @@ int restic_init(struct restic *r, struct arena *a, const char *dest, const char 
 
 	*r = (struct restic){ a, dest, dest, key, .stream = -1, .output = -1, .errors = -1 };
 	if (str_starts(text, STR("s3://")))
-		r->location = s3_location(a, str_drop(text, strlen("s3://")));
+		r->location = s3_location(a, text);
 	else if (text.n && (colon < 0 || (slash >= 0 && slash < colon)))
 		r->location = arena_printf(a, "local:%s", dest).p;
 	else if (!str_starts(text, STR("s3:")))
@@ -59,6 +61,8 @@ int restic_init(struct restic *r, struct arena *a, const char *dest, const char 
 	    !(getenv("AWS_ACCESS_KEY_ID") && getenv("AWS_SECRET_ACCESS_KEY")))
 		return err_set(e, EINVAL, "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for %s",
 		               dest);
+	if (str_starts(text, STR("s3:")) && !getenv("AWS_DEFAULT_REGION") && getenv("AWS_REGION"))
+		r->has_region = setenv("AWS_DEFAULT_REGION", getenv("AWS_REGION"), 1) == 0;
 	if (stat(key, &st) || access(key, R_OK))
 		return err_sys(e, "cannot read the key %s", key);
 	if (!S_ISREG(st.st_mode) || !st.st_size)
@@ -108,13 +112,23 @@ static struct str tail_of(struct restic *r, int fd, off_t max)
 	return str_make(p, (size_t)MAX(n, 0));
 }
 
+static int quote(struct restic *r, struct str said, struct err *e)
+{
+	bool is_elsewhere = str_contains(said, "301 Moved") || str_contains(said, "region");
+
+	return err_set(e, ECOMM, "%s: restic: %.*s%s", r->dest, STR_ARG(table_clean(r->a, said)),
+	               is_elsewhere ? "; set AWS_REGION to the bucket's region, and "
+	                              "AWS_DEFAULT_REGION to no other"
+	                            : "");
+}
+
 static int explain(struct restic *r, struct err *e)
 {
 	struct str all = tail_of(r, r->errors, ERRORS_MAX), rest = all, line;
 	struct str said = STR("it ended without a message");
 
 	if (str_contains(all, "wrong password"))
-		return err_set(e, EACCES, "%s is not the key of %s", r->key, r->dest);
+		return err_set(e, EACCES, "%s" MSG_WRONG_KEY "%s", r->key, r->dest);
 	if (str_contains(all, "no space left"))
 		return err_set(e, ENOSPC, "%s is full; make room there and run this again",
 		               r->dest);
@@ -123,7 +137,7 @@ static int explain(struct restic *r, struct err *e)
 	if (str_contains(said, "config file") &&
 	    (str_contains(said, "no such file") || str_contains(said, "does not exist")))
 		return err_set(e, ENOENT, "there are no backups in %s", r->dest);
-	return err_set(e, ECOMM, "%s: restic: %.*s", r->dest, STR_ARG(table_clean(r->a, said)));
+	return quote(r, said, e);
 }
 
 /* Leaves the child to be reaped. */
@@ -166,7 +180,7 @@ static int watch(struct restic *r, size_t limit, struct err *e)
 		    str_contains(cause, "does not exist"))
 			return err_set(e, ENOENT, "there are no backups in %s", r->dest);
 		if (count >= limit)
-			return err_set(e, ECOMM, "%s: restic: %.*s", r->dest, STR_ARG(cause));
+			return quote(r, cause, e);
 		if (count)
 			fprintf(stderr, "%s: restic tries again: %.*s\n", r->dest, STR_ARG(cause));
 	}
@@ -276,19 +290,37 @@ static struct str listing_warning(struct restic *r)
 	return STR_NONE;
 }
 
+static int list(struct restic *r, struct err *e)
+{
+	if (start(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), DEV_NULL, -1, e))
+		return -1;
+	if (watch(r, RETRIES_MAX, e) == 0)
+		return finish(r, e);
+	restic_abort(r, NULL);
+	return -1;
+}
+
+/* AWS_REGION may be meant for another program. Without a region, restic asks the bucket. */
+static int list_in_any_region(struct restic *r, struct err *e)
+{
+	bool may_be_wrong = r->has_region;
+
+	r->has_region = false;
+	if (list(r, e) == 0)
+		return 0;
+	if (!may_be_wrong || e->code != ECOMM)
+		return -1;
+	unsetenv("AWS_DEFAULT_REGION");
+	return list(r, e);
+}
+
 int restic_list(struct restic *r, struct stored *out, struct err *e)
 {
 	LIST_OF(struct listed) all = { 0 };
 
 	*out = (struct stored){ 0 };
-	if (start(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), DEV_NULL, -1, e))
-		return -1;
-	if (watch(r, RETRIES_MAX, e)) {
-		restic_abort(r, NULL);
-		return -1;
-	}
-	if (finish(r, e) || json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX), listed_fields,
-	                                     sizeof *all.v, &all, e))
+	if (list_in_any_region(r, e) || json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX),
+	                                                 listed_fields, sizeof *all.v, &all, e))
 		return -1;
 	out->warning = listing_warning(r);
 	if (out->warning.n && !r->warned)
@@ -335,10 +367,47 @@ void restic_resume(struct restic *r)
 		run(r, ARGV("rebuild-index"), NULL);
 }
 
-int restic_check(struct restic *r, struct err *e)
+int restic_identify(struct restic *r, struct err *e)
 {
-	/* Without a lock, which would keep backups from running and needs write access. */
-	return run(r, ARGV("check", "--no-lock", "--read-data"), e);
+	struct listed config = { 0 };
+
+	if (r->id.n)
+		return 0;
+	if (run(r, ARGV("cat", "config", "--no-lock", "--quiet"), e) ||
+	    json_decode(r->a, tail_of(r, r->output, ERRORS_MAX), listed_fields, &config, e))
+		return -1;
+	if (!str_is_hex(config.id, 64))
+		return err_set(e, EPROTO, "%s has no valid id", r->dest);
+	r->id = config.id;
+	return 0;
+}
+
+/* Without a lock, which would keep backups from running and needs write access. */
+static int check(struct restic *r, const char *extent, struct err *e)
+{
+	struct str errors, first, rest;
+
+	if (run(r, ARGV("check", "--no-lock", extent), e) == 0)
+		return 0;
+	errors = str_trim(tail_of(r, r->errors, OUTPUT_MAX));
+	if (!str_contains(errors, "repository contains errors") &&
+	    !str_contains(errors, "LoadIndex"))
+		return -1;
+	str_cut(errors, '\n', &first, &rest);
+	return err_set(e, EBADMSG, "%s: restic: repository contains errors: %.*s", r->dest,
+	               STR_ARG(table_clean(r->a, str_head(first, ERR_MSG_MAX / 2))));
+}
+
+int restic_check(struct restic *r, int64_t parts, struct err *e)
+{
+	if (!parts || parts == BACKUP_WHOLE)
+		return check(r, parts ? "--read-data" : NULL, e);
+	for (int i = 0; i < BACKUP_PARTS; i++)
+		if (parts >> i & 1 &&
+		    check(r, arena_printf(r->a, "--read-data-subset=%d/%d", i + 1, BACKUP_PARTS).p,
+		          e))
+			return -1;
+	return 0;
 }
 
 static int forget(struct restic *r, const struct strs *ids, bool prune, struct err *e)

@@ -13,7 +13,9 @@ struct restic {
 	const char *dest, *location, *key; /* location: dest as restic writes it */
 	pid_t pid;                         /* of the running child, which has the next three */
 	int stream, output, errors;
-	bool warned; /* of a list that is not whole */
+	bool warned;     /* of a list that is not whole */
+	struct str id;   /* once restic_identify() has asked for it */
+	bool has_region; /* from AWS_REGION, which restic does not read, and not tried yet */
 };
 
 struct stored_backup {
@@ -45,7 +47,10 @@ const struct stored_backup *stored_find(const struct stored_backups *all, struct
 int restic_create(struct restic *r, struct err *e);
 /* Makes use of what an interrupted backup has stored. Failure only costs time. */
 void restic_resume(struct restic *r);
-int restic_check(struct restic *r, struct err *e); /* reads every byte */
+int restic_identify(struct restic *r, struct err *e);
+/* Checks that no file is missing, and reads every byte of a set of parts (model/backup.h), which
+ * may be empty. EBADMSG: restic has found errors. */
+int restic_check(struct restic *r, int64_t parts, struct err *e);
 
 /* Write the tar file to r->stream. Only restic_write_end() keeps it; that adds to *added. */
 int restic_write_begin(struct restic *r, const struct stored_backup *b, struct err *e);

@@ -457,24 +457,26 @@ static int store(struct saver *s, struct err *e)
 	               (int)str_find(buf_as_str(&next->problems), '\n'), next->problems.p);
 }
 
-static int run(struct saver *s, bool full, struct err *e)
+static int run(struct saver *s, struct backup_order order, struct err *e)
 {
 	struct restic *repo = s->next.repo;
+	const struct backup_step begin = { STR("begin"), s->next.backup.name,
+		                           .place.repository = repo->id, .by_job = order.by_job };
 	struct backup_status before = { 0 };
 
-	if (backup_step(&s->control,
-	                &(struct backup_step){ STR("begin"), .name = s->next.backup.name }, &before,
-	                e))
+	if (backup_step(&s->control, &begin, &before, e))
 		return -1;
 	if (restic_list(repo, &s->previous.stored, e) &&
 	    (e->code != ENOENT || restic_create(repo, e)))
+		return -1;
+	if (before.scheduled.place.repository.n && restic_identify(repo, e))
 		return -1;
 	if (before.unfinished)
 		restic_resume(repo);
 	s->next.manifests = scratch_file(e);
 	if (s->next.manifests < 0 || read_state(s, e))
 		return -1;
-	if (!full)
+	if (!order.full)
 		read_previous(s);
 	return add_trees(s, e) ? -1 : store(s, e);
 }
@@ -493,7 +495,7 @@ static int prune(struct saver *s, int64_t keep, struct err *e)
 	                    backup_hold_ns(&now, clock_wall_ns()) == INT64_MAX, e);
 }
 
-int backup_save(struct admin *c, struct restic *repo, int64_t keep, bool full,
+int backup_save(struct admin *c, struct restic *repo, struct backup_order order,
                 struct backup_totals *out, struct err *e)
 {
 	struct backup_totals unshown = { 0 };
@@ -510,12 +512,17 @@ int backup_save(struct admin *c, struct restic *repo, int64_t keep, bool full,
 
 	out->name = volume_snapshot_timestamp(&c->arena, clock_wall_ns());
 	end.name = s.next.backup.name = out->name;
-	rc = run(&s, full, e);
+	rc = run(&s, order, e);
 	restic_abort(repo, NULL);
 	end.error = rc ? str_of(e->msg) : STR_NONE;
 	end.lost = out->lost;
+	end.place.repository = repo->id;
 	rc |= backup_step(&s.control, &end, NULL, rc ? &ignored : e);
-	if (!rc && keep && prune(&s, keep, e))
+	if (order.by_job && rc)
+		backup_diagnose(&s.control, repo, e);
+	else if (order.by_job)
+		rc = backup_read_back(&s.control, repo, out->name, e);
+	if (!rc && order.keep && prune(&s, order.keep, e))
 		rc = err_wrap(e, "backup %s is stored, but old ones were not deleted", out->name.p);
 	inventory_release(&s.next);
 	inventory_release(&s.previous);

@@ -3,6 +3,7 @@
 
 #include "codec/hex.h"
 #include "model/backup_schedule.h"
+#include "tool/bucket_env.h"
 #include "tool/request.h"
 #include "tool/system_images.h"
 
@@ -12,9 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SCHEDULE "/triton/v1/backup/schedule"
-#define KEY_MAX  (16 << 10)
-#define CA_MAX   (400 << 10)
+#define KEY_MAX (16 << 10)
+#define CA_MAX  (400 << 10)
 
 static void print(struct arena *a, const struct backup_schedule *s)
 {
@@ -22,6 +22,8 @@ static void print(struct arena *a, const struct backup_schedule *s)
 		puts("The data center takes no backups by itself.");
 	} else {
 		printf("Destination  %.*s\n", STR_ARG(table_clean(a, s->dest)));
+		if (s->endpoint.n)
+			printf("Endpoint     %.*s\n", STR_ARG(table_clean(a, s->endpoint)));
 		printf("Schedule     every %.*s, keeping %s\n", STR_ARG(table_clean(a, s->every)),
 		       s->keep ? arena_printf(a, "the last %lld", (long long)s->keep).p : "all");
 		printf("Runs on      %.*s%s\n", STR_ARG(s->nodes.n ? s->nodes : STR("any manager")),
@@ -34,6 +36,11 @@ static void print(struct arena *a, const struct backup_schedule *s)
 		       s->paused ? "none, it is paused" : table_time(a, s->job.next_run.ns).p);
 	}
 	printf("Last good    %s\n", s->last_good.ns ? table_time(a, s->last_good.ns).p : "none");
+	if (s->enabled)
+		printf("Read back    %s%s\n", s->verified.ns ? "all of it since " : "not yet",
+		       s->verified.ns ? table_time(a, s->verified.ns).p : "");
+	if (s->versioned)
+		puts("Warning      " BUCKET_VERSIONS_WARNING);
 	if (s->error.n)
 		printf("Last error   %.*s\n", STR_ARG(table_clean(a, s->error)));
 }
@@ -43,15 +50,14 @@ static int access_read(struct backup_command *c, bool of_bucket, struct backup_a
 {
 	struct arena *a = &c->admin.arena;
 	const char *ca = of_bucket ? getenv("SSL_CERT_FILE") : NULL;
-	struct str name, value;
 
-	if (admin_file(&c->admin, c->key, KEY_MAX, &out->key, e) ||
+	if ((of_bucket && bucket_env_check_lasting(e)) ||
+	    admin_file(&c->admin, c->key, KEY_MAX, &out->key, e) ||
 	    (ca && *ca && admin_file(&c->admin, ca, CA_MAX, &out->ca, e)))
 		return -1;
 	out->key = hex_encode(a, out->key);
-	for (char **variable = environ; of_bucket && *variable; variable++)
-		if (str_cut(str_of(*variable), '=', &name, &value) && str_starts(name, STR("AWS_")))
-			pairs_add(a, &out->env, name, value);
+	if (of_bucket)
+		out->env = bucket_env_read(a);
 	return 0;
 }
 
@@ -59,7 +65,8 @@ static int set(struct backup_command *c, const char *dest, int64_t keep, struct 
 {
 	struct backup_schedule s = { .dest = str_of(dest),
 		                     .every = str_of(c->every ?: "24h"),
-		                     .keep = keep };
+		                     .keep = keep,
+		                     .exclusive = c->exclusive };
 	char path[PATH_MAX];
 
 	if (access_read(c, str_starts(s.dest, STR("s3:")), &s.access, e) ||
@@ -67,14 +74,18 @@ static int set(struct backup_command *c, const char *dest, int64_t keep, struct 
 		return -1;
 	/* On a node, a directory is this machine's, as it is for --data. */
 	if (c->admin.run_dir && str_find(s.dest, ':') < 0) {
-		if ((mkdir(dest, 0700) && errno != EEXIST) || !realpath(dest, path))
-			return err_sys(e, "cannot create %s", dest);
+		if ((!c->check && mkdir(dest, 0700) && errno != EEXIST) || !realpath(dest, path))
+			return err_sys(e, "cannot %s %s", c->check ? "open" : "create", dest);
 		s.dest = str_of(path);
 	}
 	if (!c->admin.json)
 		fprintf(stderr, "Checking %.*s\n", STR_ARG(s.dest));
 	c->admin.http.stall_ms = -1;
-	return system_image_send(&c->admin, "backup", SCHEDULE, backup_schedule_fields, &s, e);
+	if (c->check)
+		return admin_send(&c->admin, "POST", STR(BACKUP_SCHEDULE_ROUTE "/check"),
+		                  backup_schedule_fields, &s, e);
+	return system_image_send(&c->admin, "backup", BACKUP_SCHEDULE_ROUTE, backup_schedule_fields,
+	                         &s, e);
 }
 
 static int images_restore(struct admin *c, struct err *e)
@@ -82,7 +93,8 @@ static int images_restore(struct admin *c, struct err *e)
 	struct images_restored done = { 0 };
 
 	c->http.stall_ms = -1;
-	if (admin_ask(c, "POST", STR(SCHEDULE "/images"), images_restored_fields, &done, e))
+	if (admin_ask(c, "POST", STR(BACKUP_SCHEDULE_ROUTE "/images"), images_restored_fields,
+	              &done, e))
 		return -1;
 	admin_report(c, "Images restored: %lld.", (long long)done.restored);
 	if (done.restored < done.lost)
@@ -97,8 +109,11 @@ static int images_restore(struct admin *c, struct err *e)
 static const char *misuse(const struct backup_command *c, int words, int64_t *keep)
 {
 	if (words > 1 || c->dest || c->name || c->full || c->volumes)
-		return "schedule takes DEST, and of the flags --key, --every and --keep";
-	if (words ? c->off : c->key || c->every || c->keep)
+		return "schedule takes DEST, and of the flags --key, --every, --keep, --exclusive "
+		       "and --check";
+	if (c->check && (c->every || c->keep))
+		return "--check changes nothing, so it takes neither --every nor --keep";
+	if (words ? c->off : c->key || c->every || c->keep || c->check || c->exclusive)
 		return "give either DEST with its flags, or --off";
 	if (words + c->off + c->now + c->images > 1)
 		return "give only one of DEST, --off, --now and --restore-images";
@@ -124,15 +139,19 @@ int backup_schedule_command(struct backup_command *c, int words, char **word)
 	if (words)
 		rc = set(c, word[0], keep, &e);
 	else if (c->now)
-		rc = admin_do(&c->admin, "POST", STR(SCHEDULE "/run"), &e);
+		rc = admin_do(&c->admin, "POST", STR(BACKUP_SCHEDULE_ROUTE "/run"), &e);
 	else
-		rc = admin_do(&c->admin, c->off ? "DELETE" : "GET", STR(SCHEDULE), &e);
+		rc = admin_do(&c->admin, c->off ? "DELETE" : "GET", STR(BACKUP_SCHEDULE_ROUTE), &e);
 	rc = rc ?: admin_decode(&c->admin, backup_schedule_fields, &now, &e);
 	if (!rc && c->admin.json)
 		admin_puts(c->admin.answer);
+	else if (!rc && c->check)
+		printf("The key opens %s. The schedule %s.\n", word[0],
+		       now.matches ? "writes there"
+		                   : "does not write there with these credentials");
 	else if (!rc)
 		print(&c->admin.arena, &now);
-	if (!rc && words && !c->admin.json)
+	if (!rc && words && !c->check && !c->admin.json)
 		fputs("Keep a copy of the key away from this machine and the servers: nothing can "
 		      "be "
 		      "restored without it.\n",

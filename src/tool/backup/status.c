@@ -19,6 +19,20 @@ struct str backup_losses_text(struct arena *a, struct backup_losses lost)
 	                    counted(a, lost.objects, "object").p);
 }
 
+static void scheduled_print(struct arena *a, const struct scheduled_backups *s)
+{
+	if (!s->place.repository.n)
+		return;
+	printf("             the scheduled ones%s%.*s ", s->place.endpoint.n ? " at " : "",
+	       STR_ARG(table_clean(a, s->place.endpoint)));
+	if (s->damage.n)
+		puts("are damaged");
+	else if (s->verified.ns)
+		printf("have been read back in full since %s\n", table_time(a, s->verified.ns).p);
+	else
+		puts("have not been read back yet");
+}
+
 void backup_status_print(struct arena *a, const struct backup_status *s)
 {
 	struct str lost = backup_losses_text(a, s->lost);
@@ -29,9 +43,12 @@ void backup_status_print(struct arena *a, const struct backup_status *s)
 	else
 		printf("Backup       the last good one is %.*s old",
 		       STR_ARG(table_span(a, (now_ns - s->last_good.ns) / NS_PER_SECOND)));
-	puts(backup_hold_ns(s, now_ns) < INT64_MAX ? "; one is running" : "");
+	puts(backup_hold_ns(s, now_ns) < INT64_MAX ? "; one is running"
+	     : s->scheduled.pending.name.n         ? "; one is being read back"
+	                                           : "");
 	if (lost.n)
 		printf("             it lacks %s\n", lost.p);
+	scheduled_print(a, &s->scheduled);
 	if (s->error.n)
 		printf("             the last one failed: %.*s\n",
 		       STR_ARG(table_clean(a, s->error)));

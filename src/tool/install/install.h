@@ -272,7 +272,8 @@ const char *losses_override(struct losses announced, struct losses now, bool may
 int safeguards_check_flags(struct install *i, struct err *e);
 int plan_safeguards(struct install *i, struct err *e);
 const char *backup_key_path(struct install *i);
-/* As host_call(), with the backups' key and this machine's credentials for S3. */
+/* As host_call(), with the backups' key and this machine's credentials for S3. The call's first
+ * argument is the destination. EACCES: the key is wrong. */
 int host_call_with_key(struct install *i, struct host *h, const char *const *call,
                        struct str *output, struct err *e);
 

@@ -45,7 +45,6 @@ static struct host *newest_survivor(struct install *i)
 	return newest;
 }
 
-/* The other lost nodes still count as holders of copies here. */
 static int volumes_announce(struct install *i, struct err *e)
 {
 	struct volume_homes all;

@@ -6,8 +6,10 @@
 #include "codec/base64.h"
 #include "http/client.h"
 #include "model/alert.h"
+#include "model/messages.h"
 #include "os/fd.h"
 #include "tool/admin.h"
+#include "tool/bucket_env.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -64,7 +66,7 @@ static int file_encode(struct install *i, const char *path, struct str *out, str
 int host_call_with_key(struct install *i, struct host *h, const char *const *call,
                        struct str *output, struct err *e)
 {
-	const char *ca_path = getenv("SSL_CERT_FILE");
+	const char *ca_path = getenv("SSL_CERT_FILE"), *dest = call[1];
 	struct str key, ca = STR("");
 	struct strs words = { 0 };
 
@@ -81,9 +83,10 @@ int host_call_with_key(struct install *i, struct host *h, const char *const *cal
 		strs_add(i->a, &words, str_of(*call));
 	if (host_call(i, h, subprocess_argv(i->a, words), output, e) == 0)
 		return 0;
-	if (strstr(e->msg, "is not the key of"))
-		return err_set(e, EACCES, "%s is not the key of %s", backup_key_path(i),
-		               i->flags.restore);
+	if (strstr(e->msg, MSG_WRONG_KEY) || strstr(e->msg, MSG_WRONG_JOB_KEY))
+		return err_set(e, EACCES,
+		               "%s" MSG_WRONG_KEY "%s; give the right one as --backup-key",
+		               backup_key_path(i), dest);
 	return -1;
 }
 
@@ -118,6 +121,8 @@ int safeguards_check_flags(struct install *i, struct err *e)
 		return err_wrap(e, "--restore needs the backup's key, as --backup-key FILE");
 	if (f->alert && url_parse(i->a, str_of(f->alert), &url, e))
 		return err_wrap(e, "--alert");
+	if (str_starts(str_of(f->backup), STR("s3:")) && bucket_env_check_lasting(e))
+		return -1;
 	return dest_check("--backup", f->backup, e) ?: dest_check("--restore", f->restore, e);
 }
 
@@ -135,15 +140,21 @@ static int schedule_read(struct install *i, struct err *e)
 /* A large one goes on by itself, and the summary says so. */
 static int await_backup(struct install *i, struct field_time former, struct err *e)
 {
-	bool error_is_old = i->dc.status.backup.error.n;
+	const struct backup_status before = i->dc.status.backup;
+	bool error_is_old = before.error.n;
 
 	for (struct patience p = { 0 }; patience_wait(i, &p, 1, "backups to finish");) {
 		const struct backup_status *b = &i->dc.status.backup;
 
 		if (survey_status(i, e))
 			return -1;
-		if (b->last_good.ns > former.ns)
+		if (backup_scheduled_good(b).started.ns > former.ns)
 			return 0;
+		if (b->scheduled.damage.n && b->scheduled.checked.ns != before.scheduled.checked.ns)
+			return err_set(e, EIO,
+			               "the backups are damaged, so give --backup another "
+			               "destination: %.*s",
+			               STR_ARG(b->scheduled.damage));
 		if (b->error.n && !error_is_old && !b->runs.n)
 			return err_set(e, EIO, "the backup has failed: %.*s", STR_ARG(b->error));
 		error_is_old &= !b->runs.n;
@@ -158,10 +169,24 @@ static const char *wanted_dest(const struct install *i)
 	return i->flags.backup ?: i->schedule.paused ? i->flags.restore : NULL;
 }
 
+/* Returns 1 if this machine's key opens the schedule's repository, with the schedule's credentials.
+ * Only a wrong key is an error: the step that sets the schedule may get further. */
+static int schedule_matches(struct install *i, const char *dest, struct err *e)
+{
+	struct backup_schedule tried = { 0 };
+	struct str text;
+
+	if (host_call_with_key(i, i->manager, ARGV("backup_schedule", dest, "--check"), &text, e))
+		return e->code == EACCES ? -1 : 0;
+	return json_decode(i->a, text, backup_schedule_fields, &tried, e) ?: tried.matches;
+}
+
 static int schedule_set(struct install *i, const struct step *step, struct err *e)
 {
 	const struct backup_schedule *s = &i->schedule;
 	const char *every, *keep;
+	struct backup_schedule now = { 0 };
+	struct str text;
 
 	(void)step;
 	if (schedule_read(i, e))
@@ -169,11 +194,14 @@ static int schedule_set(struct install *i, const struct step *step, struct err *
 	every = s->enabled ? arena_cstr(i->a, s->every) : BACKUP_EVERY;
 	keep = arena_printf(i->a, "--keep=%lld", s->enabled ? (long long)s->keep : BACKUP_KEEP).p;
 	if (host_call_with_key(i, i->manager,
-	                       ARGV("backup_schedule", wanted_dest(i), "--every", every,
-	                            s->enabled && !s->keep ? NULL : keep),
-	                       NULL, e))
+	                       ARGV("backup_schedule", wanted_dest(i), "--exclusive", "--every",
+	                            every, s->enabled && !s->keep ? NULL : keep),
+	                       &text, e) ||
+	    json_decode(i->a, text, backup_schedule_fields, &now, e))
 		return -1;
-	return await_backup(i, s->last_good, e);
+	if (now.versioned)
+		install_remark(i, BUCKET_VERSIONS_WARNING);
+	return await_backup(i, now.last_good, e);
 }
 
 static int backup_take(struct install *i, const struct step *step, struct err *e)
@@ -211,11 +239,45 @@ static bool backup_predates_removal(const struct install *i)
 	return false;
 }
 
+static struct str endpoint_of(struct install *i, const char *dest)
+{
+	struct pairs env = bucket_env_read(i->a);
+
+	return backup_endpoint(str_of(dest), &env);
+}
+
+/* A bucket may keep its name at another provider. Releases up to 0.6.0 have noted no endpoint. */
+static bool is_scheduled_dest(struct install *i, const char *dest)
+{
+	const struct backup_schedule *s = &i->schedule;
+
+	return str_is(s->dest, dest) &&
+	       (!s->endpoint.n || str_eq(s->endpoint, endpoint_of(i, dest)));
+}
+
+/* Returns 1 if the schedule needs no change, or -1. */
+static int schedule_is_current(struct install *i, const char *dest, struct err *e)
+{
+	const struct backup_schedule *s = &i->schedule;
+
+	if (!is_scheduled_dest(i, dest) || s->error.n || !s->last_good.ns || !dest_stays(i))
+		return 0;
+	if (access(backup_key_path(i), F_OK) == 0)
+		return schedule_matches(i, dest, e);
+	install_warn(i, NULL,
+	             "this machine lacks the backups' key, %s, so their settings and credentials "
+	             "stay as they are; make sure that you have a copy, since nothing can be "
+	             "restored without it",
+	             backup_key_path(i));
+	return 1;
+}
+
 static void plan_schedule(struct install *i, const char *dest)
 {
 	bool has_key = access(backup_key_path(i), F_OK) == 0;
+	struct str endpoint = endpoint_of(i, dest);
 
-	if (!has_key && str_is(i->schedule.dest, dest))
+	if (!has_key && is_scheduled_dest(i, dest))
 		install_fail(i, NULL,
 		             "the backups in %s have a key already; give it as --backup-key", dest);
 	else if (!has_key)
@@ -226,7 +288,8 @@ static void plan_schedule(struct install *i, const char *dest)
 		             "unless %s is a mount of another machine, the backups are lost "
 		             "with their server",
 		             dest);
-	plan_add(i, (struct step){ .run = schedule_set }, "back up to %s, now and every %s", dest,
+	plan_add(i, (struct step){ .run = schedule_set }, "back up to %s%s%.*s, now and every %s",
+	         dest, endpoint.n ? " at " : "", STR_ARG(endpoint),
 	         i->schedule.enabled ? arena_cstr(i->a, i->schedule.every) : BACKUP_EVERY);
 }
 
@@ -234,13 +297,17 @@ static int plan_backups(struct install *i, struct err *e)
 {
 	const struct backup_schedule *s = &i->schedule;
 	const char *dest;
+	int is_current;
 
 	if (!i->flags.backup && !i->flags.restore && !i->flags.remove)
 		return 0;
 	if (i->manager && schedule_read(i, e) && i->manager->runs_this)
 		return -1;
 	dest = wanted_dest(i);
-	if (dest && (!str_is(s->dest, dest) || s->error.n || !s->last_good.ns || !dest_stays(i)))
+	is_current = dest ? schedule_is_current(i, dest, e) : 1;
+	if (is_current < 0)
+		return -1;
+	if (!is_current)
 		plan_schedule(i, dest);
 	else if (!dest_stays(i))
 		install_warn(i, NULL,
@@ -249,11 +316,6 @@ static int plan_backups(struct install *i, struct err *e)
 		             STR_ARG(s->dest), STR_ARG(s->nodes));
 	else if (s->enabled && !s->paused && backup_predates_removal(i))
 		plan_add(i, (struct step){ .run = backup_take }, "take a backup");
-	else if (i->flags.backup && access(backup_key_path(i), F_OK))
-		install_warn(i, NULL,
-		             "this machine lacks the backups' key, %s; make sure that you have a "
-		             "copy, since nothing can be restored without it",
-		             backup_key_path(i));
 	return 0;
 }
 

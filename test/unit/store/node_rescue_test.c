@@ -2,6 +2,8 @@
 #include "store/node_rescue.h"
 
 #include "base/clock.h"
+#include "model/backup.h"
+#include "model/backup_schedule.h"
 #include "model/failover.h"
 #include "model/node_removal.h"
 #include "model/removed_volume.h"
@@ -204,6 +206,112 @@ TEST(if_a_restores_origin_is_lost_an_earlier_snapshot_is_the_last_resort)
 	CHECK_STR(newest_copy().ref, "data@old");
 	CHECK_INT(newest_copy().time_ns, old_ns);
 	CHECK_INT(copy_for((struct copy_query){ .unattended = true }).kind, VOLUME_COPY_NONE);
+	close_datacenter();
+}
+
+static void backup_send(const char *action, const char *repository, struct backup_step q)
+{
+	q.action = str_of(action);
+	q.name = q.name.n ? q.name : STR(BACKUP_JOB);
+	q.place.repository = str_of(repository);
+	f.now_ns += NS_PER_SECOND;
+	REQUIRE_OK(fixture_run(&f, CMD_BACKUP_STEP, backup_step_fields, &q, NULL, NULL), f.e);
+}
+
+static void backup_store(const char *repository, const char *name, bool by_job)
+{
+	backup_send("begin", repository,
+	            (struct backup_step){ .name = str_of(name), .by_job = by_job });
+	backup_send("end", repository, (struct backup_step){ .name = str_of(name) });
+}
+
+static void backup_read(const char *repository, const char *name, const char *damage)
+{
+	backup_send("read", repository,
+	            (struct backup_step){
+			    .name = str_of(name), .error = str_of(damage), .parts = BACKUP_WHOLE });
+}
+
+static void schedule_set(const char *repository)
+{
+	struct service job = { .spec.name = STR(BACKUP_JOB) };
+
+	pairs_add(&f.a, &job.spec.labels, STR(LABEL_BACKUP_NODES), STR(""));
+	put(STR(KEY_SERVICE "/operator/1"), service_fields, &job);
+	backup_send("scheduled", repository, (struct backup_step){ 0 });
+}
+
+TEST(a_backup_counts_from_its_reading_until_damage_is_found)
+{
+	open_datacenter();
+	schedule_set("bucket");
+	backup_store("bucket", "first", true);
+	CHECK_INT(newest_copy().kind, VOLUME_COPY_NONE);
+	backup_read("bucket", "first", NULL);
+	CHECK_STR(newest_copy().ref, "first");
+	backup_store("bucket", "second", true);
+	backup_read("bucket", "second", "a file is missing");
+	backup_store("bucket", "by-hand", false);
+	CHECK_INT(newest_copy().kind, VOLUME_COPY_NONE);
+	schedule_set("other");
+	CHECK_INT(newest_copy().kind, VOLUME_COPY_NONE);
+	close_datacenter();
+}
+
+TEST(a_backup_counts_with_its_repository_and_name)
+{
+	const struct volume_restore *restore;
+	struct volume_copy copy;
+
+	open_datacenter();
+	schedule_set("bucket");
+	backup_store("bucket", "nightly", true);
+	backup_read("bucket", "nightly", NULL);
+	backup_store("laptop", "elsewhere", false);
+	copy = newest_copy();
+	restore = volume_copy_restore(&f.a, &data, &copy).payload;
+	CHECK_STR(restore->backup, "nightly");
+
+	snapshot_put(f.now_ns);
+	backup_store("laptop", "elsewhere-again", false);
+	CHECK_STR(newest_copy().ref, "data@old");
+	backup_store("bucket", "by-hand", false);
+	CHECK_STR(newest_copy().ref, "by-hand");
+	schedule_set("other");
+	CHECK_STR(newest_copy().ref, "data@old");
+	close_datacenter();
+}
+
+TEST(an_undeleted_volume_has_the_copies_from_before_its_removal)
+{
+	open_datacenter();
+	snapshot_put(f.now_ns);
+	schedule_set("bucket");
+	backup_store("bucket", "before", true);
+	backup_read("bucket", "before", NULL);
+	data.past = (struct volume_past){
+		data.created.ns, data.created, { f.now_ns }, { f.now_ns + NS_PER_HOUR }
+	};
+	data.created = data.past.returned;
+	CHECK_STR(newest_copy().ref, "before");
+	backup_store("bucket", "without-it", false);
+	CHECK_STR(newest_copy().ref, "data@old");
+	close_datacenter();
+}
+
+TEST(an_anonymous_volume_lasts_if_a_service_names_it)
+{
+	struct mount_point mount = { STR("volume"), .name = STR("data") };
+	struct task_template template = { .container.mounts = { &mount, 1 } };
+	struct node_update q = { .id = STR("node2"), .force = true, .step = REMOVAL_FINISH };
+
+	open_datacenter();
+	data.anonymous = true;
+	put(STR(KEY_VOLUME "/alice/data"), volume_fields, &data);
+	put(STR(KEY_TASK_TEMPLATE "/alice/1/a"), task_template_fields, &template);
+	lose_home();
+	CHECK_ERR(fixture_run(&f, CMD_NODE_REMOVE, node_update_fields, &q, NULL, NULL), f.e,
+	          "volume data of account alice is still on node");
 	close_datacenter();
 }
 
