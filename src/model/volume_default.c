@@ -6,9 +6,12 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define PAUSE_PART    1000      /* of the time, a volume's containers may be paused */
-#define FAILURE_PART  50        /* of the time may go into turns that fail */
-#define HISTORY_BYTES (1 << 20) /* that even the smallest volume may use */
+#define PAUSE_PART     1000 /* of the time, a volume's containers may be paused */
+#define FAILURE_PART   10   /* of the time may go into turns that fail */
+#define REST_MAX_NS    (10 * NS_PER_MINUTE)
+#define FAILURE_MAX_NS NS_PER_HOUR
+#define RETRY_NS       (10 * NS_PER_SECOND)
+#define HISTORY_BYTES  (1 << 20) /* that even the smallest volume may use */
 
 int default_snapshot_parse(struct str text, int64_t *interval_ns, struct err *e)
 {
@@ -50,12 +53,21 @@ int64_t default_turn_due(const struct default_turn *last, const struct volume *v
 
 	if (since_ns > now_ns + NS_PER_MINUTE) /* the time was set back */
 		return now_ns;
-	return since_ns + MAX(interval_ns, last->rest_ns);
+	if (last->error.n)
+		interval_ns = MIN(interval_ns, RETRY_NS);
+	/* Release 0.6.0 has recorded rests of any length. */
+	return since_ns + MAX(interval_ns, last->retry ? 0 : MIN(last->rest_ns, FAILURE_MAX_NS));
+}
+
+int64_t default_turn_backoff(const struct default_turn *before, int64_t interval_ns)
+{
+	return MIN(before->error.n ? 2 * MIN(before->rest_ns, interval_ns) : RETRY_NS, interval_ns);
 }
 
 int64_t default_turn_rest(int64_t took_ms, int64_t paused_ms, bool failed)
 {
-	return MAX(paused_ms * PAUSE_PART, failed ? took_ms * FAILURE_PART : 0) * NS_PER_MS;
+	return MAX(MIN(paused_ms * PAUSE_PART * NS_PER_MS, REST_MAX_NS),
+	           failed ? MIN(took_ms * FAILURE_PART * NS_PER_MS, FAILURE_MAX_NS) : 0);
 }
 
 /* With a fifth of the sum, they take a quarter of what then remains free. */

@@ -15,7 +15,12 @@
 #define DEFAULT_SNAPSHOT_INITIAL "5m"
 #define DEFAULT_SNAPSHOT_REMEDY  "`triton datacenter set default-snapshot 5m`"
 #define DEFAULT_SNAPSHOT_AGE_NS  (7 * NS_PER_DAY)
+#define DEFAULT_SNAPSHOT_LATE_NS (5 * NS_PER_MINUTE) /* after its turn was due */
 #define DEFAULT_SNAPSHOT_ROOT    "/" EXPENDABLE_LOGIN "/stor"
+
+/* Marks what an attempt had stored when it gave up for the length of its pause. It is not of
+ * one instant, so it is no snapshot, but the next attempt builds on it. */
+#define DEFAULT_DRAFT_HEADER "m-draft"
 
 /* Parses the setting. "off" is 0. EINVAL. */
 int default_snapshot_parse(struct str text, int64_t *interval_ns, struct err *e);
@@ -30,7 +35,10 @@ struct str default_snapshot_path(struct arena *a, struct str account, struct str
 /* When the next turn is due. The first waits for an interval, so a short-lived volume gets none. */
 int64_t default_turn_due(const struct default_turn *last, const struct volume *v,
                          int64_t interval_ns, int64_t now_ns);
-/* The rest after a turn that took `took_ms`, and paused the containers for `paused_ms` of them. */
+/* The least rest after a failure, which doubles up to the interval. */
+int64_t default_turn_backoff(const struct default_turn *before, int64_t interval_ns);
+/* The rest after a turn that took `took_ms`, if snapshots pause the containers for `paused_ms`. It
+ * is at most ten minutes, or an hour after a failure. */
 int64_t default_turn_rest(int64_t took_ms, int64_t paused_ms, bool failed);
 
 /* The bytes that all of them may take on a single server, given what they take and what is free. */

@@ -93,7 +93,13 @@ int snapshot_directories(struct object_tree state, struct str path, struct strs 
 	return more;
 }
 
-static int directory_collect(struct object_tree state, struct str path,
+static bool is_draft(struct str directory, const struct object *o)
+{
+	return str_starts(directory, STR(DEFAULT_SNAPSHOT_ROOT)) &&
+	       pairs_get(&o->meta.headers, STR(DEFAULT_DRAFT_HEADER));
+}
+
+static int directory_collect(struct object_tree state, struct str path, bool drafts,
                              struct volume_snapshots *out, struct err *e)
 {
 	auto_state_walk entries = { .state = state };
@@ -107,14 +113,14 @@ static int directory_collect(struct object_tree state, struct str path,
 				"there are more than %d snapshots; name a volume, or list them "
 				"with mls",
 				LIST_MAX);
-		if (!o.directory && !is_twin(entries.name))
+		if (!o.directory && !is_twin(entries.name) && is_draft(path, &o) == drafts)
 			ARENA_APPEND(state.a, out, snapshot_of(state.a, path, entries.name, &o));
 	}
 	return more;
 }
 
 /* Adds those below `top` to `out`, and sorts that. */
-static int collect(struct object_tree state, struct str top, struct str volume,
+static int collect(struct object_tree state, struct str top, struct str volume, bool drafts,
                    struct volume_snapshots *out, struct err *e)
 {
 	struct strs volumes = { &volume, 1 };
@@ -124,7 +130,7 @@ static int collect(struct object_tree state, struct str top, struct str volume,
 	for (size_t i = 0; i < volumes.n; i++) {
 		struct str path = arena_printf(state.a, "%s/%.*s", top.p, STR_ARG(volumes.v[i]));
 
-		if (directory_collect(state, path, out, e))
+		if (directory_collect(state, path, drafts, out, e))
 			return -1;
 	}
 	if (out->n)
@@ -138,7 +144,16 @@ int snapshots_list_default(struct object_tree state, struct str account, struct 
 	struct str top = arena_printf(state.a, DEFAULT_SNAPSHOT_ROOT "/%.*s", STR_ARG(account));
 
 	*out = (struct volume_snapshots){ 0 };
-	return collect(state, top, volume, out, e);
+	return collect(state, top, volume, false, out, e);
+}
+
+int snapshots_list_drafts(struct object_tree state, struct str account, struct str volume,
+                          struct volume_snapshots *out, struct err *e)
+{
+	struct str top = arena_printf(state.a, DEFAULT_SNAPSHOT_ROOT "/%.*s", STR_ARG(account));
+
+	*out = (struct volume_snapshots){ 0 };
+	return collect(state, top, volume, true, out, e);
 }
 
 bool snapshot_is_of(const struct volume_snapshot *s, const struct volume *v)
@@ -186,7 +201,7 @@ int snapshots_list(struct object_tree state, struct str account, struct str volu
 		if (!orphan)
 			ARENA_APPEND(state.a, out, defaults.v[i]);
 	}
-	return collect(state, top, volume, out, e);
+	return collect(state, top, volume, false, out, e);
 }
 
 int snapshot_parts(struct object_tree state, const struct volume_snapshot *s,

@@ -14,6 +14,10 @@ int snapshots_list(struct object_tree state, struct str account, struct str volu
 int snapshots_list_default(struct object_tree state, struct str account, struct str volume,
                            struct volume_snapshots *out, struct err *e);
 
+/* What failed default snapshots have left (model/volume_default.h), which no other list has. */
+int snapshots_list_drafts(struct object_tree state, struct str account, struct str volume,
+                          struct volume_snapshots *out, struct err *e);
+
 /* Whether it was taken by a schedule of that very volume. */
 bool snapshot_is_of(const struct volume_snapshot *s, const struct volume *v);
 

@@ -181,6 +181,7 @@ test_on_one_server_they_keep_to_their_share_and_give_way() {
 	operator datacenter set default-snapshot 1s
 	until_ok 40 says "more than a quarter of the free disk" listed large .snapshot_error
 	until_is 30 1 count small
+	has "$(laptop status)" "its last default snapshot failed"
 	is "$(listed small .at_risk)" everything
 
 	ann service create -d --no-resolve-image --name once --restart-max-attempts 1 --restart-delay 1ms \
@@ -190,6 +191,48 @@ test_on_one_server_they_keep_to_their_share_and_give_way() {
 	until_is 40 0 stored_kib
 	kill -USR1 "$(role_pid 1 node)"
 	until_ok 30 says "its node needed the room" eval 'ann cp "$(ann ps -aq | tail -n 1):/litter" - | cat -v'
+}
+
+test_the_largest_account_gives_way_first() {
+	local round
+	small_disk 1 512
+	safety_begin 1
+	operator datacenter set default-snapshot 1s
+	for round in 1 2; do
+		ann run --rm -v tiny:/d bb:1 sh -c "echo $round >/d/file"
+		until_ok 30 says $round eval 'laptop volume get tiny@latest file | tar xO'
+	done
+	docker_at 1 run --rm -v large:/d bb:1 touch /d/empty
+	until_ok 30 says large@ operator volume snapshots
+	# Seven eighths of the allowance, which is a fifth of what then stays free above the reserve.
+	round=$((($(df -m --output=avail "$C/1/data" | tail -n 1) - 24) * 7 / 47))
+	operator datacenter set default-snapshot off
+	docker_at 1 run --rm -v large:/d bb:1 dd if=/dev/urandom of=/d/file bs=1M count=$round
+	sleep 1.5
+	operator datacenter set default-snapshot 1s
+	until_is 60 true eval 'operator volume snapshots --json | jq "length == 1 and .[0].size > 1e7"'
+	(($(count tiny) >= 2)) || fail "the small account has lost its history"
+}
+
+test_a_full_disk_gives_up_only_its_own_copy() {
+	local question='import os, pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)'
+	small_disk 2 512
+	safety_begin 2
+	volume_on n2 data
+	laptop volume snapshot data good
+	ann run --rm -v data:/d bb:1 dd if=/dev/urandom of=/d/file bs=1M count=2
+	sleep 1.5
+	operator datacenter set default-snapshot 1s
+	until_is 30 2 count data
+	operator datacenter set default-snapshot 5m
+	refused "taken by hand is data@good" python3 -c "$question" "$TRITON" volume restore data \
+		--account ann --run-dir "$RUN/1" <<<n
+
+	leave_free 2 40
+	until_is 60 true eval 'stored_kib | jq ". < 3000"'
+	is "$(count data)" 2
+	rm "$C/2/data/filler"
+	has "$(laptop volume restore data 2>&1)" "taken by hand is data@good" "from data@default-"
 }
 
 # limit test_a_removal_restores_from_each_kind_of_copy 300
@@ -389,6 +432,57 @@ test_a_default_snapshot_fails_rather_than_pause_for_long() {
 	until_ok 10 eval "! frozen $id"
 	kill -CONT "$api"
 	until_ok 20 says "more than 5 s" listed busy .snapshot_error
-	(($(date -d "$(listed busy .next_snapshot)" +%s) > EPOCHSECONDS + 4000)) || fail "the interval is not stretched"
+	(($(date -d "$(listed busy .next_snapshot)" +%s) > EPOCHSECONDS + 500)) || fail "the interval is not stretched"
+	has "$(laptop status)" "its last default snapshot failed"
+	is "$(count busy)" 0
 	ann rm -f "$id"
+	laptop volume snapshot busy own
+	until_is 30 2 count busy
+	is "$(laptop volume snapshots busy --json | jq '.[1] | .default and .added < 1e7')" true
+	is "$(laptop volume get busy@latest file | tar xO | md5sum)" "$(file_of busy | md5sum)"
+	has "$(laptop status)" "No problems."
+}
+
+# Lets the node's copy workers run for a hundredth of the time, as a slow disk would.
+copies_throttle() {
+	python3 - "$(serve_pid 1)" <<-'END'
+		import glob, os, signal, sys, time
+		def workers(pid):
+		    for path in glob.glob(f"/proc/{pid}/task/*/children"):
+		        for child in open(path).read().split():
+		            if b"copy" in open(f"/proc/{child}/cmdline", "rb").read()[:20]:
+		                yield int(child)
+		            yield from workers(child)
+		seen, end = False, time.time() + 500
+		while time.time() < end:
+		    try:
+		        pids = list(workers(sys.argv[1]))
+		        if seen and not pids:
+		            break
+		        for pid in pids:
+		            seen = True
+		            os.kill(pid, signal.SIGSTOP)
+		            time.sleep(0.3)
+		            os.kill(pid, signal.SIGCONT)
+		    except OSError:
+		        pass
+		    time.sleep(0.002)
+	END
+}
+
+# limit test_nothing_is_frozen_for_a_pass_that_cannot_finish 700
+test_nothing_is_frozen_for_a_pass_that_cannot_finish() {
+	small_disk 1 4096
+	safety_begin 1
+	ann run --rm -v busy:/d bb:1 dd if=/dev/urandom of=/d/file bs=1M count=500
+	operator datacenter set default-snapshot 1s
+	until_is 120 1 count busy
+	operator datacenter set default-snapshot off
+	ann run -d --name writer -v busy:/d bb:1 sh -c 'while :; do echo >>/d/file; sleep 0.1; done'
+	sleep 2
+	copies_throttle &
+	operator datacenter set default-snapshot 1s
+	wait $!
+	until_ok 20 says "\(about [0-9]+ s\)" laptop status
+	ann rm -f writer
 }

@@ -51,6 +51,7 @@ static const struct problem_type {
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },
 	{ "snapshot", .check_record = check_snapshots,
 	  RECORDS_OF(KEY_SNAPSHOT_PLAN, snapshot_plan) },
+	{ "default-snapshot", .find = find_default_snapshot_problems, .for_accounts = true },
 	{ "pause", .check_record = check_pause, RECORDS_OF(KEY_SNAPSHOT_PLAN, snapshot_plan) },
 	{ "unprotected", .find = find_unprotected_volumes, .for_accounts = true },
 	{ "failover", .find = find_failover_problems, .for_accounts = true },

@@ -73,6 +73,8 @@ record_check check_copies, check_snapshots;
 problem_finder find_lost_writes, find_backup_problems, find_object_problems, find_image_problems;
 /* Whatever is wrong with the job of a paused schedule, the pause is the cause to report. */
 bool problem_is_of_paused_backups(struct problem_search *s, const struct problem *p);
+/* default_snapshots.c */
+problem_finder find_default_snapshot_problems;
 /* pauses.c */
 record_check check_pause;
 /* unprotected.c */

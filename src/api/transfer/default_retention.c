@@ -5,6 +5,7 @@
 #include "base/agreed_time.h"
 #include "base/find.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "model/volume_restore.h"
 #include "store/lasting.h"
 #include "store/sites.h"
@@ -13,6 +14,7 @@
 #include "store/volume_copy.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #define SWEEP_MS     300000 /* or the interval, if that is shorter */
@@ -25,6 +27,8 @@ struct room {
 	struct holders holders;
 	int64_t allowance;       /* on a single server */
 	enum disk_pressure most; /* that this pass gives in to */
+	int64_t claim; /* what all accounts would use if each used as much as the one under review
+	                */
 };
 
 static int64_t bytes_used(struct object_tree state)
@@ -47,7 +51,7 @@ static int room_read(struct view_txn *t, struct arena *a, struct room *out, stru
 
 	if (storage_view_read(t, a, &s, e))
 		return -1;
-	*out = (struct room){ s.holders, NO_ALLOWANCE, PRESSURE_HIGH };
+	*out = (struct room){ s.holders, NO_ALLOWANCE, PRESSURE_HIGH, INT64_MAX };
 	if (is_single_server(&s))
 		out->allowance = default_snapshots_allowance(bytes_used(object_tree_of(t, a)),
 		                                             s.holders.v->free);
@@ -89,12 +93,14 @@ int default_snapshots_admit(struct api *api, int64_t bytes, struct err *e)
 	return 0;
 }
 
-/* History goes before the allowance is used up, so that the next snapshot still fits. */
+/* History goes before the allowance is used up, so that the next snapshot still fits. An account
+ * that keeps to an equal share of it gives up nothing for the others. */
 static enum disk_pressure holder_pressure(const struct room *room, const struct holder *h,
                                           int64_t used)
 {
 	enum disk_pressure pressure = h && h->up ? h->pressure : PRESSURE_NONE;
 
+	used = MIN(used, room->claim);
 	if (used > room->allowance)
 		pressure = PRESSURE_HIGH;
 	else if (used > room->allowance / 4 * 3)
@@ -142,6 +148,7 @@ struct review {
 	struct site site;
 	struct volume_restore restore;
 	LIST_OF(struct object_change) removals;
+	struct pairs drops; /* blob -> the holder that gives up its copy */
 };
 
 /* While the volume's node is lost, its newest copy may be all that is left of it. */
@@ -161,6 +168,35 @@ static void removal_add(struct review *r, const struct volume_snapshot *s, bool 
 		ARENA_APPEND(r->state.a, &r->removals,
 		             (struct object_change){
 				     .path = s->path, .parents = true, .at_once = at_once });
+}
+
+/* Has each full disk give up its own copies. Returns false if no other disk has one of them. */
+static bool drops_add(struct review *r, const struct blob_parts *parts)
+{
+	int64_t used = bytes_used(r->state);
+	size_t before = r->drops.n;
+
+	for (const struct blob_part *part = parts->v; part < parts->v + parts->n; part++) {
+		struct blob b = { 0 };
+		bool remains = false;
+
+		state_get(r->state, blob_key(r->state.a, part->id), blob_fields, &b,
+		          &(struct err){ 0 });
+		for (size_t k = 0; k < b.copies.holders.n; k++) {
+			struct str id = b.copies.holders.v[k];
+			const struct holder *h = holders_find(&r->room->holders, id);
+
+			if (holder_pressure(r->room, h, used) == PRESSURE_HIGH)
+				pairs_add(r->state.a, &r->drops, part->id, id);
+			else
+				remains |= h || holder_is_bucket(id);
+		}
+		if (!remains) {
+			r->drops.n = before;
+			return false;
+		}
+	}
+	return true;
 }
 
 /* The newest one of a volume that gets no more of them does not stay for ever. */
@@ -196,12 +232,43 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 		/* No other will be taken, and a holder that is down may come back. */
 		if (newest && node_is_lost(&r->site.home))
 			continue;
-		if (orphan || parts_pressure(r->state, r->room, &parts[i]) >= yields_to)
+		if (orphan || (parts_pressure(r->state, r->room, &parts[i]) >= yields_to &&
+		               !(newest && drops_add(r, &parts[i]))))
 			removal_add(r, s, true);
 		else if (!readable || FIND_BY(&expired, name, s->name) || is_abandoned(r, s))
 			removal_add(r, s, false);
 	}
 	return 0;
+}
+
+/* A draft only saves work, so it goes as soon as anything is newer, or its room is wanted. */
+static int drafts_review(struct review *r, struct str volume, int64_t newest_ns, struct err *e)
+{
+	struct volume_snapshots all;
+	struct blob_parts parts;
+
+	if (snapshots_list_drafts(r->state, r->account, volume, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		const struct volume_snapshot *s = &all.v[i];
+
+		if (snapshot_parts(r->state, s, &parts, e))
+			return -1;
+		if (i + 1 < all.n || s->order <= newest_ns ||
+		    agreed_known_ns() - s->order > NS_PER_DAY ||
+		    !snapshot_is_of(s, &r->site.volume) ||
+		    parts_pressure(r->state, r->room, &parts) != PRESSURE_NONE)
+			removal_add(r, s, true);
+	}
+	return 0;
+}
+
+/* After an undelete, those of a namesake may lie between a volume's own. */
+static int by_volume_id(const void *a, const void *b)
+{
+	const struct volume_snapshot *x = a, *y = b;
+
+	return str_cmp(x->schedule, y->schedule) ?: (x->order > y->order) - (x->order < y->order);
 }
 
 static int volume_review(struct review *r, struct str volume, struct err *e)
@@ -213,6 +280,10 @@ static int volume_review(struct review *r, struct str volume, struct err *e)
 	    state_get(r->state, key_make(r->state.a, KEY_RESTORE, r->account, volume),
 	              volume_restore_fields, &r->restore, e) < 0)
 		return -1;
+	if (drafts_review(r, volume, all.n ? all.v[all.n - 1].order : 0, e))
+		return -1;
+	if (all.n)
+		qsort(all.v, all.n, sizeof *all.v, by_volume_id);
 	for (size_t first = 0; first < all.n;) {
 		struct volume_snapshots history = { all.v + first, 0 };
 
@@ -241,6 +312,11 @@ static int volume_prune(struct api *api, const struct room *room, struct str acc
 		                   &r.removals.v[i], NULL, e) &&
 		    e->code != ENOENT)
 			return -1;
+	for (const struct pair *drop = r.drops.v; drop < r.drops.v + r.drops.n; drop++)
+		if (blob_record((struct objects){ .api = api, .a = &a }, BLOB_DROP, drop->val,
+		                drop->key, e) &&
+		    e->code != EAGAIN && e->code != ENOENT)
+			return -1;
 	return 0;
 }
 
@@ -259,20 +335,81 @@ static int directories_get(struct objects o, struct str path, struct strs *out, 
 	               ?: snapshot_directories(object_tree_of(&t, o.a), path, out, e);
 }
 
-static int sweep_pass(struct objects o, const struct room *room, struct err *e)
+struct consumer {
+	struct str account;
+	int64_t bytes;
+};
+
+DEFINE_LIST(consumers, struct consumer);
+
+static int consumer_measure(struct api *api, struct consumer *c, struct err *e)
 {
-	struct strs accounts, volumes;
+	auto_arena a = ARENA_INIT;
+	auto_map counted = { 0 };
+	auto_view t = { 0 };
+	struct volume_snapshots lists[2];
+
+	if (view_begin(api->view, &t, e) ||
+	    snapshots_list_default(object_tree_of(&t, &a), c->account, STR_NONE, &lists[0], e) ||
+	    snapshots_list_drafts(object_tree_of(&t, &a), c->account, STR_NONE, &lists[1], e))
+		return -1;
+	for (const struct volume_snapshots *all = lists; all < lists + 2; all++)
+		for (size_t i = 0; i < all->n; i++) {
+			auto_arena scratch = ARENA_INIT;
+			struct blob_parts parts;
+
+			if (snapshot_parts(object_tree_of(&t, &scratch), &all->v[i], &parts, e))
+				return -1;
+			for (size_t k = 0; k < parts.n; k++)
+				if (!map_put(&counted, parts.v[k].id, c))
+					c->bytes += parts.v[k].size;
+		}
+	return 0;
+}
+
+static int largest_first(const void *a, const void *b)
+{
+	const struct consumer *x = a, *y = b;
+
+	return (x->bytes < y->bytes) - (x->bytes > y->bytes);
+}
+
+/* Their bytes matter only on a single server that has several accounts. Otherwise they stay 0. */
+static int consumers_read(struct objects o, const struct room *room, struct consumers *out,
+                          struct err *e)
+{
+	struct strs accounts;
 
 	if (directories_get(o, STR(DEFAULT_SNAPSHOT_ROOT), &accounts, e))
 		return -1;
-	for (size_t i = 0; i < accounts.n; i++) {
-		struct str path = arena_printf(o.a, DEFAULT_SNAPSHOT_ROOT "/%s", accounts.v[i].p);
+	*out = (struct consumers){ arena_new_n(o.a, struct consumer, accounts.n + 1), accounts.n };
+	for (size_t i = 0; i < out->n; i++) {
+		out->v[i].account = accounts.v[i];
+		if (room->allowance != NO_ALLOWANCE && out->n > 1 &&
+		    consumer_measure(o.api, &out->v[i], e))
+			return -1;
+	}
+	qsort(out->v, out->n, sizeof *out->v, largest_first);
+	return 0;
+}
 
+static int sweep_pass(struct objects o, struct room room, struct err *e)
+{
+	struct consumers all;
+	struct strs volumes;
+
+	if (consumers_read(o, &room, &all, e))
+		return -1;
+	for (const struct consumer *c = all.v; c < all.v + all.n; c++) {
+		struct str path = arena_printf(o.a, DEFAULT_SNAPSHOT_ROOT "/%s", c->account.p);
+
+		if (c > all.v) /* the largest always gives way */
+			room.claim = c->bytes * (int64_t)all.n;
 		if (directories_get(o, path, &volumes, e) ||
 		    (!volumes.n && object_remove(o, path, e) && e->code != ENOTEMPTY))
 			return -1;
 		for (size_t k = 0; k < volumes.n; k++)
-			if (volume_prune(o.api, room, accounts.v[i], volumes.v[k], e))
+			if (volume_prune(o.api, &room, c->account, volumes.v[k], e))
 				return -1;
 	}
 	return 0;
@@ -289,10 +426,10 @@ int default_snapshots_sweep(struct api *api, struct err *e)
 	if (room_measure(o, &room, &used, e))
 		return -1;
 	room.most = PRESSURE_LOW;
-	if (sweep_pass(o, &room, e))
+	if (sweep_pass(o, room, e))
 		return -1;
 	room.most = PRESSURE_HIGH;
-	return room_pressure(&room, used) == PRESSURE_HIGH ? sweep_pass(o, &room, e) : 0;
+	return room_pressure(&room, used) == PRESSURE_HIGH ? sweep_pass(o, room, e) : 0;
 }
 
 static void sweep(struct req *r, struct str unused)

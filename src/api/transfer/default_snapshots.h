@@ -10,7 +10,7 @@ background_scan_fn default_snapshots_scan;
 
 /* volume_snapshot_driver.c: one turn, as the volume's account. */
 struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
-                                          int64_t *frozen_ms);
+                                          const struct snapshot_plan *before, int64_t *frozen_ms);
 
 /* --- default_retention.c --- */
 

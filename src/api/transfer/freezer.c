@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #define HOME_MS     10000
@@ -185,6 +186,30 @@ static int last_pass(const struct freezer *f, const struct transfer *t, freezer_
 	return 0;
 }
 
+int64_t freezer_limit_ms(const struct freezer *f)
+{
+	return f->brief ? FREEZE_BRIEF_MS : FREEZE_MAX_MS;
+}
+
+int freezer_exceed(struct freezer *f, int64_t needed_ms, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const char *about =
+		needed_ms ? arena_printf(&a, " (about %lld s)", (long long)needed_ms / 1000).p : "";
+
+	f->exceeded = true;
+	if (f->brief && needed_ms < FREEZE_MAX_MS)
+		return err_set(
+			e, EBUSY,
+			"it would pause the containers for more than 5 s%s; move the volume to a "
+		        "node with XFS, or allow %d s by giving it a schedule of its own",
+			about, FREEZE_MAX_MS / 1000);
+	return err_set(e, EBUSY,
+	               "the last changes take more than %d s to copy%s; stop the volume's "
+	               "containers first, or move it to a node with XFS",
+	               FREEZE_MAX_MS / 1000, about);
+}
+
 int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
                 int64_t *frozen_ms, struct err *e)
 {
@@ -193,19 +218,10 @@ int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, vo
 		                  .node = t->source };
 	int rc = freezer_apply(f, t->r, &v, e) || last_pass(f, t, pass, ctx, e) ? -1 : 0;
 
-	*frozen_ms = f->began_ms ? clock_mono_ms() - f->began_ms : 0;
+	*frozen_ms = f->began_ms ? MIN(clock_mono_ms() - f->began_ms, freezer_limit_ms(f)) : 0;
 	if (freezer_end(f, &t->r->arena) || rc)
 		return rc;
-	if (*frozen_ms < (f->brief ? FREEZE_BRIEF_MS : FREEZE_MAX_MS))
+	if (*frozen_ms < freezer_limit_ms(f))
 		return err_set(e, EAGAIN, "a container was thawed during the snapshot");
-	if (f->brief)
-		return err_set(
-			e, EBUSY,
-			"it would pause the containers for more than 5 s; move the volume to a "
-			"node with XFS, or allow %d s by giving it a schedule of its own",
-			FREEZE_MAX_MS / 1000);
-	return err_set(e, EBUSY,
-	               "the last changes took more than %d s to copy; stop the volume's containers "
-	               "first",
-	               FREEZE_MAX_MS / 1000);
+	return freezer_exceed(f, 0, e);
 }

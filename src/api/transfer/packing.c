@@ -1,16 +1,21 @@
 /* The caller's side of volume/copy/pack.h. */
 #include "api/transfer/packing.h"
 
+#include "base/clock.h"
 #include "model/keys.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <unistd.h>
+
+#define REHEARSALS_MAX 3
 
 struct run {
 	struct packing *p;
 	struct copy_stream stream;
 	int64_t left;     /* of the pack that is being stored */
 	struct str ready; /* of that pack */
+	int64_t pause_ms; /* the most that a pass has spent on what a frozen one would do too */
 };
 
 static ssize_t stream_read(void *transfer, void *p, size_t n, struct err *e)
@@ -99,14 +104,20 @@ static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
 static int order(struct run *run, enum pack_order order, struct err *e)
 {
 	struct copy_frame f = { .type = COPY_PASS, .count = order };
+	struct freezer *freezer = &run->p->freezer;
 
+	if (freezer->count) /* after the thaw it would read for nothing */
+		f.size = MAX(freezer->began_ms + freezer_limit_ms(freezer) - clock_mono_ms(), 1);
 	if (transfer_send_frame(&run->p->transfer, &f, e) < 0)
 		return -1;
 	do
 		if (copy_stream_get(&run->stream, &f, e) || on_frame(run, &f, e))
 			return -1;
 	while (order == PACK_FINISH ? f.type != COPY_PACK || f.rdev : f.type != COPY_VERIFIED);
-	return f.count > 0;
+	if (order == PACK_FINISH)
+		return 0;
+	run->pause_ms = MAX(run->pause_ms, f.size);
+	return f.offset ? freezer_exceed(freezer, 0, e) : f.count > 0;
 }
 
 static int previous_send(struct packing *p, struct err *e)
@@ -140,6 +151,26 @@ static int converge(struct run *run, struct err *e)
 	return changed;
 }
 
+/* Nothing is frozen for a pass that cannot finish. The first passes overstate it, since they find
+ * more changes, so it is rehearsed for as long as that gets quicker. A rehearsal may take half as
+ * long again as the limit, because it competes with the writers. Returns as converge(). */
+static int rehearse(struct run *run, struct err *e)
+{
+	const int64_t limit_ms = freezer_limit_ms(&run->p->freezer), hopeless_ms = limit_ms * 3 / 2;
+	int changed = 1;
+
+	for (int n = 1; changed > 0 && run->pause_ms > (n == 1 ? limit_ms : hopeless_ms); n++) {
+		int64_t before_ms = run->pause_ms;
+
+		run->pause_ms = 0;
+		changed = order(run, PACK_REHEARSE, e);
+		if (changed > 0 && run->pause_ms > hopeless_ms &&
+		    (n == REHEARSALS_MAX || run->pause_ms > before_ms / 4 * 3))
+			return freezer_exceed(&run->p->freezer, run->pause_ms, e);
+	}
+	return changed;
+}
+
 static int frozen_pass(void *ctx, struct err *e)
 {
 	struct run *run = ctx;
@@ -156,17 +187,21 @@ int packing_run(struct packing *p, struct err *e)
 
 	run.stream.from = (struct source){ stream_read, t };
 	t->source = t->source.n ? t->source : api_of(t->r)->node_id;
-	p->freezer.brief = p->gentle;
+	p->freezer = (struct freezer){ .brief = p->gentle };
 	p->used = (struct packs){ 0 };
 	p->archive_size = p->frozen_ms = 0;
 	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1
 	                                                                     : converge(&run, e);
+	if (rc > 0)
+		rc = rehearse(&run, e);
 	if (rc > 0)
 		rc = freezer_run(&p->freezer, t, frozen_pass, &run, &p->frozen_ms, e);
 	if (rc == 0 && p->unchanged && p->skip_unchanged)
 		rc = check_still_there(t, e);
 	else if (rc == 0)
 		rc = order(&run, PACK_FINISH, e);
+	else if (p->freezer.exceeded && p->wants_draft)
+		p->has_draft = order(&run, PACK_FINISH, &(struct err){ 0 }) == 0;
 	copy_stream_release(&run.stream);
 	transfer_close(t);
 	return rc < 0 ? -1 : 0;

@@ -20,12 +20,15 @@ struct packing {
 	int (*store)(struct packing *p, struct pack pack, struct source bytes, struct err *e);
 	bool gentle;         /* it avoids the freeze if it can, and keeps it brief */
 	bool skip_unchanged; /* if no file has changed, it only sets `unchanged` */
+	bool wants_draft; /* if it fails for the length of the pause, a manifest is still stored */
 
 	/* Set before the manifest is stored. */
 	struct packs used;    /* by the manifest; a new pack may be missing here */
 	int64_t archive_size; /* of what volume/copy/expand.h makes of it */
 	bool unchanged;       /* it equals the previous one */
 	int64_t frozen_ms;
+
+	bool has_draft; /* the run has failed, and its manifest is only good as a `previous` */
 
 	struct freezer freezer; /* private; it has a count while containers are frozen */
 };

@@ -63,7 +63,12 @@ struct freezer {
 	size_t count;
 	int64_t began_ms;    /* to freeze */
 	struct str unfrozen; /* for people: a user that may still write, and why */
+	bool exceeded;       /* it has failed for the length of the pause */
 };
+
+int64_t freezer_limit_ms(const struct freezer *f);
+/* Sets `exceeded` and the error, which is EBUSY. `needed_ms` is 0 if it is unknown. */
+int freezer_exceed(struct freezer *f, int64_t needed_ms, struct err *e);
 
 /* Runs `pass`, which sets t->status.digest, while the writers of the transfer's files are frozen.
  */

@@ -3,6 +3,7 @@
 
 #include "api/background.h"
 #include "api/handler.h"
+#include "api/object/blobs.h"
 #include "api/transfer/default_snapshots.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshot_store.h"
@@ -14,6 +15,7 @@
 #include "model/rbac.h"
 #include "model/shutdown.h"
 #include "os/fd.h"
+#include "store/snapshot_list.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -198,6 +200,19 @@ static void predecessors_find(struct taker *k, struct volume_snapshot *latest,
 	}
 }
 
+static void draft_find(struct taker *k, struct volume_snapshot *alike)
+{
+	struct volume_snapshots all;
+	auto_view t = { 0 };
+	struct err e;
+
+	if (api_view(k->r, &t, &e) == 0 &&
+	    snapshots_list_drafts(object_tree_of(&t, &k->r->arena), k->volume.account,
+	                          k->volume.name, &all, &e) == 0 &&
+	    all.n && all.v[all.n - 1].order > alike->order)
+		*alike = all.v[all.n - 1];
+}
+
 static int admit_default(struct snapshot_store *s, int64_t bytes, struct err *e)
 {
 	const struct transfer *t = &s->packing.transfer;
@@ -227,6 +242,8 @@ static int attempt(struct taker *k, struct err *e)
 		return -1;
 	predecessors_find(k, &latest, &alike);
 	k->previous = alike.name;
+	if (k->by_default)
+		draft_find(k, &alike);
 	k->store = (struct snapshot_store){
 		.packing.transfer = transfer_of(k->r, call),
 		.write = { .path = path,
@@ -239,6 +256,8 @@ static int attempt(struct taker *k, struct err *e)
 		.leaving = str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX)),
 		.confirm = check_not_restored,
 	};
+	k->store.packing.wants_draft =
+		k->by_default && records_need(k->r, RECORDS_DRAFTS, "drafts", &none) == 0;
 	k->store.packing.gentle = k->by_default;
 	k->store.packing.transfer.tick = report;
 	k->store.packing.transfer.source = v->node;
@@ -335,12 +354,15 @@ static void take(struct req *r, struct str volume)
 		clock_sleep_ms(1000);
 }
 
-/* There is only one attempt, because each may pause the containers. */
-struct default_turn default_snapshot_take(struct req *r, const struct volume *v, int64_t *frozen_ms)
+/* There is only one attempt, because each may pause the containers. A single long pause may be due
+ * to a busy moment of the disk, and delays nothing. */
+struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
+                                          const struct snapshot_plan *before, int64_t *frozen_ms)
 {
 	struct default_turn turn = { .current.ns = agreed_now_ns() };
 	struct taker k = { .r = r, .volume = *v, .by_default = true };
-	int64_t began_ms = clock_mono_ms();
+	int64_t began_ms = clock_mono_ms(), paused_ms;
+	bool may_pass;
 	struct err why;
 
 	k.status.name = arena_printf(&r->arena, "default-%s",
@@ -348,8 +370,9 @@ struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
 	if (attempt(&k, &why))
 		turn.error = arena_str(&r->arena, str_of(why.msg));
 	turn.snapshot = k.store.skipped ? k.previous : k.status.name;
-	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms,
-	                                 MIN(k.status.frozen_ms, FREEZE_BRIEF_MS), turn.error.n);
+	may_pass = !turn.error.n || transfer_may_retry(&why);
+	paused_ms = may_pass ? MIN(k.status.frozen_ms, before->last_pause_ms) : k.status.frozen_ms;
+	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms, paused_ms, !may_pass);
 	*frozen_ms = k.status.frozen_ms;
 	return turn;
 }

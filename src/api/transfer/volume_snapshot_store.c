@@ -7,6 +7,7 @@
 #include "api/object/blobs.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
+#include "model/volume_default.h"
 
 #include <errno.h>
 
@@ -151,6 +152,7 @@ static int commit(struct snapshot_store *s, struct err *e)
 	struct objects o = objects_of(s);
 	struct object_change c = { .path = s->upload.n ? s->upload : s->write.path,
 		                   .source = s->previous,
+
 		                   .conditions = s->write.conditions,
 		                   .parents = true,
 		                   .set_meta = true,
@@ -167,6 +169,8 @@ static int commit(struct snapshot_store *s, struct err *e)
 		pairs_add(o.a, &c.object.meta.headers, headers->v[i].key, headers->v[i].val);
 	pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_ADDED_HEADER),
 	          arena_printf(o.a, "%lld", (long long)added));
+	if (s->packing.has_draft)
+		pairs_add(o.a, &c.object.meta.headers, STR(DEFAULT_DRAFT_HEADER), STR("true"));
 	c.object.parts_etag = late_md5_etag(o.a);
 	if (object_command(o, s->upload.n ? CMD_UPLOAD_END : CMD_OBJECT_LINK, &c, NULL, e) == 0)
 		return 0;
@@ -183,7 +187,8 @@ int snapshot_store_run(struct snapshot_store *s, struct err *e)
 
 	if (manifest) {
 		s->packing.previous = object_source(manifest);
-		s->link_id = previous.id;
+		if (!pairs_get(&previous.meta.headers, STR(DEFAULT_DRAFT_HEADER)))
+			s->link_id = previous.id;
 	}
 	s->shared = s->parts.n;
 	s->packing.store = store_pack;
@@ -194,7 +199,7 @@ int snapshot_store_run(struct snapshot_store *s, struct err *e)
 		if (s->skipped || commit(s, e) == 0)
 			return 0;
 	}
-	if (s->upload.n)
+	if (s->upload.n && !(s->packing.has_draft && commit(s, &ignored) == 0))
 		upload_abort(objects_of(s), s->upload, &ignored);
 	return -1;
 }

@@ -8,7 +8,7 @@
 struct snapshot_store {
 	struct packing packing; /* first; the caller sets its transfer */
 	struct object_write write;
-	struct str previous; /* the path of the volume's latest snapshot; may be empty */
+	struct str previous; /* the path of the volume's latest snapshot or draft; may be empty */
 	bool leaving;        /* the home is going down, so its copies of packs do not count */
 	int (*confirm)(struct snapshot_store *s, struct err *e); /* before it gets its name */
 	int (*admit)(struct snapshot_store *s, int64_t bytes, struct err *e); /* may be NULL */

@@ -228,6 +228,18 @@ static int discard(struct command_env *c, struct str holder, struct str id, stru
 	return txn_has(c->t, blob_key(c->a, id)) ? 0 : garbage_add(c, holder, id, g, e);
 }
 
+/* A full disk may give up an expendable copy, if a node that is up has another. */
+static bool gives_way(struct command_env *c, const struct holders *all,
+                      const struct blob_copies *copies, struct str holder)
+{
+	struct blob_disk disk = { 0 };
+
+	if (copies->expendable)
+		txn_get(c->t, c->a, key_make(c->a, KEY_DISK, holder), blob_disk_fields, &disk,
+		        NULL);
+	return disk.pressure == PRESSURE_HIGH && placement_judge(all, copies).readable > 1;
+}
+
 static int drop(struct command_env *c, struct str holder, struct str id, const struct blob *b,
                 struct err *e)
 {
@@ -235,6 +247,8 @@ static int drop(struct command_env *c, struct str holder, struct str id, const s
 
 	if (holders_load(c, &all, e))
 		return -1;
+	if (gives_way(c, &all, &b->copies, holder))
+		return garbage_add(c, holder, id, (struct blob_garbage){ .since.ns = 1 }, e);
 	if (!placement_may_drop(&all, &b->copies, holder))
 		return err_set(e, EAGAIN, "blob %.*s has no surplus copy", STR_ARG(id));
 	return garbage_add(c, holder, id, (struct blob_garbage){ .since.ns = c->now_ns }, e);

@@ -5,12 +5,15 @@
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/instance.h"
+#include "model/volume_default.h"
 #include "store/account_limits.h"
 #include "store/books.h"
+#include "store/lasting.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
 #include "store/record.h"
 #include "store/restore.h"
+#include "store/sites.h"
 #include "store/worker.h"
 
 #include <errno.h>
@@ -128,10 +131,12 @@ int snapshot_plan_cancel(struct command_env *c, const struct volume *v, struct e
 
 	if (txn_get(c->t, c->a, key_of(c, v), snapshot_plan_fields, &plan, e) < 0)
 		return -1;
-	if (!plan.pending)
+	if (!plan.pending && !plan.turn.error.n)
 		return 0;
+	plan.turn.retry = plan.turn.error.n; /* with other files, and maybe on another node */
+	if (plan.pending)
+		plan.error = STR("the volume was restored meanwhile, or has failed over");
 	plan.pending = false;
-	plan.error = STR("the volume was restored meanwhile, or has failed over");
 	return txn_put(c->t, key_of(c, v), snapshot_plan_fields, &plan, e);
 }
 
@@ -339,6 +344,9 @@ static int default_turn_end(struct command_env *c, const struct volume *v,
 		return err_set(e, ENOENT, "the snapshot is no longer this node's to take");
 	turn.ended.ns = c->now_ns;
 	if (turn.error.n) {
+		int64_t interval_ns = default_snapshot_interval(command_state(c));
+
+		turn.rest_ns = MAX(turn.rest_ns, default_turn_backoff(&plan->turn, interval_ns));
 		turn.snapshot = plan->turn.snapshot;
 		turn.current = plan->turn.current;
 	}
@@ -379,6 +387,7 @@ COMMAND(cmd_volume_snapshot_report)
 		/* Whatever made the schedule fail may be mended, so its retry need not wait. */
 		if (!q->pending && !q->error.n && plan.schedule_error.n && plan.due.ns)
 			plan.due.ns = MIN(plan.due.ns, c->now_ns);
+		plan.turn.retry |= !q->pending && !q->error.n && plan.turn.error.n;
 	}
 	if (!q->pending && standby_refresh(c, v.name, e))
 		return -1;

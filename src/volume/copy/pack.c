@@ -1,5 +1,6 @@
 #include "volume/copy/packer.h"
 
+#include "base/clock.h"
 #include "base/map_values.h"
 #include "base/rand.h"
 #include "codec/rec.h"
@@ -79,10 +80,12 @@ static int send_file(struct packer *p, uint64_t id, struct str head, int fd, int
 static int pack_send(struct packer *p, struct err *e)
 {
 	const struct pack_use *open = p->open;
+	const int64_t began_ms = clock_mono_ms();
 
 	p->open = NULL;
 	if (open && send_file(p, open->pack.id, STR_NONE, p->files.spool, 0, e))
 		return -1;
+	p->live_only_ms += clock_mono_ms() - began_ms;
 	return lseek(p->files.spool, 0, SEEK_SET) ? scratch_failed(e) : 0;
 }
 
@@ -336,7 +339,7 @@ static int finish(struct packer *p, struct err *e)
 	struct copy_stream *s = &p->copy->stream;
 	struct pack_use *use;
 
-	if ((p->holds_clones && pass(p, packer_rewrite, e)) || pack_send(p, e))
+	if (((p->holds_clones || p->was_given_up) && pass(p, packer_rewrite, e)) || pack_send(p, e))
 		return -1;
 	for (size_t at = 0; (use = map_next_value(&p->packs, &at));)
 		if (use->live)
@@ -357,6 +360,31 @@ static int finish(struct packer *p, struct err *e)
 	return send_file(p, 0, buf_as_str(&p->out.out), p->files.manifests[0], body_at, e);
 }
 
+/* Replaces the order with its answer. */
+static int walk(struct packer *p, struct copy_frame *f, struct err *e)
+{
+	const int64_t began_ms = clock_mono_ms();
+	int rc;
+
+	p->rehearses = f->count == PACK_REHEARSE;
+	p->order = p->rehearses ? PACK_LIVE : (enum pack_order)f->count;
+	p->deadline_ms = f->size > 0 ? began_ms + MIN(f->size, INT32_MAX) : 0;
+	p->live_only_ms = 0;
+	rc = pass(p, packer_walk, e);
+	p->deadline_ms = 0;
+	if (rc && e->code != ETIME)
+		return -1;
+	p->was_given_up = rc != 0;
+	p->stamps_hold |= rc == 0;
+	p->differs |= p->changes > 0;
+	*f = (struct copy_frame){ .type = COPY_VERIFIED,
+		                  .count = p->changes,
+		                  .size = clock_mono_ms() - began_ms - p->live_only_ms,
+		                  .offset = p->was_given_up,
+		                  .data = str_make(p->copy->digest, COPY_DIGEST) };
+	return 0;
+}
+
 static int obey(struct packer *p, struct err *e)
 {
 	struct copy_stream *s = &p->copy->stream;
@@ -364,17 +392,10 @@ static int obey(struct packer *p, struct err *e)
 
 	if (previous_receive(p, &f, e) || previous_load(p, e))
 		return -1;
-	for (; (p->order = (enum pack_order)f.count) != PACK_FINISH; p->passes++) {
-		if (pass(p, packer_walk, e))
+	for (; f.count != PACK_FINISH; p->passes++)
+		if (walk(p, &f, e) || copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
 			return -1;
-		p->stamps_hold = true;
-		p->differs |= p->changes > 0;
-		f = (struct copy_frame){ .type = COPY_VERIFIED,
-			                 .count = p->changes,
-			                 .data = str_make(p->copy->digest, COPY_DIGEST) };
-		if (copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
-			return -1;
-	}
+	p->order = PACK_FINISH;
 	return finish(p, e);
 }
 

@@ -5,13 +5,15 @@
  * The caller sends:
  *   COPY_BLOCKS    data: struct pack, for those that the previous manifest may go on using
  *   COPY_DATA      the previous manifest, in pieces; it is ignored if it is not whole
- *   COPY_PASS      count: enum pack_order
+ *   COPY_PASS      count: enum pack_order; size: the ms after which it is given up, or 0
  *
  * It receives:
  *   COPY_BUSY      size, offset: bytes of files, in all and so far
  *   COPY_PACK      rdev: its id; size. So many bytes follow as COPY_DATA
  *   COPY_VERIFIED  ends a pass. data: the digest; count: 0 if nothing can have changed since the
- *                  pass before, so that the manifest is of one instant without any freeze
+ *                  pass before, so that the manifest is of one instant without any freeze; size: of
+ *                  a live pass, the ms spent on what a frozen one would do too; offset: 1 if it
+ *                  was given up, which leaves the manifest of the pass before
  *
  * PACK_FINISH is answered with the last packs, COPY_BLOCKS with the packs in use, COPY_END (size:
  * of the archive; count: 0 if the manifest is the previous one), and the manifest as pack 0. */
@@ -31,6 +33,7 @@ enum pack_order {
 	PACK_FROZEN,
 	PACK_FROZEN_READ,
 	PACK_FINISH,
+	PACK_REHEARSE, /* a live pass that reads all that a frozen one would have to */
 };
 
 struct pack_scratch {

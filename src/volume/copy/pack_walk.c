@@ -2,6 +2,7 @@
  * while it has its stamp (volume/copy/stamp.h). */
 #include "volume/copy/packer.h"
 
+#include "base/clock.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -15,6 +16,13 @@
 #define LARGE_BYTES (1 << 20)  /* a smaller file is read sooner than cloned */
 #define WAIT_BYTES  (16 << 20) /* a larger one is waited for, rather than read twice */
 #define CLONE_SLICE (16 << 20)
+
+static int report(struct packer *p, struct err *e)
+{
+	if (p->deadline_ms && clock_mono_ms() >= p->deadline_ms)
+		return err_set(e, ETIME, "the pass has run out of time");
+	return copy_report(p->copy, e);
+}
 
 /* --- contents --- */
 
@@ -49,7 +57,7 @@ static int block_place(struct packer *p, struct file_block *from, const struct m
 static int block_put(struct packer *p, const struct manifest_block *b, struct err *e)
 {
 	p->copy->progress.done = p->bytes;
-	return packer_put_block(p, b, e) ?: copy_report(p->copy, e);
+	return packer_put_block(p, b, e) ?: report(p, e);
 }
 
 /* `had`: p->old is at the entry of this file. */
@@ -174,7 +182,7 @@ static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
 	if (st->st_size <= LARGE_BYTES)
 		return false;
 	if (!clone_update(p, fd, st, LARGE_BYTES))
-		return p->passes >= (p->known ? 1 : 2);
+		return !p->rehearses && p->passes >= (p->known ? 1 : 2);
 	if (copy_write_back(fd) && p->fs.f_type == XFS_SUPER_MAGIC)
 		clone_update(p, fd, st, st->st_size);
 	return true;
@@ -184,7 +192,9 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
                     struct err *e)
 {
 	bool live = p->order == PACK_LIVE, postponed;
+	const int64_t since_ms = clock_mono_ms() - p->live_only_ms;
 	struct copy_stamp stamp;
+	int rc;
 
 	if (live && !p->waited && st->st_size > WAIT_BYTES && !copy_is_at_rest(st))
 		await_rest(p, fd, st);
@@ -195,13 +205,17 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 		f->offset = clone_update(p, fd, st, st->st_size);
 	p->holds_clones |= f->offset > 0;
 	postponed = f->offset || (live && !f->stamp.n && is_left_for_freeze(p, fd, st));
+	p->live_only_ms = clock_mono_ms() - since_ms;
 	f->size = st->st_size;
 	if (copy_attrs_read(&p->scratch, (struct copy_inode){ fd, "" }, st, f, e) ||
 	    packer_put_entry(p, f, e))
 		return -1;
 	if (postponed)
 		return had ? blocks_keep(p, -1, NULL, e) : 0;
-	return blocks_read(p, (struct block_range){ .fd = fd, .file = st }, had, e);
+	rc = blocks_read(p, (struct block_range){ .fd = fd, .file = st }, had, e);
+	if (f->stamp.n) /* it need not be read again */
+		p->live_only_ms = clock_mono_ms() - since_ms;
+	return rc;
 }
 
 /* --- entries --- */
@@ -332,7 +346,7 @@ static int put_children(struct packer *p, int fd, int64_t depth, struct err *e)
 			return err_set(e, ENAMETOOLONG, "a path is longer than %d bytes",
 			               COPY_PATH_MAX);
 		rc = skip_removed(p, depth, name, e) ?: put_name(p, f, fd, e);
-		if (rc < 0 || copy_report(p->copy, e))
+		if (rc < 0 || report(p, e))
 			return -1;
 		p->changes += rc == VANISHED;
 		p->path.n = parent;

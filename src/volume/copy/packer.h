@@ -15,6 +15,9 @@ struct packer {
 	char *block;
 	enum pack_order order;
 	int64_t passes;
+	bool rehearses;       /* `order` is then PACK_LIVE */
+	int64_t deadline_ms;  /* of this pass, or 0 */
+	int64_t live_only_ms; /* of this pass, spent on what a frozen one would not do */
 
 	struct manifest_reader old;
 	bool stamps_hold; /* those of `old` */
@@ -24,6 +27,7 @@ struct packer {
 	int64_t changes; /* in this pass: entries that have changed, or may have */
 	bool differs;    /* from the previous manifest */
 	bool waited, holds_clones;
+	bool was_given_up; /* the last pass, so the counts are not those of the manifest */
 	struct statfs fs;
 	struct map slots; /* device and inode -> its place and room among the clones */
 	uint64_t slots_end;
@@ -47,7 +51,7 @@ bool packer_can_keep(const struct packer *p, const struct manifest_block *b);
 /* Sets the place of `b`, whose bytes are `data`. */
 int packer_place(struct packer *p, struct manifest_block *b, const char *data, struct err *e);
 
-/* Both read p->old to its end, and put all entries. */
+/* Both read p->old to its end, and put all entries. ETIME: the deadline has passed. */
 int packer_walk(struct packer *p, struct err *e);
 int packer_rewrite(struct packer *p, struct err *e); /* without the tree; it reads the clones */
 

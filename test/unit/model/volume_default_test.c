@@ -97,7 +97,14 @@ TEST(default_snapshots_stretch_their_interval_by_their_pause)
 	last.rest_ns = default_turn_rest(60000, 100, false);
 	CHECK_INT(default_turn_due(&last, &v, TURN_NS, now_ns), now_ns + TURN_NS);
 	last.rest_ns = default_turn_rest(60000, 3600, false);
+	CHECK_INT(default_turn_due(&last, &v, TURN_NS, now_ns), now_ns + 10 * NS_PER_MINUTE);
+	last.error = STR("it has failed");
+	last.rest_ns = default_turn_rest(14 * 60000, 4800, true);
 	CHECK_INT(default_turn_due(&last, &v, TURN_NS, now_ns), now_ns + NS_PER_HOUR);
+	CHECK_INT(default_turn_backoff(&last, TURN_NS), TURN_NS);
+	last.rest_ns = default_turn_backoff(&(struct default_turn){ 0 }, TURN_NS);
+	CHECK_INT(default_turn_due(&last, &v, TURN_NS, now_ns), now_ns + 10 * NS_PER_SECOND);
+	CHECK_INT(default_turn_backoff(&last, TURN_NS), 20 * NS_PER_SECOND);
 	CHECK_INT(default_turn_due(&last, &v, TURN_NS, NS_PER_DAY), NS_PER_DAY);
 }
 

@@ -326,6 +326,29 @@ TEST(an_upgraded_data_center_is_told_how_to_get_default_snapshots)
 	close_datacenter();
 }
 
+TEST(a_default_snapshot_that_is_late_or_has_failed_is_a_problem_at_once)
+{
+	struct snapshot_plan report = { .volume = STR("data") };
+
+	open_datacenter();
+	REQUIRE_OK(
+		RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .default_snapshot = STR("5m") }),
+		f.e);
+	CHECK(is_listed("its default snapshot is 115 minutes late"));
+	f.node = data.node;
+	report.turn.current.ns = f.now_ns;
+	REQUIRE_OK(fixture_run(&f, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &report, NULL,
+	                       NULL),
+	           f.e);
+	CHECK(!is_listed("default snapshot"));
+	report.turn.error = STR("no room");
+	REQUIRE_OK(fixture_run(&f, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &report, NULL,
+	                       NULL),
+	           f.e);
+	CHECK(is_listed("its last default snapshot failed: no room"));
+	close_datacenter();
+}
+
 TEST(each_set_of_lost_writes_is_named)
 {
 	open_datacenter();

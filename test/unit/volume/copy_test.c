@@ -297,12 +297,13 @@ TEST(a_session_without_trees_succeeds_and_takes_no_files)
 struct snapshot {
 	struct str manifest, packs; /* the latter as struct pack */
 	int64_t size, stored, read, passes;
-	bool unchanged;
+	bool unchanged, given_up;
 };
 
 static struct map packs;             /* id -> struct buf */
 static void (*between_passes)(void); /* may be NULL */
 static int more_live_passes;
+static int frozen_limit_ms;
 
 static int scratch_file(void)
 {
@@ -322,7 +323,9 @@ static int64_t bytes_read_by(pid_t pid)
 /* Returns the count of the frame that ends the answer. */
 static int64_t order(struct copy_stream *s, enum pack_order what, struct snapshot *out)
 {
-	struct copy_frame f = { .type = COPY_PASS, .count = what };
+	struct copy_frame f = { .type = COPY_PASS,
+		                .count = what,
+		                .size = what == PACK_FROZEN ? frozen_limit_ms : 0 };
 
 	REQUIRE_OK(copy_stream_send(s, &f, &e), e);
 	for (;;) {
@@ -330,6 +333,7 @@ static int64_t order(struct copy_stream *s, enum pack_order what, struct snapsho
 		uint64_t id;
 
 		REQUIRE_OK(copy_stream_get(s, &f, &e), e);
+		out->given_up |= f.type == COPY_VERIFIED && f.offset;
 		if (f.type == COPY_VERIFIED)
 			return f.count;
 		if (f.type == COPY_BLOCKS)
@@ -495,6 +499,29 @@ TEST_LIMIT(snapshots_and_their_patches_follow_random_changes, 120)
 		unpack(&s, round % 6 ? &held : NULL);
 		held = s;
 	}
+}
+
+/* They are too small to be cloned. */
+static void add_many_files(void)
+{
+	for (int i = 0; i < 64; i++)
+		fill(arena_printf(&arena, "new%d", i).p, 0, 2 * COPY_BLOCK);
+}
+
+TEST(a_pass_ends_at_its_limit_and_the_next_run_builds_on_the_pass_before)
+{
+	struct snapshot draft, s;
+
+	fill("old", 0, 4 * COPY_BLOCK);
+	between_passes = add_many_files;
+	frozen_limit_ms = 1;
+	draft = snapshot_after((struct snapshot){ 0 });
+	CHECK(draft.given_up);
+	between_passes = NULL;
+	frozen_limit_ms = 0;
+	s = snapshot_after(draft);
+	CHECK_INT(s.stored, 128 * COPY_BLOCK);
+	unpack(&s, NULL);
 }
 
 /* Only the mapping holds the file. */
