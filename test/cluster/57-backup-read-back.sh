@@ -27,10 +27,9 @@ begin() {
 	s3_begin
 	echo secret >key
 	trap 'admin backup schedule --off' EXIT
-	[ -e "$C/backup.tar" ] && return
-	"$ROOT/test/online" "$ROOT/packaging/backup" >"$C/backup.tar"
-	admin system add "$C/backup.tar"
 	docker_at 1 run --rm -v data:/v bb:1 sh -c 'echo rows >/v/table'
+	[ -e "$C/backup.tar" ] || "$ROOT/test/online" "$ROOT/packaging/backup" >"$C/backup.tar"
+	admin system add "$C/backup.tar"
 }
 
 # limit test_a_changed_byte_and_a_missing_file_are_critical 400

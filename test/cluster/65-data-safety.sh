@@ -450,7 +450,7 @@ copies_throttle() {
 		def workers(pid):
 		    for path in glob.glob(f"/proc/{pid}/task/*/children"):
 		        for child in open(path).read().split():
-		            if b"copy" in open(f"/proc/{child}/cmdline", "rb").read()[:20]:
+		            if open(f"/proc/{child}/comm").read() == "triton-copy\n":
 		                yield int(child)
 		            yield from workers(child)
 		seen, end = False, time.time() + 500
