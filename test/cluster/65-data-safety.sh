@@ -202,7 +202,7 @@ test_the_largest_account_gives_way_first() {
 		ann run --rm -v tiny:/d bb:1 sh -c "echo $round >/d/file"
 		until_ok 30 says $round eval 'laptop volume get tiny@latest file | tar xO'
 	done
-	docker_at 1 run --rm -v large:/d bb:1 touch /d/empty
+	docker_at 1 run --rm -v large:/d bb:1 sh -c ': >/d/empty'
 	until_ok 30 says large@ operator volume snapshots
 	# Seven eighths of the allowance, which is a fifth of what then stays free above the reserve.
 	round=$((($(df -m --output=avail "$C/1/data" | tail -n 1) - 24) * 7 / 47))

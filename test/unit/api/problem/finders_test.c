@@ -296,6 +296,8 @@ TEST(default_snapshots_are_listed_while_they_pause_for_half_of_their_limit)
 	default_turn_ends(0, "no room");
 	CHECK_LISTED("pause data: ");
 	snapshot_ends((struct snapshot_plan){ .frozen_ms = 30 });
+	CHECK(!strstr(listed(), "pause data: "));
+	default_turn_ends(30, "");
 	CHECK_STR(listed(), "");
 }
 
