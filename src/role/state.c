@@ -62,7 +62,7 @@ static struct revision revision_now(struct state *s)
 {
 	struct replica_status st = s->replica ? replica_status(s->replica) : (struct replica_status){ 0 };
 
-	return (struct revision){ s->revision, st.alone, st.current, st.booted_ns };
+	return (struct revision){ s->revision, st.alone, st.current, st.booted_ns, st.sole_voter };
 }
 
 static void clock_watch(struct state *s)
