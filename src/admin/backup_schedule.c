@@ -254,7 +254,7 @@ static int dest_check_exclusive(struct req *r, const struct setup *s, struct err
 	return err_set(
 		e, EEXIST,
 		"%.*s has the backups of another data center; give this one a destination of its "
-	        "own, or bring the other back on empty servers with `triton install --restore`",
+		"own, or bring the other back on empty servers with `triton install --restore`",
 		STR_ARG(s->in.dest));
 }
 

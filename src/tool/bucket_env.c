@@ -37,7 +37,7 @@ int bucket_env_check_lasting(struct err *e)
 			return err_set(
 				e, EINVAL,
 				"%s is set, and a temporary key would expire while the data center "
-			        "depends on it; unset it and use a lasting access key",
+				"depends on it; unset it and use a lasting access key",
 				*name);
 	return 0;
 }

@@ -45,8 +45,8 @@ static void volume_check(struct problem_search *s, struct arena *a, const struct
 		problem_reportf(
 			s, p,
 			"its default snapshot is %lld minutes late, and `triton volume list` shows "
-		        "what is at risk. If its snapshots take that long, give it a schedule that "
-		        "it can keep, such as `triton volume set %.*s snapshot=1h`",
+			"what is at risk. If its snapshots take that long, give it a schedule that "
+			"it can keep, such as `triton volume set %.*s snapshot=1h`",
 			(long long)((s->now_ns - due_ns) / NS_PER_MINUTE), STR_ARG(v->name));
 }
 

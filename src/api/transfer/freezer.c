@@ -202,7 +202,7 @@ int freezer_exceed(struct freezer *f, int64_t needed_ms, struct err *e)
 		return err_set(
 			e, EBUSY,
 			"it would pause the containers for more than 5 s%s; move the volume to a "
-		        "node with XFS, or allow %d s by giving it a schedule of its own",
+			"node with XFS, or allow %d s by giving it a schedule of its own",
 			about, FREEZE_MAX_MS / 1000);
 	return err_set(e, EBUSY,
 	               "the last changes take more than %d s to copy%s; stop the volume's "
