@@ -6,12 +6,14 @@
 #include "codec/rec.h"
 #include "model/account.h"
 #include "model/cns.h"
+#include "model/deploy.h"
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/link.h"
 #include "model/listeners.h"
 #include "model/service_endpoint.h"
 #include "overlay/plan.h"
+#include "store/view_records.h"
 
 #include <stdlib.h>
 
@@ -29,6 +31,11 @@ struct entry {
 	struct dns_server server;                     /* of a service that said its port */
 	enum cns_rank rank;                           /* in that service */
 	struct str node;                              /* of a service's member */
+	struct str project;                           /* of a service that `triton deploy` has made */
+};
+
+struct deployed {                                     /* a service that `triton deploy` has made */
+	struct str project;
 };
 
 struct index {
@@ -36,6 +43,7 @@ struct index {
 	struct entry *v;
 	size_t        n;
 	struct map    balanced;                       /* "<network>/<name>" of services that have an address there */
+	struct map    deployed;                       /* name -> struct deployed */
 	int64_t       revision, until_ms;
 };
 
@@ -47,6 +55,7 @@ struct ask {
 	struct dns_records *out;
 	bool                ours;                     /* an address of ours: no business of the world's */
 	struct str          starting;                 /* the asker's id, if its start is not committed yet */
+	struct str          project;                  /* set: only its services count */
 };
 
 static void found(struct ask *k, struct ip ip)
@@ -121,6 +130,21 @@ static void index_services(struct index *x, struct arena *a, const struct contai
 	}
 }
 
+static struct deployed deployed_as(const struct index *x, struct str service)
+{
+	const struct deployed *d = map_get(&x->deployed, service);
+
+	return d ? *d : (struct deployed){ 0 };
+}
+
+static struct entry *index_add_shared(struct index *x, struct str service, struct str name, struct str network, struct ip ip)
+{
+	struct entry *to = index_add(x, name, network, ip);
+
+	to->project = deployed_as(x, service).project;
+	return to;
+}
+
 /* The names that a task shares with the others of its service lead to it only while it is in rotation. */
 static void index_task(struct index *x, struct arena *a, const struct container *c, const struct endpoint_settings *ep, struct ip ip)
 {
@@ -130,8 +154,8 @@ static void index_task(struct index *x, struct arena *a, const struct container 
 		struct str name = cns_lower(a, i ? ep->aliases.v[i - 1] : *service);
 
 		if (!map_get(&x->balanced, arena_printf(a, "%.*s/%.*s", STR_ARG(ep->network_id), STR_ARG(*service))))
-			index_add(x, name, ep->network_id, ip);
-		index_add(x, arena_printf(a, "tasks.%.*s", STR_ARG(name)), ep->network_id, ip);
+			index_add_shared(x, *service, name, ep->network_id, ip);
+		index_add_shared(x, *service, arena_printf(a, "tasks.%.*s", STR_ARG(name)), ep->network_id, ip);
 	}
 }
 
@@ -151,7 +175,7 @@ static void index_container(struct index *x, struct arena *a, const struct conta
 		for (j = 0; !c->task.id.n && j < ep->aliases.n; j++)
 			index_add(x, cns_lower(a, ep->aliases.v[j]), ep->network_id, ip);
 		if (c->config.hostname.n && !str_starts(c->id, c->config.hostname))
-			index_add(x, cns_lower(a, c->config.hostname), ep->network_id, ip);
+			index_add_shared(x, pairs_value(&c->config.labels, LABEL_SERVICE_NAME), cns_lower(a, c->config.hostname), ep->network_id, ip);
 		if (cns_is_disabled(c))
 			continue;
 		index_add(x, index_name(a, ' ', c->name), ep->network_id, ip);
@@ -165,7 +189,7 @@ static void index_vip(struct index *x, struct arena *a, struct str service, cons
 	struct ip ip;
 
 	for (size_t i = 0; ip_parse(address, &ip) && i <= vip->aliases.n; i++)
-		index_add(x, cns_lower(a, i ? vip->aliases.v[i - 1] : service), vip->network_id, ip);
+		index_add_shared(x, service, cns_lower(a, i ? vip->aliases.v[i - 1] : service), vip->network_id, ip);
 }
 
 static int index_endpoints(struct index *x, struct ask *k, struct err *e)
@@ -184,13 +208,30 @@ static int index_endpoints(struct index *x, struct ask *k, struct err *e)
 	return 0;
 }
 
+static int index_deployed(struct index *x, struct ask *k, struct err *e)
+{
+	auto_records all = view_records(k->t, key_prefix(k->a, KEY_SERVICE, k->account), service_fields, e);
+	struct service s;
+
+	while (RECORDS_NEXT(&all, &s)) {
+		struct deployed *d;
+
+		if (s.removed || !pairs_get(&s.spec.labels, STR(LABEL_DEPLOY_SERVICE)))
+			continue;
+		d = arena_new(&x->arena, struct deployed);
+		d->project = arena_str(&x->arena, pairs_value(&s.spec.labels, LABEL_STACK));
+		map_put(&x->deployed, s.spec.name, d);
+	}
+	return all.failed ? -1 : 0;
+}
+
 static int index_build(struct index *x, struct ask *k, struct err *e)
 {
 	struct str prefix = key_prefix(k->a, "c", k->account, STR_NONE), key, val;
 	int64_t took = clock_cpu_ms();                /* of work: on a busy machine the smallest index waits for a processor, and would be old */
 	struct view_scan s;
 
-	if (index_endpoints(x, k, e) || view_scan(k->t, &s, prefix, e))
+	if (index_deployed(x, k, e) || index_endpoints(x, k, e) || view_scan(k->t, &s, prefix, e))
 		return -1;
 	while (view_next(&s, &key, &val)) {
 		auto_arena a = ARENA_INIT;
@@ -212,6 +253,7 @@ static int index_build(struct index *x, struct ask *k, struct err *e)
 static void index_free(struct index *x)
 {
 	map_release(&x->balanced);
+	map_release(&x->deployed);
 	arena_release(&x->arena);
 	free(x);
 }
@@ -325,7 +367,7 @@ static int by_index(struct ask *k, struct str name, struct err *e)
 	if (!x)
 		return -1;
 	for (i = 0; i < x->n; i++)
-		if (str_eq(x->v[i].name, name) && str_eq(x->v[i].network, k->network)) {
+		if (str_eq(x->v[i].name, name) && str_eq(x->v[i].network, k->network) && (!k->project.n || str_eq(x->v[i].project, k->project))) {
 			enum cns_rank rank = rank_of(k, &x->v[i]);
 
 			if (rank < best)
@@ -480,9 +522,11 @@ static void rotate(struct dns_records *r)
 }
 
 static const struct field asker_host_fields[] = { FIELD(15, host_config, dns, "Dns", 0), FIELD_END };
+static const struct field asker_config_fields[] = { FIELD(22, container_config, labels, "Labels", 0), FIELD_END };
 static const struct field asker_fields[] = {          /* of container_fields */
 	FIELD(1, container, id, "id", 0),
 	FIELD(4, container, node, "node", 0),
+	FIELD_OBJ(6, container, config, "config", 0, asker_config_fields),
 	FIELD_OBJ(7, container, host, "host", 0, asker_host_fields),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD(20, container, want, "want", 0),
@@ -611,6 +655,24 @@ static struct dns_upstreams upstreams_of(const struct container *c)
 	return up;
 }
 
+/* Two projects on one network may each have a "db". So the asker's own project comes first, on any of its networks. */
+static int by_own_project(struct ask k, const struct container *asker, struct strs networks, struct str name, struct err *e)
+{
+	const struct pairs *labels = &asker->config.labels;
+	const struct str *project = pairs_get(labels, STR(LABEL_STACK)) ?: pairs_get(labels, STR("com.docker.compose.project"));
+
+	if (!project || !project->n)
+		return 0;
+	k.project = *project;
+	k.starting = STR_NONE;
+	for (size_t i = 0; i < networks.n && !k.out->nips; i++) {
+		k.network = networks.v[i];
+		if (by_index(&k, name, e))
+			return -1;
+	}
+	return 0;
+}
+
 static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enum resolver_answer *what, struct err *e)
 {
 	struct container c = { 0 };
@@ -620,6 +682,8 @@ static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enu
 	k->starting = c.want == WANT_RUNNING && !container_is_running(&c) ? c.id : STR_NONE;
 	k->out->forward = upstreams_of(&c);
 	*what = k->out->forward.n ? RESOLVER_UNKNOWN : RESOLVER_CLOSED; /* its own servers may be on an internal network */
+	if (by_own_project(*k, &c, on, q->name, e))
+		return -1;
 	for (i = 0; i < on.n && !k->out->nips && !k->out->names.n; i++) {
 		k->network = on.v[i];
 		if (answer_on(k, &c, q, what, e))

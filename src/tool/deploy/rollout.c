@@ -1,6 +1,15 @@
 /* Carries out a plan. Each step begins as soon as those that it depends on are ready, so
  * independent services roll out together, and the monitor periods of a chain overlap. The data
- * center replaces the tasks and judges them; this only sends specs and watches. */
+ * center replaces the tasks and judges them; this only sends specs and watches.
+ *
+ *     from           to        when
+ *     WAITING        BEGUN     those that it depends on are far enough, and its spec is sent
+ *     WAITING        DONE      likewise, but there is nothing to watch
+ *     BEGUN          READY     all its new tasks are ready, so the monitor period runs
+ *     BEGUN, READY   DONE      the data center calls it settled, or it has ended with 0
+ *     any but DONE   FAILED    a request fails, the data center gives it up, or its time is over
+ *
+ * After a failure no step begins and only jobs are awaited, unless the rollout is an undo. */
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"

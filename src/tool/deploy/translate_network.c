@@ -202,6 +202,17 @@ static bool has_gateway(const struct translation *t)
 	return !json_has(t->spec, NETWORKS);
 }
 
+/* Whether the file names only the addresses of one family for the port. */
+static bool is_for_one_family(const struct translation *t, const struct json *port)
+{
+	JSON_EACH (other, json_at(t->from, "ports"))
+		if (json_is(other, "published", json_text(port, "published")) &&
+		    json_is(other, "protocol", json_text(port, "protocol")) &&
+		    !json_is(other, "host_ip", json_text(port, "host_ip")))
+			return false;
+	return json_has(port, "host_ip");
+}
+
 /* A service's port answers on every address, so one that was meant for a single one stays closed.
  */
 static void port_translate(struct translation *t, const struct json *port)
@@ -224,6 +235,12 @@ static void port_translate(struct translation *t, const struct json *port)
 		     t->key);
 		return;
 	}
+	if (is_for_one_family(t, port))
+		note(t->findings,
+		     "%s: port %s is open on both IPv4 and IPv6 where the nodes have them, "
+		     "although the file names only %s",
+		     t->key, json_text(port, json_has(port, "published") ? "published" : "target"),
+		     address.p);
 	if (str_cut(str_of(json_text(port, "published")), '-', &first, &last))
 		note(t->findings, "%s: all replicas share port %.*s, the first of its range",
 		     t->key, STR_ARG(first));
