@@ -38,6 +38,7 @@ struct agent {
 	int wait_ms;
 	bool measuring;
 	int64_t measure_ms; /* when the next sample is due */
+	int64_t answers_ms; /* the same for the statuses of the answers */
 };
 
 static void tell(struct agent *g, struct arena *a, bool planned, bool first)
@@ -56,6 +57,7 @@ static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 		.hosts = first ? sites_hosts(&g->sites, a) : (struct strs){ 0 },
 		.takes_changes = true,
 		.homeless = g->news.homeless,
+		.answers = g->news.answers,
 	};
 	struct ipc_msg m = { .kind = IPC_EVENT,
 		             .body = rec_encode_arena(a, door_state_fields, &state) };
@@ -201,12 +203,16 @@ static int step(struct agent *g, struct err *e)
 		tell(g, &a, false, false);
 	if ((measured = measure(g, &a, e)) < 0)
 		return -1;
+	if (!g->stopping && clock_mono_ms() >= g->answers_ms) {
+		g->answers_ms = clock_mono_ms() + ANSWERS_SAMPLE_MS;
+		sites_answers_sample(&g->sites, &g->unsent, clock_mono_ms(), &g->news);
+	}
 	g->wait_ms = g->draining.n  ? DRAINING_MS
 	             : g->measuring ? MEASURE_MS
 	             : disabled     ? DISABLED_MS
-	                            : -1;
+	                            : ANSWERS_SAMPLE_MS;
 	if (first || planned || measured || p[0].revents || g->news.reports.n ||
-	    draining != g->draining.n)
+	    g->news.answers.n || draining != g->draining.n)
 		tell(g, &a, planned && !first, first);
 	return 0;
 }

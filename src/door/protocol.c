@@ -73,5 +73,6 @@ const struct field door_state_fields[] = {
 	FIELD(124, door_state, takes_changes, "takes_changes", 0),
 	FIELD(125, door_state, hosts, "hosts", 0),
 	FIELD(126, door_state, homeless, "homeless", 0),
+	FIELD_LIST(127, door_state, answers, "answers", 0, door_report_fields, struct door_report),
 	FIELD_END,
 };

@@ -92,6 +92,7 @@ struct door_state {
 	bool takes_changes;
 	struct strs hosts;    /* in the first state: all that it has */
 	struct strs homeless; /* hosts of the last plan with a route for which no slot was free */
+	struct door_reports answers; /* ABOUT_ANSWERS, which older nodes must not pass on */
 };
 extern const struct field door_state_fields[];
 

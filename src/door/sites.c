@@ -5,6 +5,7 @@
 #include "door/htpasswd.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -122,23 +123,32 @@ static int servers_apply(struct sites *s, struct site *site, const struct door_s
 struct stat_line {
 	int64_t slot, port; /* slot -1: it is about something else */
 	int64_t open, total;
+	int64_t answers, errors;
 };
+
+enum { STAT_2XX = 40, STAT_5XX = 43, STAT_COLUMNS };
 
 /* The columns of `show stat` begin: backend, server, queued, most queued, sessions, most sessions,
  * their limit, their total. */
 static bool stat_next(struct str *stats, struct stat_line *out)
 {
-	struct str line, cell[8];
+	struct str line, cell[STAT_COLUMNS];
 
 	if (!str_next(stats, '\n', &line))
 		return false;
-	for (size_t i = 0; i < 8; i++)
+	for (size_t i = 0; i < STAT_COLUMNS; i++)
 		str_cut(line, ',', &cell[i], &line);
 	*out = (struct stat_line){ .slot = -1 };
 	str_to_i64(str_drop(cell[0], 1), &out->slot);
 	str_to_i64(str_drop(cell[1], 1), &out->port);
 	str_to_i64(cell[4], &out->open);
 	str_to_i64(cell[7], &out->total);
+	str_to_i64(cell[STAT_5XX], &out->errors);
+	for (size_t i = STAT_2XX; i <= STAT_5XX; i++) {
+		int64_t count;
+
+		out->answers += str_to_i64(cell[i], &count) ? count : 0;
+	}
 	return true;
 }
 
@@ -352,6 +362,7 @@ int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_
 		}
 		if (site_apply(s, site, *want, now_ms, e))
 			return -1;
+		snprintf(site->account, sizeof site->account, "%.*s", STR_ARG(want->account));
 		users_take(s, a, site, want, &news->reports);
 		if (want->pem.n)
 			site_certificate_take(a, site, want, &news->reports);
@@ -418,6 +429,34 @@ int sites_measure(struct sites *s, struct arena *a, int64_t now_ms, struct err *
 		if ((uint64_t)one.slot < DOOR_NAMES_MAX && is_watched(&s->slots[one.slot], now_ms))
 			site_measure(&s->slots[one.slot], one, now_ms);
 	return 1;
+}
+
+void sites_answers_sample(struct sites *s, struct arena *a, int64_t now_ms, struct sites_news *news)
+{
+	auto_arena scratch = ARENA_INIT;
+	struct stat_line one;
+	struct str stats;
+	struct err ignored;
+
+	if (!s->run || !s->opened || s->run(&scratch, STR("show stat -1 2 -1"), &stats, &ignored))
+		return;
+	while (stat_next(&stats, &one) && news->answers.n < ANSWERS_TOLD_MAX) {
+		struct site *site =
+			(uint64_t)one.slot < DOOR_NAMES_MAX ? &s->slots[one.slot] : NULL;
+		enum answers_news found;
+
+		if (!site || !site->name[0])
+			continue;
+		found = answers_sample(&site->answers, one.answers, one.errors, now_ms);
+		if (found != ANSWERS_AS_BEFORE)
+			ARENA_APPEND(a, &news->answers,
+			             (struct door_report){
+					     .subject = ABOUT_ANSWERS,
+					     .name = arena_str(a, str_of(site->name)),
+					     .account = arena_str(a, str_of(site->account)),
+					     .error = found == ANSWERS_FAIL ? STR("5xx") : STR_NONE,
+				     });
+	}
 }
 
 bool sites_wake(struct sites *s, struct ip hold, int64_t now_ms)

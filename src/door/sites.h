@@ -3,6 +3,7 @@
 #ifndef DOOR_SITES_H
 #define DOOR_SITES_H
 
+#include "door/answers.h"
 #include "door/maps.h"
 
 #define DOOR_CRT_LIST DOOR_DIR "/certificates"
@@ -25,6 +26,8 @@ struct site {
 	struct buf allow;
 	uint32_t users_serial, allow_serial;
 	struct buf lines[DOOR_MAPS]; /* its entries */
+	char account[65];
+	struct site_answers answers;
 	bool measured, awake;
 	int64_t requests;      /* so far */
 	int64_t open, sampled; /* requests: in both of the last two samples; in the last */
@@ -46,6 +49,7 @@ struct sites {
 
 struct sites_news {
 	struct door_reports reports; /* what became of each secret */
+	struct door_reports answers; /* as in a door_state */
 	struct strs homeless;        /* as in a door_state */
 };
 
@@ -66,6 +70,9 @@ int sites_drain(struct sites *s, struct arena *a, int64_t now_ms, struct strs *d
 
 /* Samples the requests of the measured sites. Returns 0 if all of those sleep, 1 or -1. */
 int sites_measure(struct sites *s, struct arena *a, int64_t now_ms, struct err *e);
+/* Samples the statuses of all sites' answers, and adds what has changed to `news`, in `a`. */
+void sites_answers_sample(struct sites *s, struct arena *a, int64_t now_ms,
+                          struct sites_news *news);
 /* Notes a request that waits at this address. Returns whether that makes its site active. */
 bool sites_wake(struct sites *s, struct ip hold, int64_t now_ms);
 struct pairs sites_open_requests(const struct sites *s, struct arena *a, int64_t now_ms);

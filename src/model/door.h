@@ -14,6 +14,7 @@
  *     backend/<container>[/<route>] struct door_backend, one for each of its routes
  *     certificate/<name>            struct certificate
  *     htpasswd/<account>/<secret>   what a door has found wrong in that password file (text)
+ *     failing/<account>/<host>      wall clock ns (decimal): when a door last saw mostly 5xx
  *     domain/<account>/<domain>     (empty) the account may claim that name and all below it
  *     orders/<account>/due          wall clock ns (decimal) at which its allowance is full again
  *     orders/<account>/<domain>     the same for its new certificates in a registered domain
@@ -39,6 +40,7 @@
 #define KEY_DOOR_BACKEND     "backend"
 #define KEY_CERTIFICATE      "certificate"
 #define KEY_HTPASSWD         "htpasswd"
+#define KEY_SITE_FAILING     "failing"
 #define KEY_DOMAIN           "domain"
 #define KEY_ORDERS           "orders"
 
@@ -54,6 +56,10 @@
 
 #define DOOR_NAME  "triton-door" /* of its service and its network */
 #define DOOR_IMAGE "triton-door:latest"
+
+/* Both are also in door/haproxy.cfg. A handshake for this name needs no certificate of a site. */
+#define DOOR_CHECK_NAME     "invalid"
+#define ACME_CHALLENGE_PATH "/.well-known/acme-challenge"
 
 #define ACME_DEFAULT "https://acme-v02.api.letsencrypt.org/directory"
 
@@ -73,7 +79,8 @@
 #define DOOR_TIMEOUT_MAX_S        (24 * 3600)
 #define DOOR_LOG_MAX              (1 << 20) /* bytes that one door answers with */
 #define DOOR_CONNECTIONS          20000
-#define DOOR_HOLD_S               30 /* that a request waits by default; also in door/door.lua */
+#define DOOR_HOLD_S               30  /* that a request waits by default; also in door/door.lua */
+#define DOOR_FAILING_S            600 /* for which a site without requests still counts as failing */
 #define DOOR_SPARE_FILES          200
 #define DOOR_BACKENDS_PER_ACCOUNT 6000
 #define DOOR_PEM_MAX              12000 /* a command must fit into one of HAProxy's buffers */
@@ -205,6 +212,7 @@ enum door_subject {
 	ABOUT_PLAN,     /* RECORDS_DOOR_NOTES */
 	ABOUT_HTPASSWD, /* the same; `name` is that of a secret of `account` */
 	ABOUT_RENEWAL,  /* the same; the CA wants the certificate that `expires` renewed early */
+	ABOUT_ANSWERS, /* RECORDS_PROJECTS; with `error`, those of the host `name` are mostly 5xx */
 };
 struct door_report {
 	int64_t subject;

@@ -120,6 +120,32 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	return 0;
 }
 
+/* A site without a ready task is left to its service or container, which know the cause. */
+int find_failing_sites(struct problem_search *s, struct err *e)
+{
+	struct routes all = { 0 };
+	auto_map seen = { 0 };
+
+	if (!view_count(s->t, problem_prefix(s, KEY_SITE_FAILING)))
+		return 0;
+	if (routes_read_of(s->t, s->a, s->account, &all, e))
+		return -1;
+	for (const struct route *route = all.v; route < all.v + all.n; route++) {
+		struct str key = key_make(s->a, KEY_SITE_FAILING, route->account, route->name);
+		struct problem p = { route->account, STR("route"), .name = route->name,
+			             .level = PROBLEM_CRITICAL, .wait = WAIT_NONE };
+
+		if (s->now_ns - view_get_number(s->t, key) < DOOR_FAILING_S * NS_PER_SECOND &&
+		    route_ready(route) && !map_put(&seen, key, s))
+			problem_reportf(s, p,
+			                "most of its answers have had a status of 5xx for a "
+			                "minute; see `triton door log %.*s` and its service's log, "
+			                "or go back with `triton deploy --rollback`",
+			                STR_ARG(route->name));
+	}
+	return 0;
+}
+
 int find_closed_doors(struct problem_search *s, struct err *e)
 {
 	for (size_t i = 0; i < s->dc->nodes.n; i++) {

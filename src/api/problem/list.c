@@ -47,6 +47,7 @@ static const struct problem_type {
 	{ "shared-writes", .check_record = check_shared_writes, RECORDS_OF(KEY_SERVICE, service) },
 	{ "label", .find = find_label_problems, .for_accounts = true },
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
+	{ "site", .find = find_failing_sites, .for_accounts = true },
 	{ "copies", .check_record = check_copies,
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },
 	{ "snapshot", .check_record = check_snapshots,

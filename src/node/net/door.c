@@ -103,6 +103,18 @@ static void report(struct node_role *n, const struct door_report *r)
 	             NULL);
 }
 
+static void answers_report(struct node_role *n, const struct door_reports *all)
+{
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+	auto_view t = { 0 };
+
+	if (!all->n || view_begin(n->view, &t, NULL) || view_cluster(&t, &a, &dc, NULL) != 1)
+		return;
+	for (size_t i = 0; dc.records >= RECORDS_PROJECTS && i < MIN(all->n, DOOR_NAMES_MAX); i++)
+		report(n, &all->v[i]);
+}
+
 /* --- links to the doors of this node --- */
 
 static void link_close(struct door_link *k)
@@ -178,6 +190,7 @@ static void state_take(struct door_link *k, struct ipc_msg *m, const struct door
 	for (size_t i = 0; i < MIN(state->reports.n, DOOR_NAMES_MAX); i++)
 		if (state->reports.v[i].subject < ABOUT_PLAN || self.notes_known)
 			report(k->n, &state->reports.v[i]);
+	answers_report(k->n, &state->answers);
 }
 
 static void link_readable(struct loop_watch *w, uint32_t events)

@@ -410,6 +410,25 @@ static int htpasswd_note(struct command_env *c, const struct door_report *report
 	return note_set(c, htpasswd_problem_key(c->a, report->account, report->name), error, e);
 }
 
+/* No door reports on a name that has gone, so each report also deletes the account's old notes. */
+static int answers_note(struct command_env *c, const struct door_report *report, struct err *e)
+{
+	struct strs all;
+	struct str key;
+
+	if (!str_is_name(report->account, 1, 64) || !door_host_is_valid(report->name))
+		return err_set(e, EINVAL, "not the name of a site");
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SITE_FAILING, report->account), SIZE_MAX,
+	             &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (c->now_ns - number_get(c, all.v[i], 0) > DOOR_FAILING_S * NS_PER_SECOND &&
+		    txn_del(c->t, all.v[i], e))
+			return -1;
+	key = key_make(c->a, KEY_SITE_FAILING, report->account, report->name);
+	return report->error.n ? number_put(c, key, c->now_ns, e) : txn_del(c->t, key, e);
+}
+
 COMMAND(cmd_door_report)
 {
 	const struct door_report *report = in;
@@ -422,6 +441,8 @@ COMMAND(cmd_door_report)
 		return note_set(c, key_make(c->a, KEY_DOOR_PROBLEM, c->node), error, e);
 	if (report->subject == ABOUT_PLAN)
 		return note_set(c, door_plan_problem_key(c->a, c->node), error, e);
+	if (report->subject == ABOUT_ANSWERS)
+		return answers_note(c, report, e);
 	if (report->subject == ABOUT_HTPASSWD)
 		return htpasswd_note(c, report, error, e);
 	if (certificate_load(c, report->name, &cert, e))

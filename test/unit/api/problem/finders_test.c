@@ -509,6 +509,24 @@ TEST(a_route_is_listed_while_the_door_is_off)
 	CHECK_LISTED("web.test: it is not served: the door is off");
 }
 
+TEST(a_site_fails_in_the_list_until_a_door_says_otherwise)
+{
+	open_datacenter(1);
+	pairs_add(&f.a, &put.template.container.config.labels, STR(LABEL_HTTP_HOST),
+	          STR("web.test"));
+	deploy();
+	started(1);
+	for (int failing = 1; failing >= 0; failing--) {
+		REQUIRE_OK(RUN(&f, CMD_DOOR_REPORT, door_report,
+		               { .subject = ABOUT_ANSWERS,
+		                 .name = STR("web.test"),
+		                 .account = f.account,
+		                 .error = failing ? STR("5xx") : STR_NONE }),
+		           f.e);
+		CHECK_INT(strstr(listed(), "5xx for a minute") != NULL, failing);
+	}
+}
+
 TEST(an_old_failure_is_not_given_as_the_cause_of_a_later_shortage)
 {
 	struct task first;
