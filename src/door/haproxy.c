@@ -72,16 +72,22 @@ static int api_command(struct arena *a, struct str command, struct str *reply, s
 	return 0;
 }
 
-/* HAProxy cannot delete the first certificate of a list, so that is one which no name selects. */
+/* HAProxy cannot delete the first certificate of a list, so that is one which no site has. It
+ * serves DOOR_CHECK_NAME, and OpenSSL signs no handshake with the certificate of a CA. */
 static int placeholder_write(int dir, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_buf pem = BUF_INIT(DOOR_PEM_MAX);
 	auto_privkey key = { 0 };
+	int64_t now = clock_wall_ns() / NS_PER_SECOND;
+	struct strs names = { &STR(DOOR_CHECK_NAME), 1 };
+	struct x509 ca;
 	struct str der;
 
 	privkey_generate_p256(&a, &key);
-	if (x509_make_ca(&a, STR("door"), &key, clock_wall_ns() / NS_PER_SECOND, &der, e) ||
+	if (x509_make_ca(&a, STR("door"), &key, now, &der, e) || x509_parse(&a, der, &ca, e) ||
+	    x509_make_server(&a, &ca, &key, &key.pub, names.v[0], names, (struct strs){ 0 }, now,
+	                     &der, e) ||
 	    privkey_ec_pem(&key, &pem, e))
 		return -1;
 	buf_str(&pem, pem_encode(&a, "CERTIFICATE", der));
@@ -112,7 +118,7 @@ static int files_write(const struct sites *s, bool certificates, struct err *e)
 	auto_arena a = ARENA_INIT;
 
 	buf_puts(&config, haproxy_cfg);
-	buf_puts(&list, DOOR_DIR "/none.pem invalid\n");
+	buf_puts(&list, DOOR_DIR "/none.pem " DOOR_CHECK_NAME "\n");
 	for (int n = 0; n < DOOR_NAMES_MAX; n++) {
 		const struct site *site = &s->slots[n];
 
