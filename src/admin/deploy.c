@@ -8,6 +8,7 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
+#include "base/version.h"
 #include "model/cns.h"
 #include "model/route_labels.h"
 #include "store/gate/judge.h"
@@ -18,11 +19,13 @@
 struct spec_verdict {
 	struct strs refusals, warnings;
 	struct str removal_refusal;
+	bool compose; /* all nodes know Compose's rules */
 };
 static const struct field verdict_fields[] = {
 	FIELD(0, spec_verdict, refusals, "refusals", 0),
 	FIELD(0, spec_verdict, warnings, "warnings", 0),
 	FIELD(0, spec_verdict, removal_refusal, "removal_refusal", FIELD_OMIT_EMPTY),
+	FIELD(0, spec_verdict, compose, "compose", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -161,6 +164,7 @@ int admin_service_check(struct req *r, struct err *e)
 			         arena_str(&r->arena, str_of(why.msg)));
 	if (action_check(r, "deleteservice", q.spec.name, &why))
 		verdict.removal_refusal = arena_str(&r->arena, str_of(why.msg));
+	verdict.compose = !records_need(r, RECORDS_PROJECTS, "a project", &why);
 	verdict.warnings = q.create.warnings;
 	return reply(r, 200, verdict_fields, &verdict, e);
 }

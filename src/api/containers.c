@@ -4,6 +4,7 @@
 
 #include "api/create.h"
 #include "api/create_steps.h"
+#include "api/service/compose_view.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "model/failover.h"
@@ -41,6 +42,10 @@ int container_find(struct req *r, struct view_txn *t, struct str ref, struct con
 	if (container_name_check(name, &bad) == 0 &&
 	    (found = view_get_raw(t, &r->arena, key_make(&r->arena, "n", who(r)->login, name, STR_NONE), &id, e)) != 0)
 		return found < 0 || container_get(r, t, id, c, e) <= 0 ? no_container(ref, e) : 0;
+	if (name.n != 64 && compose_replica_find(r, t, name, &id, e))
+		return -1;
+	if (id.n)
+		return container_get(r, t, id, c, e) <= 0 ? no_container(ref, e) : 0;
 	if (!is_hex(name) || name.n >= 64)
 		return no_container(ref, e);
 	prefix = arena_printf(&r->arena, "c/%.*s/%.*s", STR_ARG(who(r)->login), STR_ARG(name));

@@ -2,6 +2,7 @@
 
 #include "api/service/services.h"
 #include "model/cns.h"
+#include "model/compose_rules.h"
 #include "model/deploy.h"
 #include "model/failover.h"
 #include "model/firewall.h"
@@ -51,6 +52,18 @@ static int port_check(struct arena *a, struct pair label, struct err *e)
 	return err_set(e, EINVAL, "label %.*s takes a port from 1 to 65535", SHOWN(label.key));
 }
 
+static int path_check(struct arena *a, struct pair label, struct err *e)
+{
+	bool valid = str_starts(label.val, STR("/")) || str_is(label.val, "none");
+
+	(void)a;
+	for (size_t i = 0; i < label.val.n; i++)
+		valid = valid && isgraph((unsigned char)label.val.p[i]);
+	return valid ? 0
+	             : err_set(e, EINVAL, "label %.*s takes a path such as /health, or none",
+	                       SHOWN(label.key));
+}
+
 static int ssh_check(struct arena *a, struct pair label, struct err *e)
 {
 	(void)a;
@@ -85,6 +98,7 @@ const struct label label_table[] = {
 	{ LABEL_RUN_TIMEOUT, SERVICES, schedule_label_check, "the longest run" },
 	{ LABEL_ADDRESS, ON_SERVICE, NULL, "its address in a pool" },
 	{ LABEL_READY_PORT, ON_SERVICE, port_check, "the port that shows that a task is ready" },
+	{ LABEL_READY_PATH, ON_SERVICE, path_check, "the path that a deploy asks for, or `none`" },
 
 	{ LABEL_CNS_SERVICES, CONTAINERS, cns_label_check, "its services in DNS" },
 	{ LABEL_CNS_STATUS, CONTAINERS, cns_label_check, "`down` leaves them" },

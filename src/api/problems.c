@@ -13,6 +13,7 @@
 #include "model/failover.h"
 #include "model/share.h"
 #include "model/volume_restore.h"
+#include "sched/compose.h"
 #include "sched/rollout.h"
 #include "store/sites.h"
 #include "store/view_records.h"
@@ -105,6 +106,32 @@ static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task,
 	return 0;
 }
 
+/* What is wrong with a project's task that stays in its container all the same. */
+static void diagnose_in_place(struct arena *a, struct task *task)
+{
+	int64_t now_ns = agreed_now_ns();
+	bool starts = task->state == TASK_STARTING && task->goal == GOAL_RUN;
+
+	if (compose_is_in_crash_loop(task, now_ns))
+		task->error =
+			arena_printf(a,
+		                     "it is in a crash loop: it has exited %lld times in a row, "
+		                     "last with status %lld; see `docker logs %.12s`",
+		                     (long long)task->compose.crashes.count,
+		                     (long long)task->compose.crashes.exit_code, task->container.p);
+	else if (starts && task->health == HEALTH_BAD)
+		task->error = arena_printf(
+			a, "its health check fails; see `docker inspect %.12s` for the output",
+			task->container.p);
+	else if (starts && task->health == HEALTH_UNCHECKED && task->compose.expected.n &&
+	         !task->probed && now_ns > task->started.ns + 2 * PROBE_PATIENCE_NS)
+		task->error =
+			arena_printf(a,
+		                     "it does not listen on port %s yet, as the task before it "
+		                     "did; wait, or give it a healthcheck if that is meant",
+		                     arena_cstr(a, strs_join(a, &task->compose.expected, ',')));
+}
+
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
 {
 	struct node n = { 0 };
@@ -119,6 +146,7 @@ int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct
 	    !task->listens && agreed_now_ns() > task->started.ns + 2 * PROBE_PATIENCE_NS)
 		task->error = STR("its port accepts no connection yet; wait, or see its log and "
 		                  "roll the service back");
+	diagnose_in_place(a, task);
 	return diagnose_data(t, a, task, e);
 }
 
@@ -309,6 +337,19 @@ static int64_t silent_tasks(const struct problem_search *q, const struct tasks *
 	return count;
 }
 
+/* A project's service may do its work and end. The deploy has warned of a helper's error. */
+static int64_t finished_tasks(const struct service *s, const struct tasks *all)
+{
+	int64_t count = 0;
+
+	if (s->spec.mode != MODE_REPLICATED || !compose_has_rule(&s->spec, RULE_HELPER))
+		return 0;
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		count += t->compose.final && t->serial > s->serial - s->spec.replicas &&
+		         (t->state == TASK_COMPLETE || !t->compose.lasted);
+	return count;
+}
+
 int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
 {
 	const struct service *s = record;
@@ -328,6 +369,7 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	f = failures_read(q, s, &all);
 	n = service_count(q->t, s, &all);
 	n.desired += f.given_up;
+	n.desired -= finished_tasks(s, &all);
 	if (!is_job && silent_tasks(q, &all)) {
 		n.running = MAX(n.running - silent_tasks(q, &all), 0);
 		cause = STR(

@@ -36,6 +36,7 @@ struct entry {
 
 struct deployed {                                     /* a service that `triton deploy` has made */
 	struct str project;
+	bool       compose;                           /* as in its spec */
 };
 
 struct index {
@@ -145,17 +146,20 @@ static struct entry *index_add_shared(struct index *x, struct str service, struc
 	return to;
 }
 
-/* The names that a task shares with the others of its service lead to it only while it is in rotation. */
+/* The names that a task shares with the others of its service lead to it only while it is in rotation, or in a project
+ * while none is. */
 static void index_task(struct index *x, struct arena *a, const struct container *c, const struct endpoint_settings *ep, struct ip ip)
 {
 	const struct str *service = pairs_get(&c->config.labels, STR(LABEL_SERVICE_NAME));
+	enum cns_rank rank = c->task.serving ? CNS_HEALTHY : CNS_UNHEALTHY;
+	bool named = service && (c->task.serving || (c->task.id.n && deployed_as(x, *service).compose));
 
-	for (size_t i = 0; service && c->task.serving && i <= ep->aliases.n; i++) {
+	for (size_t i = 0; named && i <= ep->aliases.n; i++) {
 		struct str name = cns_lower(a, i ? ep->aliases.v[i - 1] : *service);
 
 		if (!map_get(&x->balanced, arena_printf(a, "%.*s/%.*s", STR_ARG(ep->network_id), STR_ARG(*service))))
-			index_add_shared(x, *service, name, ep->network_id, ip);
-		index_add_shared(x, *service, arena_printf(a, "tasks.%.*s", STR_ARG(name)), ep->network_id, ip);
+			index_add_shared(x, *service, name, ep->network_id, ip)->rank = rank;
+		index_add_shared(x, *service, arena_printf(a, "tasks.%.*s", STR_ARG(name)), ep->network_id, ip)->rank = rank;
 	}
 }
 
@@ -220,6 +224,7 @@ static int index_deployed(struct index *x, struct ask *k, struct err *e)
 			continue;
 		d = arena_new(&x->arena, struct deployed);
 		d->project = arena_str(&x->arena, pairs_value(&s.spec.labels, LABEL_STACK));
+		d->compose = s.spec.compose;
 		map_put(&x->deployed, s.spec.name, d);
 	}
 	return all.failed ? -1 : 0;
@@ -532,6 +537,7 @@ static const struct field asker_fields[] = {          /* of container_fields */
 	FIELD(20, container, want, "want", 0),
 	FIELD(40, container, status, "status", 0),
 	FIELD(85, container, link_ids, "link_ids", 0),
+	FIELD_OBJ(224, container, task, "task", 0, container_task_fields),
 	FIELD_END
 };
 
@@ -655,6 +661,27 @@ static struct dns_upstreams upstreams_of(const struct container *c)
 	return up;
 }
 
+/* A server may bind its service's name, and a health check may ask it. */
+static int by_own_name(struct ask k, const struct container *asker, struct strs networks, struct str name, struct err *e)
+{
+	const struct index *x;
+
+	for (size_t i = 0; asker->task.id.n && i < networks.n && !k.out->nips; i++) {
+		const struct endpoint_settings *ep = container_endpoint(asker, networks.v[i]);
+
+		k.network = networks.v[i];
+		for (size_t j = 0; ep && j < ep->aliases.n; j++) {
+			if (!str_eq_nocase(ep->aliases.v[j], name))
+				continue;
+			if (!(x = index_of(&k, e)))
+				return -1;
+			if (deployed_as(x, pairs_value(&asker->config.labels, LABEL_SERVICE_NAME)).compose)
+				found_on(&k, asker);
+		}
+	}
+	return 0;
+}
+
 /* Two projects on one network may each have a "db". So the asker's own project comes first, on any of its networks. */
 static int by_own_project(struct ask k, const struct container *asker, struct strs networks, struct str name, struct err *e)
 {
@@ -682,7 +709,7 @@ static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enu
 	k->starting = c.want == WANT_RUNNING && !container_is_running(&c) ? c.id : STR_NONE;
 	k->out->forward = upstreams_of(&c);
 	*what = k->out->forward.n ? RESOLVER_UNKNOWN : RESOLVER_CLOSED; /* its own servers may be on an internal network */
-	if (by_own_project(*k, &c, on, q->name, e))
+	if (by_own_name(*k, &c, on, q->name, e) || by_own_project(*k, &c, on, q->name, e))
 		return -1;
 	for (i = 0; i < on.n && !k->out->nips && !k->out->names.n; i++) {
 		k->network = on.v[i];

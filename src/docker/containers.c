@@ -2,6 +2,7 @@
 #include "api/create_steps.h"
 #include "api/auth/resource.h"
 #include "base/agreed_time.h"
+#include "docker/compose_tasks.h"
 #include "docker/docker.h"
 
 #include "api/sizes.h"
@@ -90,7 +91,7 @@ int container_inspect(struct req *r, struct err *e)
 	env.served = served_volumes(r, &t, &c);
 	env.names_in_aliases = api_before(r, 45);
 	links_update_names(r, &t, &c);
-	if (c.health.n && health_of(r, &t, &c, &env.health, e))
+	if (compose_task_show(r, &t, &c, e) || (c.health.n && health_of(r, &t, &c, &env.health, e)))
 		return -1;
 	view_end(&t);                                 /* counting takes its time, and so may the client */
 	if (req_query_bool(r, "size") && container_sizes(r, &c, -1, &env, e))
@@ -116,7 +117,7 @@ int container_stop(struct req *r, struct err *e)
 	struct container c = { 0 };
 	struct container_stop in = { 0 };
 
-	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) || api_container_stop(r, &c, &in, e))
+	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) || compose_task_refuse_stop(r, &c, e) || api_container_stop(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }
@@ -126,7 +127,9 @@ int container_restart(struct req *r, struct err *e)
 	struct container c = { 0 };
 	struct container_stop in = { 0 };
 
-	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) || api_container_restart(r, &c, &in, e))
+	if (container_of(r, &c, e) || stop_request(r, &c, &in, e))
+		return -1;
+	if (!compose_task_is_done(r, &c) && (compose_task_refuse_start(r, &c, e) || api_container_restart(r, &c, &in, e)))
 		return -1;
 	return reply_empty(r, 204, e);
 }
@@ -142,7 +145,7 @@ int container_kill(struct req *r, struct err *e)
 	in.id = c.id;
 	if (name.n && (in.signal = signal_parse(name, e)) < 0)
 		return -1;
-	if (api_container_kill(r, &c, &in, e))
+	if ((in.signal == 9 && compose_task_refuse_stop(r, &c, e)) || api_container_kill(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }
@@ -153,7 +156,7 @@ int container_start(struct req *r, struct err *e)
 
 	if (req_query(r, "checkpoint").n)
 		return err_set(e, EINVAL, "checkpoint is only supported in experimental mode");
-	return container_of(r, &c, e) || api_container_start(r, &c, e) ? -1 : reply_empty(r, 204, e);
+	return container_of(r, &c, e) || compose_task_refuse_start(r, &c, e) || api_container_start(r, &c, e) ? -1 : reply_empty(r, 204, e);
 }
 
 int container_remove(struct req *r, struct err *e)
@@ -162,7 +165,8 @@ int container_remove(struct req *r, struct err *e)
 
 	if (req_query_bool(r, "link"))
 		return api_link_remove(r, req_var(r, "id"), e) ? -1 : reply_empty(r, 204, e);
-	if (container_of(r, &c, e) || remove_and_wait(r, &c, req_query_bool(r, "force"), req_query_bool(r, "v"), e))
+	if (container_of(r, &c, e) || compose_task_refuse_stop(r, &c, e) ||
+	    remove_and_wait(r, &c, req_query_bool(r, "force"), req_query_bool(r, "v"), e))
 		return -1;
 	return reply_empty(r, 204, e);
 }

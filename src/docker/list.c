@@ -1,4 +1,5 @@
 /* GET /containers/json: which containers a list has, in which order. */
+#include "api/service/compose_view.h"
 #include "api/sizes.h"
 #include "base/budget.h"
 #include "docker/docker.h"
@@ -28,6 +29,7 @@ struct listing {
 	struct port_ranges published, exposed;
 	int64_t before_ns, since_ns;                  /* 0: open */
 	struct strs ancestors;                        /* image ids */
+	struct compose_replicas replicas;             /* only for Compose */
 	bool all;
 };
 
@@ -300,6 +302,7 @@ static const struct size_query *rows_measure(struct req *r, struct view_txn *t, 
 		sizes[i] = (struct size_query){ .name = rows->v[i].id, .bytes = -1 };
 		if (node)
 			pairs_set(&row, &c.config.labels, STR(NODE_LABEL), node->name);
+		compose_replica_show(&row, &l->replicas, &c);
 		if (node && listed(&row, l, &c) && (limit <= 0 || n++ < limit))
 			sizes[i].node = node->id;
 	}
@@ -336,6 +339,7 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 		env.node = node_seen(r, t, &nodes, c.node);
 		if (env.node)
 			pairs_set(&row, &c.config.labels, STR(NODE_LABEL), env.node->name);
+		compose_replica_show(&row, &l->replicas, &c);
 		if (!listed(&row, l, &c))
 			continue;
 		c.config.image = size ? rows.v[i].image : image_shown(r, t, &c);
@@ -380,6 +384,8 @@ int containers_get(struct req *r, struct err *e)
 	if (limit > 0)
 		l.all = true;
 	env.for_compose = client_is_compose(r);
+	if (env.for_compose && compose_replicas_read(r, &t, &l.replicas, e))
+		return -1;
 	if (listing_of(r, &t, &l, e) || list_render(r, &t, &l, limit, size, env, b, &until_ns, e))
 		return -1;
 	view_end(&t);

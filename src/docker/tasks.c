@@ -34,6 +34,7 @@ struct status_json {
 	struct container_json container;
 	struct ports_json ports;
 	bool port_closed; /* triton's own: the port that it was to open has not answered yet */
+	int64_t restarts; /* likewise: of the same container */
 };
 static const struct field status_json_fields[] = {
 	FIELD(0, status_json, time, "Timestamp", 0),
@@ -44,6 +45,7 @@ static const struct field status_json_fields[] = {
 	          container_json_fields),
 	FIELD_OBJ(0, status_json, ports, "PortStatus", 0, ports_json_fields),
 	FIELD(0, status_json, port_closed, "PortClosed", FIELD_OMIT_EMPTY),
+	FIELD(0, status_json, restarts, "Restarts", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -126,7 +128,11 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 	j.status.state = j.status.message = str_of(task_state_name(seen.state));
 	j.status.error = seen.error;
 	j.status.port_closed =
-		task->serving && task->probed && !task->listens && task->health == HEALTH_UNCHECKED;
+		(task->serving || (s->spec.compose && task->state == TASK_STARTING)) &&
+		task->probed && !task->listens &&
+		(task->health == HEALTH_UNCHECKED ||
+	         (s->spec.compose && task->serving && task->health != HEALTH_GOOD));
+	j.status.restarts = task->compose.restarts;
 	if (!seen.error.n && task_shared_writes(t, &a, task, &j.status.error, e))
 		return -1;
 	if (view_get(t, &a, task_template_key(&a, s, task->template), only_json, &template, e) < 0)

@@ -240,8 +240,8 @@ DECLARE(CMD_SERVICE_TRIGGER, 148, "service.trigger", by_id, cmd_service_trigger,
 DECLARE(CMD_SERVICE_LOADS, 223, "service.loads", service_loads, cmd_service_loads, FROM_NODE | WORKER_MAY)
 /* task_release: nothing on the sending node leads to these draining tasks any more */
 DECLARE(CMD_TASK_RELEASE, 227, "task.release", task_release, cmd_task_release, FROM_NODE | WORKER_MAY)
-/* by_id of a container, from its node: its probe port accepts connections */
-DECLARE(CMD_TASK_LISTENS, 228, "task.listens", by_id, cmd_task_listens, FROM_NODE | WORKER_MAY)
+/* task_listens, from the container's node */
+DECLARE(CMD_TASK_LISTENS, 228, "task.listens", task_listens, cmd_task_listens, FROM_NODE | WORKER_MAY)
 /* task_log_keep: stores lines and notes that, in one step. ESTALE: the task is gone, or its kept log does not end at `from` */
 DECLARE(CMD_TASK_LOG_KEEP, 186, "task.log", task_log_keep, cmd_task_log_keep, 0)
 /* task_log_error. ESTALE: the task is gone, or its log is complete */

@@ -66,6 +66,7 @@ const struct field service_spec_fields[] = {
 	FIELD_OBJ(223, service_spec, scale, "scale", FIELD_OMIT_EMPTY, scale_policy_fields),
 	FIELD(120, service_spec, schedules_author, "schedules_author", FIELD_OMIT_EMPTY),
 	FIELD(77, service_spec, route_timeout_s, "route_timeout_s", FIELD_OMIT_EMPTY),
+	FIELD(97, service_spec, compose, "compose", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service_spec, unknown),
 	FIELD_END,
 };
@@ -113,6 +114,23 @@ const struct field task_template_fields[] = {
 	FIELD_OBJ(3, task_template, container, "container", 0, container_fields),
 	FIELD(104, task_template, counts_standbys, "counts_standbys", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task_template, unknown),
+	FIELD_END,
+};
+
+static const struct field task_compose_fields[] = {
+	FIELD(1, task_compose, restarts, "restarts", 0),
+	FIELD_OBJ(2, task_compose, crashes, "crashes", 0, crashes_fields),
+	FIELD(3, task_compose, crashing_since, "crashing_since", 0),
+	FIELD(4, task_compose, final, "final", 0),
+	FIELD(5, task_compose, lasted, "lasted", 0),
+	FIELD(6, task_compose, passed, "passed", 0),
+	FIELD(7, task_compose, passed_this_run, "passed_this_run", 0),
+	FIELD(8, task_compose, reachable, "reachable", 0),
+	FIELD(9, task_compose, alone, "alone", 0),
+	FIELD(10, task_compose, expected, "expected", 0),
+	FIELD(11, task_compose, ports, "ports", 0),
+	FIELD(12, task_compose, asked, "asked", 0),
+	FIELD(13, task_compose, answered, "answered", 0),
 	FIELD_END,
 };
 
@@ -165,7 +183,15 @@ const struct field task_fields[] = {
 	FIELD(163, task, log_objects, "log_objects", FIELD_OMIT_EMPTY),
 	FIELD(164, task, log_complete, "log_complete", FIELD_OMIT_EMPTY),
 	FIELD(112, task, log_error, "log_error", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(97, task, compose, "compose", FIELD_OMIT_EMPTY, task_compose_fields),
 	FIELD_KEEP_UNKNOWN(task, unknown),
+	FIELD_END,
+};
+
+const struct field task_listens_fields[] = {
+	FIELD(1, task_listens, id, "id", 0),
+	FIELD(2, task_listens, surveyed, "surveyed", 0),
+	FIELD(3, task_listens, ports, "ports", 0),
 	FIELD_END,
 };
 

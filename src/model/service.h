@@ -5,6 +5,7 @@
  *     task/<account>/<service>/<id>              struct task
  *     due/<account>/<service>                    wall clock ns (decimal): when it needs a step
  *     draining/<account>/<service>/<task>        the revision (decimal) since which it drains
+ *     surveyed/<account>/<service>/<task>        its container, whose node is to report its ports
  *     released/<node>                            struct task_release
  *     load/<node>                                struct service_loads
  *     by-cpu/<account>/<service>                 (empty) the nodes measure the CPU of its tasks
@@ -42,6 +43,7 @@
 #define KEY_TASK          "task"
 #define KEY_SERVICE_DUE   "due"
 #define KEY_TASK_DRAINING "draining"
+#define KEY_TASK_SURVEYED "surveyed"
 #define KEY_TASK_RELEASE  "released"
 #define KEY_SERVICE_LOAD  "load"
 #define KEY_SCALES_BY_CPU "by-cpu"
@@ -66,6 +68,7 @@
 #define SERVICE_NAME_MAX     63
 #define SERVICE_ID_LENGTH    25   /* of a task's id, too; base 36 */
 #define TASK_HISTORY         5    /* ended tasks that a slot keeps */
+#define TASK_PORTS_MAX       16   /* that a node reports of one task */
 #define SERVICE_LOADS_MAX    8192 /* of one node */
 #define SCALE_CPU_PERCENT    70   /* of its package, that a task is meant to use */
 
@@ -128,6 +131,7 @@ struct service_spec {
 	int64_t timeout_ns;        /* of each scheduled run; 0: none */
 	int64_t route_timeout_s;   /* route_labels_timeout_s() of its tasks */
 	struct scale_policy scale;
+	bool compose;                /* it follows sched/compose.h */
 	struct str schedules_author; /* id of the user who wrote what it says about the snapshots of
 	                                its volumes; empty: the account, or it is not known */
 	struct str unknown;
@@ -218,6 +222,22 @@ const char *task_state_name(int64_t state); /* Docker's */
 enum task_goal { GOAL_RUN, GOAL_SHUTDOWN, GOAL_REMOVE };
 enum task_health { HEALTH_UNCHECKED, HEALTH_STARTING, HEALTH_GOOD, HEALTH_BAD };
 
+/* What only the rules of sched/compose.h keep of a task. */
+struct task_compose {
+	int64_t restarts;                 /* of its container, since `first_failure` */
+	struct crashes crashes;           /* as its container's */
+	struct field_time crashing_since; /* the first of those */
+	bool final;                       /* it has ended, and gets no successor */
+	bool lasted;                      /* it has been ready for a monitor period */
+	bool passed, passed_this_run;     /* its health check */
+	bool reachable; /* the service's address leads to it, although it is not in rotation */
+	bool alone;     /* it starts only when the task that it replaces has ended */
+
+	struct strs expected;              /* the ports (decimal) of its predecessor */
+	struct strs ports;                 /* on which it listened when its node last looked */
+	struct field_time asked, answered; /* its node, for `ports`; 0: not at present */
+};
+
 struct task {
 	struct str id, service, account;
 	int64_t serial; /* orders the tasks of a service */
@@ -259,6 +279,8 @@ struct task {
 	struct endpoints_settings
 		endpoints;       /* of its container: network_id, ip, ip6, mac, prefix_len */
 	struct strs released_by; /* node ids; not stored, but gathered for the planner */
+
+	struct task_compose compose;
 
 	/* its log in the object store */
 	int64_t first_file;   /* where that begins on its node */
@@ -360,6 +382,13 @@ static inline bool task_is_released(const struct task_release *r, struct str id,
 {
 	return since <= r->revision && !strs_has(&r->except, id);
 }
+
+struct task_listens {
+	struct str id; /* of its container */
+	bool surveyed; /* false: its probe port accepts connections */
+	struct strs ports;
+};
+extern const struct field task_listens_fields[];
 
 struct service_load {
 	struct str service; /* ACCOUNT/ID */

@@ -41,6 +41,7 @@ const struct field service_endpoint_fields[] = {
 	FIELD_LIST(8, service_endpoint, backends, "backends", 0, backend_fields, struct backend),
 	FIELD(9, service_endpoint, service, "service", 0),
 	FIELD(10, service_endpoint, template, "template", 0),
+	FIELD(11, service_endpoint, holds, "holds", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

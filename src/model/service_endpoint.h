@@ -49,6 +49,7 @@ struct service_endpoint {
 	struct str announcer; /* the node that answers for `own`; empty: none can */
 	struct str service, template; /* its id and present version; empty before RECORDS_SERVING */
 	struct backends backends;     /* only before RECORDS_SERVING */
+	bool holds;                   /* it pauses, so new TCP connections to `vips` wait */
 };
 extern const struct field service_endpoint_fields[];
 extern const struct field service_endpoint_brief_fields[]; /* name, vips, ports and own */

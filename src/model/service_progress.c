@@ -11,5 +11,7 @@ const struct field service_progress_fields[] = {
 	FIELD(0, service_progress, zone, "zone", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, last_run, "last_run", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, next_run, "next_run", FIELD_OMIT_EMPTY),
+	FIELD(0, service_progress, compose, "compose", FIELD_OMIT_EMPTY),
+	FIELD(0, service_progress, stopping, "stopping", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

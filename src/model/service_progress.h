@@ -9,6 +9,8 @@ struct service_progress {
 	struct str state, message;
 	bool settled; /* there is nothing more to wait for */
 	bool failed;
+	bool compose;  /* it follows Compose's rules */
+	bool stopping; /* a task uses its grace period */
 	struct str schedule, zone;
 	struct field_time last_run, next_run;
 };

@@ -13,6 +13,7 @@
 #include "node/report.h"
 #include "node/telemetry/telemetry.h"
 #include "os/net/netns.h"
+#include "os/net/tcp_inbound.h"
 #include "store/view_records.h"
 
 #include <netinet/in.h>
@@ -20,12 +21,15 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
-#define PROBE_MIN_MS 5
-#define PROBE_MAX_MS 5000
+#define PROBE_MIN_MS  5
+#define PROBE_MAX_MS  5000
+#define SURVEY_MIN_MS 20
 
 static struct {
-	bool releasing;   /* a command is under way */
-	int64_t probe_ms; /* when the next probes are due */
+	bool releasing;    /* a command is under way */
+	int64_t probe_ms;  /* when the next probes are due */
+	int64_t survey_ms; /* when the last survey ended, and what it has cost */
+	int64_t survey_cost_ms;
 } self;
 
 /* --- draining tasks --- */
@@ -131,14 +135,77 @@ static void probe(struct node_role *n, struct view_txn *t)
 		pause_ms = MIN(pause_ms, (clock_wall_ns() - l->started_ns) / 1000000 / 8);
 		if (now >= self.probe_ms &&
 		    accepts(l)) /* if this fails, the next probe repeats it */
-			node_command(n, l->account, CMD_TASK_LISTENS, by_id_fields,
-			             &(struct by_id){ l->id }, NULL, NULL);
+			node_command(n, l->account, CMD_TASK_LISTENS, task_listens_fields,
+			             &(struct task_listens){ .id = l->id }, NULL, NULL);
 	}
 	if (pause_ms == INT64_MAX)
 		return;
 	pause_ms = MIN(MAX(pause_ms, PROBE_MIN_MS), PROBE_MAX_MS);
 	self.probe_ms = now >= self.probe_ms ? now + pause_ms : MIN(self.probe_ms, now + pause_ms);
 	scan_within(n, self.probe_ms - now);
+}
+
+/* --- the ports that the planner asks for (sched/compose.h) --- */
+
+/* Without a network of its own, the listeners would be the machine's. */
+static void ports_report(struct local *l, const struct task_compose *known)
+{
+	struct task_listens report = { .id = l->id, .surveyed = true };
+	auto_fd netns = life_netns(l, NULL);
+	uint16_t ports[TASK_PORTS_MAX];
+	auto_arena a = ARENA_INIT;
+	bool same;
+	int n = 0;
+
+	if (container_resolver(&l->rec) &&
+	    (netns < 0 ||
+	     (n = tcp_listening_ports(netns, ports, TASK_PORTS_MAX, &(struct err){ 0 })) < 0))
+		return;
+	same = known->answered.ns && known->ports.n == (size_t)n;
+	for (int i = 0; i < n; i++) {
+		strs_add(&a, &report.ports, arena_printf(&a, "%d", ports[i]));
+		same = same && str_eq(report.ports.v[i], known->ports.v[i]);
+	}
+	if (!same) /* if this fails, the next survey repeats it */
+		node_command(l->n, l->account, CMD_TASK_LISTENS, task_listens_fields, &report, NULL,
+		             NULL);
+}
+
+/* As with probes, the youngest task sets the pace. Very many sockets must not keep the node busy.
+ */
+static void survey(struct node_role *n, struct view_txn *t)
+{
+	auto_records all = view_keys(t, STR(KEY_TASK_SURVEYED "/"), NULL);
+	int64_t least_ms = MAX(SURVEY_MIN_MS, 10 * self.survey_cost_ms);
+	int64_t since_ms = clock_mono_ms() - self.survey_ms, pause_ms = PROBE_MAX_MS, began;
+	LIST_OF(struct task) asked = { 0 };
+	auto_arena a = ARENA_INIT;
+
+	while (view_keys_next(&all)) {
+		const struct local *l = map_get(&n->locals, all.val);
+		struct task task = { 0 };
+
+		if (!l || l->phase != RUNNING ||
+		    view_get(t, &a, key_make(&a, KEY_TASK, all.name), task_fields, &task, NULL) !=
+		            1)
+			continue;
+		task.container = l->id;
+		ARENA_APPEND(&a, &asked, task);
+		pause_ms = MIN(pause_ms, task.compose.answered.ns
+		                                 ? (clock_wall_ns() - l->started_ns) / NS_PER_MS / 8
+		                                 : 0);
+	}
+	if (!asked.n)
+		return;
+	pause_ms = MAX(pause_ms, least_ms);
+	scan_within(n, since_ms < pause_ms ? pause_ms - since_ms : pause_ms);
+	if (since_ms < pause_ms)
+		return;
+	began = clock_cpu_ms();
+	for (size_t i = 0; i < asked.n; i++)
+		ports_report(map_get(&n->locals, asked.v[i].container), &asked.v[i].compose);
+	self.survey_cost_ms = clock_cpu_ms() - began;
+	self.survey_ms = clock_mono_ms();
 }
 
 void services_sync(struct node_role *n, int64_t revision)
@@ -149,5 +216,6 @@ void services_sync(struct node_role *n, int64_t revision)
 		return;
 	release(n, &t, revision);
 	probe(n, &t);
+	survey(n, &t);
 	load_sync(n, &t, door_has_news());
 }

@@ -12,8 +12,8 @@
 
 enum { ICMP_PING = 8, DSTNAT = -101, FILTER = -1, SRCNAT = 99 }; /* ahead of the network's table */
 
-enum { ADDRESSES, TASKS, PORTS, SELF, SETS };
-static const char *const set_names[SETS] = { "addresses", "tasks", "ports", "self" };
+enum { ADDRESSES, TASKS, PORTS, SELF, HELD, SETS };
+static const char *const set_names[SETS] = { "addresses", "tasks", "ports", "self", "held" };
 
 /* An address or a port that is balanced. */
 struct lead {
@@ -22,9 +22,9 @@ struct lead {
 };
 
 struct net_balance {
-	struct nft_elems addresses[2]; /* by families[] */
-	struct map leads;              /* lead_key() -> struct lead */
-	struct map uses;               /* a target's struct ip -> how many targets have it */
+	struct nft_elems addresses[2], held[2]; /* by families[] */
+	struct map leads;                       /* lead_key() -> struct lead */
+	struct map uses; /* a target's struct ip -> how many targets have it */
 	uint64_t digest;
 	struct ip self; /* that the rules were made for */
 	bool known;     /* the kernel has these and no others */
@@ -37,6 +37,7 @@ static void declare_sets(struct nft *t, enum nft_key ip)
 	const enum nft_key address[] = { ip, NFT_KEY_END };
 
 	nft_set(t, set_names[ADDRESSES], address, NULL);
+	nft_set(t, set_names[HELD], address, NULL);
 	nft_set(t, set_names[TASKS], (enum nft_key[]){ ip, NFT_KEY_NUMBER, NFT_KEY_END }, address);
 	nft_set(t, set_names[PORTS],
 	        (enum nft_key[]){ NFT_KEY_PROTO, ip, NFT_KEY_PORT, NFT_KEY_NUMBER, NFT_KEY_END },
@@ -87,6 +88,10 @@ static void source_rules(struct nft *t, struct cidr subnet, struct ip self, bool
 static void refusal_rules(struct nft *t)
 {
 	nft_chain(t, "input", NFT_FILTER, NFT_INPUT, FILTER, NFT_ACCEPT);
+	nft_rule(t, "input"); /* the client repeats its SYN, which conntrack has not kept */
+	nft_daddr_in(t, NFT_IS, set_names[HELD]);
+	nft_l4proto(t, IPPROTO_TCP);
+	nft_verdict(t, NFT_DROP);
 	nft_rule(t, "input");
 	nft_daddr_in(t, NFT_IS, set_names[ADDRESSES]);
 	nft_ct_new(t);
@@ -163,6 +168,8 @@ static void lead_add(const struct net *n, struct net_balance *want, const struct
 	lead_free(map_put(&want->leads, str_make(key.b, key.n), lead));
 	if (is_inside(n, lead->of.ip))
 		nft_elems_add(&want->addresses[b->family == 6], &address, NULL);
+	if (b->holds && is_inside(n, lead->of.ip))
+		nft_elems_add(&want->held[b->family == 6], &address, NULL);
 }
 
 /* Adds or deletes the elements of `lead` that are not so in `other`. */
@@ -239,6 +246,7 @@ static uint64_t digest_of(const struct net *n, const struct balanced_list *all)
 		struct nft_tuple key = lead_key(n, b);
 
 		h = overlay_digest(overlay_digest(h, key.b, key.n), &b->n, sizeof b->n);
+		h = overlay_digest(h, &b->holds, sizeof b->holds);
 		for (size_t i = 0; i < b->n; i++) {
 			key = rules_target(b->targets[i].ip, b->targets[i].port);
 			h = overlay_digest(h, key.b, key.n);
@@ -258,8 +266,10 @@ static void leads_release(struct map *leads)
 
 static void balance_release(struct net_balance *b)
 {
-	for (size_t f = 0; f < 2; f++)
+	for (size_t f = 0; f < 2; f++) {
 		nft_elems_release(&b->addresses[f]);
+		nft_elems_release(&b->held[f]);
+	}
 	leads_release(&b->leads);
 	map_release(&b->uses);
 }
@@ -336,6 +346,7 @@ static int update(struct overlay *o, struct net *n, struct net_balance *want, bo
 		nft_table_use(&n->nft, families[f].nft, BALANCE_TABLE);
 		nft_set_become(&n->nft, set_names[ADDRESSES], &has->addresses[f], true,
 		               &want->addresses[f]);
+		nft_set_become(&n->nft, set_names[HELD], &has->held[f], true, &want->held[f]);
 		any_gone |= leads_change(n, f, &has->leads, &want->leads, false);
 		leads_change(n, f, &want->leads, &has->leads, true);
 	}

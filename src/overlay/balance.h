@@ -19,6 +19,7 @@ struct balanced {
 	uint8_t family;
 	uint8_t proto; /* 0: the whole address; outside the subnet, only ping */
 	uint16_t port;
+	bool holds;    /* without targets, a new TCP connection to the address waits */
 	size_t copies; /* how many ports its service has */
 	struct balance_target *targets;
 	size_t n;

@@ -173,7 +173,7 @@ static int notice_write(void *ctx, struct str key, struct str val, struct err *e
 	now->nodes |= str_starts(key, STR("d/")) || str_starts(key, STR("D/"));
 	if (val.p && str_starts(key, STR("w/")) && str_cut(str_drop(key, 2), '/', &node, &container))
 		net_hurry_node(now->r, node, now->index);
-	if (val.p && str_starts(key, STR(KEY_TASK_DRAINING "/")))
+	if (val.p && (str_starts(key, STR(KEY_TASK_DRAINING "/")) || str_starts(key, STR(KEY_TASK_SURVEYED "/"))))
 		net_hurry_node(now->r, STR(""), now->index);
 	return 0;
 }

@@ -28,8 +28,10 @@ static int64_t port_patience_ns(const struct plan *p)
 
 static bool is_ready(struct plan *p, struct task *t)
 {
-	if (t->health != HEALTH_UNCHECKED)
+	if (t->health != HEALTH_UNCHECKED && !compose_ignores_check(p))
 		return t->health == HEALTH_GOOD;
+	if (compose_awaits_ports(p, t))
+		return false;
 	if (!t->probed || t->listens)
 		return true;
 	return !p->any_listens && has_come(p, t->started.ns + port_patience_ns(p));
@@ -49,7 +51,7 @@ static void times_clamp(const struct plan *p, struct task *t)
 static void observe(struct plan *p, struct task *t)
 {
 	times_clamp(p, t);
-	if (is_wanted(t) && t->health == HEALTH_BAD && !t->paused)
+	if (is_wanted(t) && t->health == HEALTH_BAD && !t->paused && !compose_spares(p, t))
 		condemn(p, t, STR("unhealthy container"));
 	if (is_wanted(t) && t->state == TASK_STARTING && is_ready(p, t)) {
 		t->state = TASK_RUNNING;
@@ -57,9 +59,17 @@ static void observe(struct plan *p, struct task *t)
 	}
 	t->serving = is_wanted(t) && t->state == TASK_RUNNING && !t->paused && !is_job(p) &&
 	             !is_lost(p, t->node) && !t->draining.ns;
+	compose_observe(p, t);
 }
 
 /* --- one slot --- */
+
+/* Only a project's task stays although it crashes or is unhealthy. */
+static bool is_ailing(const struct task *t)
+{
+	return t->state < TASK_RUNNING &&
+	       (t->compose.crashes.count >= FAILING_ATTEMPTS || t->health == HEALTH_BAD);
+}
 
 /* `next` is to replace `old`. The first tasks of an update do so only once one has proved itself.
  */
@@ -72,8 +82,9 @@ static void hand_over(struct plan *p, struct task *next, struct task *old)
 	    (same && next->state == TASK_PENDING && !is_misplaced(p, old) &&
 	     (!next->spreads || next->refusals)))
 		dismiss(p, next, GOAL_SHUTDOWN);
-	else if (next->state == TASK_PENDING ? next->fits
-	                                     : (next->serving && !on_trial) || is_job(p))
+	else if (next->state == TASK_PENDING
+	                 ? next->fits
+	                 : (next->serving && !on_trial) || is_job(p) || is_ailing(old))
 		dismiss(p, old, GOAL_SHUTDOWN);
 }
 
@@ -185,7 +196,7 @@ static void restart(struct plan *p, struct slot *slot)
 	int64_t attempts = recent ? last->attempt : 0;
 	struct task *t;
 
-	if (how->condition == RESTART_NONE || !has_failed(p, last) ||
+	if (how->condition == RESTART_NONE || !has_failed(p, last) || last->compose.final ||
 	    (how->condition == RESTART_ON_FAILURE && last->state == TASK_COMPLETE) ||
 	    (how->max_attempts && attempts >= how->max_attempts && !orphaned))
 		return;
@@ -228,6 +239,8 @@ static bool is_changing(struct plan *p, const struct slot *slot)
 
 	if (!t || is_lost(p, slot->node) || (t->attempt && !wanted(slot, 1)))
 		return false;
+	if (is_ailing(t) && !is_of_update(p, t) && !wanted(slot, 1))
+		return false;
 	if (t->state == TASK_PENDING && t->refusals && !t->fits)
 		return is_of_update(p, t) && wanted(slot, 1);
 	if (wanted(slot, 1) || live_count(slot) > 1 ||
@@ -239,7 +252,7 @@ static bool is_changing(struct plan *p, const struct slot *slot)
 
 static bool replace(struct plan *p, struct slot *slot)
 {
-	const struct task *t = wanted(slot, 0), *last = slot->count ? slot->tasks[0] : NULL;
+	struct task *t = wanted(slot, 0), *last = slot->count ? slot->tasks[0] : NULL;
 	bool again;
 
 	if (!t || !is_live(t) || wanted(slot, 1) || live_count(slot) > 1 || is_lost(p, t->node) ||
@@ -250,6 +263,8 @@ static bool replace(struct plan *p, struct slot *slot)
 	if (again &&
 	    !has_come(p, last->changed.ns + MAX(p->s->spec.restart.delay_ns, NS_PER_SECOND)))
 		return false;
+	if (compose_awaits_survey(p, t))
+		return true;
 	slot_add(p, slot, is_paused(p) ? t->template : p->s->spec.template)->attempt =
 		again ? last->attempt + 1 : 0;
 	return true;
@@ -306,6 +321,8 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	for (size_t i = 0; i < r->tasks.n; i++) {
 		p.any_listens |= r->tasks.v[i].serving && r->tasks.v[i].listens;
 		p.any_has_listened |= r->tasks.v[i].listens;
+		p.any_has_passed |=
+			r->tasks.v[i].compose.passed || r->tasks.v[i].health == HEALTH_GOOD;
 	}
 	for (size_t i = 0; i < r->tasks.n; i++)
 		observe(&p, &r->tasks.v[i]);
@@ -314,6 +331,7 @@ void rollout_plan(struct arena *a, struct rollout *r)
 		update_judge(&p, &r->tasks.v[i]);
 	if (p.s->version !=
 	    version) { /* rolled back: the caller has judged the nodes by another spec */
+		compose_lead(&p);
 		r->due_ns = r->now_ns;
 		return;
 	}
@@ -330,6 +348,7 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	replacements_begin(&p);
 	update_finish(&p);
 	run_time_out(&p);
+	compose_lead(&p);
 	for (size_t i = 0; i < p.slot_count; i++)
 		slot_steps(&p, &p.slots[i]);
 	if (is_job(&p) && !p.s->removed)

@@ -33,9 +33,10 @@ struct rollout_node {
 enum step_kind {
 	STEP_LAUNCH, /* create its container, and start it unless it is a reservation */
 	STEP_STOP,
-	STEP_RETIRE, /* its container gives back its room */
-	STEP_REMOVE, /* its container, by force; asked for until that is gone */
-	STEP_DROP,   /* its record */
+	STEP_RESTART, /* its container */
+	STEP_RETIRE,  /* its container gives back its room */
+	STEP_REMOVE,  /* its container, by force; asked for until that is gone */
+	STEP_DROP,    /* its record */
 };
 
 struct rollout_step {
@@ -64,6 +65,7 @@ struct rollout {
 
 	struct rollout_step *steps;
 	size_t step_count;
+	bool holds;     /* new connections to the service's address are to wait */
 	int64_t due_ns; /* when to plan again if nothing changes; 0: never */
 };
 

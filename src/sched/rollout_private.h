@@ -4,6 +4,7 @@
  *     rollout_slots.c    the tasks by slot
  *     rollout_update.c   an update as a whole: it begins, fails or is finished
  *     rollout_dormant.c  the slots of a service that sleeps, or of a job between its runs
+ *     compose.c          where the services of a project differ
  *     rollout_steps.c    what the caller has to do about each task */
 #ifndef SCHED_ROLLOUT_PRIVATE_H
 #define SCHED_ROLLOUT_PRIVATE_H
@@ -28,7 +29,7 @@ struct plan {
 	int64_t now;
 	struct slot *slots;
 	size_t slot_count, needed_count;
-	bool any_listens, any_has_listened;
+	bool any_listens, any_has_listened, any_has_passed;
 };
 
 static inline int node_order(const void *x, const void *y)
@@ -189,6 +190,18 @@ struct str slot_next_template(const struct plan *p, const struct slot *slot);
 void slot_rest(struct plan *p, struct slot *slot);
 /* Adds a reservation if the slot has no dormant task, or one that has to be replaced. */
 void slot_reserve(struct plan *p, struct slot *slot);
+
+/* --- compose.c; for any other service these do nothing, or return false --- */
+
+void compose_observe(struct plan *p, struct task *t);
+bool compose_ignores_check(const struct plan *p);
+bool compose_spares(const struct plan *p, const struct task *unhealthy);
+bool compose_restarts_unhealthy(const struct plan *p, const struct task *t);
+bool compose_awaits_ports(struct plan *p, const struct task *t);
+/* Asks for the ports of a task that is to be replaced. Returns whether the answer is still due. */
+bool compose_awaits_survey(struct plan *p, struct task *old);
+void compose_inherit(const struct plan *p, const struct slot *slot, struct task *next);
+void compose_lead(struct plan *p); /* last: it sets `holds`, and each task's `reachable` */
 
 /* --- rollout_steps.c --- */
 

@@ -98,6 +98,7 @@ struct task *slot_add(struct plan *p, struct slot *slot, struct str template)
 		.created = { p->now },
 		.changed = { p->now },
 	};
+	compose_inherit(p, slot, t);
 	memmove(slot->tasks + 1, slot->tasks, slot->count++ * sizeof(struct task *));
 	slot->tasks[0] = t;
 	return t;

@@ -17,7 +17,8 @@ static void step_launch(struct plan *p, const struct slot *slot, const struct ta
 	struct task *dormant = slot_dormant(slot);
 	size_t others = live_count(slot);
 	/* A task that is still falling asleep must be done with the volumes that it hands on. */
-	bool overlaps = policy(p)->start_first && !is_job(p) && !t->fits && !dormant;
+	bool overlaps =
+		policy(p)->start_first && !is_job(p) && !t->fits && !dormant && !t->compose.alone;
 	bool may_start = !others || (others == 1 && overlaps) || t->reservation;
 	struct rollout_step *launch;
 
@@ -88,5 +89,7 @@ void slot_steps(struct plan *p, const struct slot *slot)
 			step(p, STEP_DROP, t);
 		else if (t->goal != GOAL_RUN)
 			step_stop(p, t);
+		else if (compose_restarts_unhealthy(p, t))
+			step(p, STEP_RESTART, t);
 	}
 }

@@ -15,7 +15,8 @@ static int refuse(const struct service *s, struct str project, struct err *e)
 			STR_ARG(s->spec.name));
 	return err_set(e, EBUSY,
 	               "`triton deploy` already runs this as service %.*s, and a second copy would "
-	               "share its data; use `triton deploy`, or first run `docker stack rm %.*s`",
+	               "share its data; use `triton deploy` or `docker compose run --no-deps`, or "
+	               "first run `docker stack rm %.*s`",
 	               STR_ARG(s->spec.name), STR_ARG(project));
 }
 

@@ -4,7 +4,10 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
+#include "sched/compose.h"
 #include "sched/job_run.h"
+
+#include <sys/param.h>
 
 /* A task that fails later than this after it was ready is not taken for part of a crash loop. */
 #define SHORT_LIFE_NS NS_PER_MINUTE
@@ -13,7 +16,7 @@
 struct survey {
 	struct service_counts counts;
 	struct str obstacle, failure; /* of a task that waits; of the newest that has failed */
-	bool moving, crashing;
+	bool moving, crashing, stopping;
 };
 
 /* The task of a global service stays with a lost node that has its volume. It gets the new version
@@ -66,13 +69,31 @@ static bool is_proven(const struct service *s, const struct tasks *all, const st
 {
 	int64_t beyond_ns = agreed_now_ns() - task->ready.ns - s->spec.update.monitor_ns, life_ns;
 
-	if (!task->serving || task->state != TASK_RUNNING || task->health == HEALTH_BAD ||
-	    beyond_ns < 0)
+	if (!task->serving || task->state != TASK_RUNNING ||
+	    (task->health == HEALTH_BAD && !s->spec.compose) || beyond_ns < 0)
 		return false;
-	if (task->attempt < 2 || beyond_ns >= SHORT_LIFE_NS)
+	if (task->attempt + task->compose.crashes.count < 2 || beyond_ns >= SHORT_LIFE_NS)
 		return true;
-	life_ns = predecessor_life_ns(all, task);
+	life_ns = task->compose.crashes.count ? task->compose.crashes.ran_ms * NS_PER_MS
+	                                      : predecessor_life_ns(all, task);
 	return life_ns > SHORT_LIFE_NS || beyond_ns >= life_ns;
+}
+
+/* One grace period is for its requests, and one for its process. */
+static bool is_stopping(const struct service *s, const struct task *task)
+{
+	return task->goal != GOAL_RUN && !task_has_ended(task) &&
+	       agreed_now_ns() - task->draining.ns <
+	               2 * MAX(s->spec.grace_ns, s->previous.grace_ns);
+}
+
+/* A project's task stays when it crashes or is unhealthy. */
+static bool is_failing_in_place(const struct service *s, const struct task *task)
+{
+	if (!s->spec.compose || task->serving || !str_eq(task->template, s->spec.template))
+		return false;
+	return task->health == HEALTH_BAD ||
+	       (task->state == TASK_PREPARING && compose_is_in_crash_loop(task, agreed_now_ns()));
 }
 
 static int survey(struct view_txn *t, struct arena *a, const struct service *s, struct survey *out,
@@ -95,13 +116,18 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 			failed = task->serial;
 			failure = task->error;
 		}
+		out->stopping |= is_stopping(s, task);
 		if (task_has_ended(task) || task->goal != GOAL_RUN)
 			continue;
 		out->moving |= !is_proven(s, &all, task);
 		out->crashing |= task->state == TASK_PENDING && task->attempt >= FAILING_ATTEMPTS &&
 		                 !s->spec.restart.max_attempts;
+		out->crashing |= is_failing_in_place(s, task);
 		if (task_diagnose(t, &scratch, task, e))
 			return -1;
+		if (!task->error.n && task->compose.crashes.count && !is_proven(s, &all, task))
+			task->error = arena_printf(&scratch, "it has exited with status %lld",
+			                           (long long)task->compose.crashes.exit_code);
 		obstacle = obstacle.n ? obstacle : task->error;
 	}
 	out->failure = arena_str(a, failure);
@@ -152,7 +178,7 @@ static void describe_service(struct arena *a, const struct service *s, const str
 	                               : "starting");
 	if (p->settled && s->spec.scale.max && !s->spec.replicas)
 		p->state = STR("sleeping");
-	if (p->failed)
+	if (p->failed && !(s->spec.compose && cause.n))
 		cause = seen->failure;
 	p->message =
 		arena_printf(a, "%lld of %lld tasks run%s%.*s", (long long)seen->counts.running,
@@ -171,6 +197,8 @@ int service_progress_read(struct view_txn *t, struct arena *a, const struct serv
 		                          .zone = s->spec.zone };
 	if (survey(t, a, s, &seen, e))
 		return -1;
+	out->compose = s->spec.compose;
+	out->stopping = seen.stopping;
 	if (mode_is_job(s->spec.mode))
 		describe_job(s, &seen, out);
 	else

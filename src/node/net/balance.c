@@ -177,7 +177,7 @@ static void balanced_add(struct planning *p, struct str network, struct balanced
 
 static void plan_address(struct planning *p, struct str network, struct str address)
 {
-	struct balanced b = { 0 };
+	struct balanced b = { .holds = p->s->holds };
 
 	if (!ip_parse(address, &b.ip))
 		return;

@@ -61,26 +61,63 @@ static void socket_seen(void *ctx, struct nlmsghdr *h)
 	s->found = s->match(s->ctx, &c);
 }
 
-int tcp_inbound_any(int netns, tcp_inbound_fn *match, void *ctx, struct err *e)
+static bool is_loopback(const struct inet_diag_msg *m)
+{
+	struct in6_addr ip;
+
+	memcpy(&ip, m->id.idiag_src, sizeof ip);
+	if (m->idiag_family == AF_INET)
+		return ip.s6_addr[0] == IN_LOOPBACKNET;
+	return IN6_IS_ADDR_LOOPBACK(&ip) ||
+	       (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
+}
+
+static void listener_seen(void *ctx, struct nlmsghdr *h)
+{
+	if (nlmsg_valid_hdr(h, sizeof(struct inet_diag_msg)) && !is_loopback(nlmsg_data(h)))
+		socket_seen(ctx, h);
+}
+
+static int sockets_list(int netns, uint32_t states, void (*seen)(void *, struct nlmsghdr *),
+                        struct search *s, struct err *e)
 {
 	static const uint8_t families[] = { AF_INET, AF_INET6 };
-	struct search s = { .match = match, .ctx = ctx };
 	auto_netlink nl = NETLINK_INIT;
 
 	if (netlink_open_protocol(&nl, netns, NETLINK_SOCK_DIAG, e))
 		return -1;
-	for (size_t i = 0; i < sizeof families && !s.found; i++) {
+	for (size_t i = 0; i < sizeof families && !s->found; i++) {
 		struct inet_diag_req_v2 q = {
 			.sdiag_family = families[i],
 			.sdiag_protocol = IPPROTO_TCP,
 			.idiag_ext = 1 << (INET_DIAG_INFO - 1),
-			.idiag_states = 1 << TCP_LISTEN | STATES_OPEN,
+			.idiag_states = states,
 		};
 
 		netlink_request(&nl, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &q, sizeof q,
 		                "list TCP connections");
-		if (netlink_ask(&nl, socket_seen, &s, e))
+		if (netlink_ask(&nl, seen, s, e))
 			return -1;
 	}
-	return s.found;
+	return 0;
+}
+
+int tcp_inbound_any(int netns, tcp_inbound_fn *match, void *ctx, struct err *e)
+{
+	struct search s = { .match = match, .ctx = ctx };
+
+	return sockets_list(netns, 1 << TCP_LISTEN | STATES_OPEN, socket_seen, &s, e) ?: s.found;
+}
+
+int tcp_listening_ports(int netns, uint16_t *ports, size_t max, struct err *e)
+{
+	struct search s = { 0 };
+	size_t n = 0;
+
+	if (sockets_list(netns, 1 << TCP_LISTEN, listener_seen, &s, e))
+		return -1;
+	for (unsigned port = 1; port <= UINT16_MAX && n < max; port++)
+		if (s.listening[port / 8] & 1 << port % 8)
+			ports[n++] = (uint16_t)port;
+	return (int)n;
 }

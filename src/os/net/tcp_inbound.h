@@ -6,6 +6,7 @@
 #include "base/err.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct tcp_inbound {
@@ -19,5 +20,9 @@ typedef bool tcp_inbound_fn(void *ctx, const struct tcp_inbound *c);
 /* 1 if `match` picks a connection that this side has not closed, 0 if none, or -1. It takes time
  * with the number of the namespace's connections, and a fraction of a millisecond without any. */
 int tcp_inbound_any(int netns, tcp_inbound_fn *match, void *ctx, struct err *e);
+
+/* Finds the lowest `max` ports that take connections from outside, in order. Returns how many, or
+ * -1. */
+int tcp_listening_ports(int netns, uint16_t *ports, size_t max, struct err *e);
 
 #endif

@@ -171,7 +171,7 @@ COMMAND(cmd_container_restart)
 
 	(void)result;
 	if (container_load(c, q->id, &ct, e) || not_removed(&ct, e) || place_reachable(c, &ct, e) || stop_parameters(&ct, q, &signal, e) ||
-	    task_refuse(&ct, "restarted", e) || begin_start(c, &ct, e))
+	    task_restart_admit(c, &ct, e) || begin_start(c, &ct, e))
 		return -1;
 	ct.restart_gen = ct.start_gen;
 	if (container_is_running(&ct) && kill_event(c, &ct, signal, e))

@@ -182,6 +182,7 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 {
 	struct container before = *ct;
 	int64_t ran_ms;
+	int again;
 
 	if (!container_is_running(ct) || r->gen != ct->gen)
 		return 0;
@@ -202,6 +203,8 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 		ct->status = STATUS_RESTARTING;
 		return task_probe_again(c, ct, e);
 	}
+	if (!r->halted && (again = task_process_ended(c, ct, e)))
+		return again < 0 ? -1 : 0;
 	if (r->unseen)                                /* no failure of its own: it has all its tries again, as with Docker */
 		before.restart_count = ct->restart_count = 0;
 	if (!r->halted && container_restarts(&before, r->exit_code)) {

@@ -108,7 +108,7 @@ static int classify_tasks(struct task_scan *scan)
 		} else if (t.goal == GOAL_RUN && t.state == TASK_PENDING && t.refusals && !t.fits) {
 			map_put(&scan->refused, slot_name(&all.scratch, &t), scan);
 		} else if (t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt &&
-		           !place_lost(c, t.node)) {
+		           !t.compose.crashes.count && !place_lost(c, t.node)) {
 			map_put(&scan->starting, slot_name(&all.scratch, &t), scan);
 		}
 	return all.rc;

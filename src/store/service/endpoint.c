@@ -2,6 +2,7 @@
 #include "store/service/endpoint.h"
 
 #include "base/version.h"
+#include "model/compose_rules.h"
 #include "store/pool.h"
 
 #include <errno.h>
@@ -46,19 +47,41 @@ static const struct endpoint_settings *on_network(struct endpoints_settings all,
 
 /* --- addresses in its networks --- */
 
-static int vip_claim(struct command_env *c, const struct network *net, struct strs aliases,
-                     struct service_endpoint *now, struct err *e)
+/* The address that a Compose file has given the service in this network, or nothing. */
+static struct str fixed_address(struct arena *a, const struct service *s, const char *label,
+                                const struct network *net)
+{
+	struct str key = arena_printf(a, "%s%.*s", label, STR_ARG(net->name));
+
+	return s->spec.compose ? pairs_value(&s->spec.labels, key.p) : STR_NONE;
+}
+
+static int vip_claim(struct command_env *c, const struct service *s, const struct network *net,
+                     struct strs aliases, struct service_endpoint *now, struct err *e)
 {
 	struct endpoint_settings *had = (void *)on_network(now->vips, net->id);
-	struct endpoint_settings vip = { .network_id = net->id, .aliases = aliases };
+	struct endpoint_settings vip = { .network_id = net->id,
+		                         .aliases = aliases,
+		                         .want_ip = fixed_address(c->a, s, LABEL_DEPLOY_IPV4, net),
+		                         .want_ip6 =
+		                                 fixed_address(c->a, s, LABEL_DEPLOY_IPV6, net) };
+	struct str holder = service_holder(c->a, now);
 
-	if (had) {
+	if (had && str_eq(had->want_ip, vip.want_ip) && str_eq(had->want_ip6, vip.want_ip6)) {
 		had->aliases = aliases;
 		return 0;
 	}
-	if (alloc_address(c, net, service_holder(c->a, now), &vip, e))
+	if (had && free_address(c, had, holder, e))
 		return -1;
-	ARENA_APPEND(c->a, &now->vips, vip);
+	if (alloc_address(c, net, holder, &vip, e))
+		return vip.want_ip.n
+		               ? err_wrap(e, "ipv4_address %.*s in network %.*s",
+		                          STR_ARG(str_head(vip.want_ip, 64)), STR_ARG(net->name))
+		               : -1;
+	if (had)
+		*had = vip;
+	else
+		ARENA_APPEND(c->a, &now->vips, vip);
 	return 0;
 }
 
@@ -71,7 +94,7 @@ static int vips_claim(struct command_env *c, const struct service *s, struct con
 		struct network net = { 0 };
 
 		if (network_find(c, s->account, ep->network, &net, e) ||
-		    (!s->spec.dnsrr && vip_claim(c, &net, ep->aliases, now, e)))
+		    (!s->spec.dnsrr && vip_claim(c, s, &net, ep->aliases, now, e)))
 			return -1;
 		ep->network = net.name;
 		ep->network_id = net.id;
@@ -150,7 +173,7 @@ int service_backend_save(struct command_env *c, const struct task *t, struct err
 	struct str key = key_make(c->a, KEY_TASK_SERVING, t->account, t->service, t->id);
 	struct backend b;
 
-	if (!t->serving || !records_known(c, RECORDS_SERVING))
+	if (!(t->serving || t->compose.reachable) || !records_known(c, RECORDS_SERVING))
 		return publish(c, key, backend_fields, NULL, e);
 	b = backend_of(c->a, t);
 	return publish(c, key, backend_fields, &b, e);
@@ -293,6 +316,7 @@ int service_endpoint_follow(struct command_env *c, const struct rollout *r, stru
 	if (now.ports.n && !any_enters_by(&r->tasks, now.entry.network_id) &&
 	    any_enters_by(&r->tasks, was.entry.network_id))
 		now.entry = was.entry;
+	now.holds = r->holds;
 	if (backends_follow(c, r, &now, e) || vips_release(c, wanted, &r->tasks, &now, e) ||
 	    announcer_choose(c, r, &now, e))
 		return -1;

@@ -36,6 +36,15 @@ static int ended_save(struct command_env *c, const struct task *t, struct err *e
 	return txn_del(c->t, key, e);
 }
 
+static int survey_save(struct command_env *c, const struct task *t, struct err *e)
+{
+	struct str key = key_make(c->a, KEY_TASK_SURVEYED, t->account, t->service, t->id);
+
+	if (t->compose.asked.ns && t->goal == GOAL_RUN && !task_has_ended(t))
+		return txn_put_raw(c->t, key, t->container, e);
+	return txn_del(c->t, key, e);
+}
+
 int task_save(struct command_env *c, const struct task *t, struct err *e)
 {
 	struct str draining = key_make(c->a, KEY_TASK_DRAINING, t->account, t->service, t->id);
@@ -43,7 +52,7 @@ int task_save(struct command_env *c, const struct task *t, struct err *e)
 		t->draining.ns && t->ready.ns && !t->serving && !t->signalled && !task_has_ended(t);
 
 	if (txn_put(c->t, task_key(c->a, t->account, t->service, t->id), task_fields, t, e) ||
-	    service_backend_save(c, t, e) || ended_save(c, t, e))
+	    service_backend_save(c, t, e) || ended_save(c, t, e) || survey_save(c, t, e))
 		return -1;
 	if (!drains)
 		return txn_del(c->t, draining, e);
@@ -66,7 +75,7 @@ static int save_news(struct command_env *c, const struct task *t, struct err *e)
 	                                  : service_due(c, t->account, t->service, c->now_ns, e);
 }
 
-static int task_of(struct command_env *c, const struct container *ct, struct task *t, struct err *e)
+int task_of(struct command_env *c, const struct container *ct, struct task *t, struct err *e)
 {
 	if (!ct->task.id.n)
 		return 0;
@@ -104,6 +113,8 @@ static void follow_run(struct command_env *c, struct task *t, const struct conta
 	if (t->state < TASK_STARTING) {
 		set_state(c, t, TASK_STARTING);
 		t->started.ns = c->now_ns;
+		t->compose.passed_this_run = false;
+		t->compose.answered.ns = 0;
 	}
 	t->paused = ct->status == STATUS_PAUSED;
 	t->listens = t->probed && !ct->task.probe_port;
@@ -133,10 +144,10 @@ static void follow_addresses(struct command_env *c, struct task *t, const struct
 	}
 }
 
-/* A move or a restore has told this run to stop, and starts another. */
+/* A move, a restore or a restart has told this run to stop, and starts another. */
 static bool is_restarting(const struct container *ct)
 {
-	return ct->want == WANT_RUNNING && ct->gen < ct->held_gen;
+	return ct->want == WANT_RUNNING && (ct->gen < ct->held_gen || ct->gen < ct->restart_gen);
 }
 
 int task_container_changed(struct command_env *c, const struct container *ct, struct err *e)
@@ -182,7 +193,7 @@ int task_container_removed(struct command_env *c, const struct container *ct, st
 		t.error = lost ? STR("its node is lost") : STR("its container was removed");
 	}
 	t.container = STR_NONE;
-	t.serving = t.dormant = false;
+	t.serving = t.compose.reachable = t.dormant = false;
 	t.endpoints.n = 0;
 	return save_news(c, &t, e);
 }
@@ -269,14 +280,34 @@ COMMAND(cmd_task_log_error)
 	return task_save(c, &t, e);
 }
 
+static int ports_note(struct command_env *c, const struct container *ct, struct strs ports,
+                      struct err *e)
+{
+	struct task t = { 0 };
+
+	for (size_t i = 0; i < ports.n; i++)
+		if (i == TASK_PORTS_MAX || ports.v[i].n >= sizeof "65535")
+			return err_set(e, EINVAL, "not a list of up to %d ports", TASK_PORTS_MAX);
+	if (task_of(c, ct, &t, e) < 0)
+		return -1;
+	if (!t.compose.asked.ns || t.goal != GOAL_RUN)
+		return 0;
+	t.compose.ports = ports;
+	t.compose.answered.ns = c->now_ns;
+	return task_save_and_wake(c, &t, e);
+}
+
 COMMAND(cmd_task_listens)
 {
+	const struct task_listens *q = in;
 	struct container ct = { 0 };
 
-	if (container_load(c, ((struct by_id *)in)->id, &ct, e))
+	if (container_load(c, q->id, &ct, e))
 		return -1;
 	if (!str_eq(ct.node, c->node) || is_restarting(&ct))
 		return 0;
+	if (q->surveyed)
+		return ports_note(c, &ct, q->ports, e);
 	ct.task.probe_port = 0;
 	return container_save(c, &ct, e);
 }

@@ -47,6 +47,8 @@ int services_check_network(struct command_env *c, const struct network *n, struc
 /* EBUSY while the account has a service. */
 int services_forget_account(struct command_env *c, struct str login, struct err *e);
 
+/* Returns 1 if the container is a task, 0 or -1. */
+int task_of(struct command_env *c, const struct container *ct, struct task *t, struct err *e);
 int task_save(struct command_env *c, const struct task *t, struct err *e);
 /* The same, and its service is due at once. */
 int task_save_and_wake(struct command_env *c, const struct task *t, struct err *e);
@@ -88,6 +90,13 @@ int command_nest(struct command_env *c, int cmd, const struct field *f, const vo
  * overridden when the slot followed its volume (task_pin.c). */
 int task_pins_lift(struct command_env *c, const struct rollout *r, const struct task *t,
                    struct container *ct, struct err *e);
+
+/* --- task_restart.c; the caller saves the container, which need not be a task --- */
+
+/* Returns 1 if the container is to start again, 0 or -1. */
+int task_process_ended(struct command_env *c, struct container *ct, struct err *e);
+/* EBUSY for a task that cannot be restarted by a command. */
+int task_restart_admit(struct command_env *c, struct container *ct, struct err *e);
 
 /* --- task_dormant.c --- */
 

@@ -257,6 +257,18 @@ static int stop(struct command_env *c, struct task *t, struct err *e)
 	return err_set(e, why.code, "%s", why.msg);
 }
 
+/* After a refusal, as for a volume whose home is down, it runs on as it is. */
+static int restart(struct command_env *c, const struct task *t, struct err *e)
+{
+	const struct container_stop restart = { .id = t->container };
+	struct err why;
+
+	if (command_nest(c, CMD_CONTAINER_RESTART, container_stop_fields, &restart, NULL, &why) &&
+	    (why.code == EINPROGRESS || c->t->broken))
+		return err_set(e, why.code, "%s", why.msg);
+	return 0;
+}
+
 int task_retire(struct command_env *c, struct task *t, struct container *ct, struct err *e)
 {
 	t->retired = true;
@@ -303,6 +315,8 @@ static int step_take(struct command_env *c, const struct rollout *r,
 		return task_launch(c, r, step, e);
 	if (step->kind == STEP_STOP)
 		return stop(c, t, e);
+	if (step->kind == STEP_RESTART)
+		return restart(c, t, e);
 	if (step->kind == STEP_DROP)
 		return txn_del(c->t, task_key(c->a, t->account, t->service, t->id), e);
 	if (container_load(c, t->container, &ct, e))
