@@ -29,3 +29,154 @@ test_the_plan_says_that_a_port_is_open_on_both_families() {
 	has "$out" "port 18090 is open on both IPv4 and IPv6"
 	has_not "$out" "18091 is open"
 }
+
+serves() { [ "$(in_service "$1" "wget -qO- $2")" = "$3" ]; } # SERVICE URL TEXT
+healthy() { [ "$(docker inspect -f '{{.State.Health.Status}} {{.RestartCount}}' "$1")" = "healthy $2" ]; }
+
+# limit test_a_container_outlasts_a_crash_and_a_long_recovery 120
+test_a_container_outlasts_a_crash_and_a_long_recovery() {
+	local id
+	folder_begin crash
+	compose_file <<-'END'
+		services:
+		  db:
+		    <<: *idle
+		    init: true
+		    restart: always
+		    command: sh -c 'echo >>/starts; [ ! -e /index.html ] || sleep 3; hostname >/index.html; httpd -f -h /'
+		    healthcheck: {test: "wget -qO- db", interval: 300ms, retries: 2}
+	END
+	deploy
+	id=$(docker ps -qf name=crash_db)
+	docker exec -d "$id" sh -c 'kill -9 $(pidof httpd)'
+	wait_for 30 healthy "$id" 1
+	is "$(docker exec "$id" sh -c 'wc -l </starts; cat /index.html' | xargs)" "2 $id"
+
+	"$TRITON" service wait crash
+	docker exec "$id" rm /index.html # a check that it has passed now fails
+	wait_for 30 serves db db "$id"
+	is "$(docker ps -aqf name=crash_db) $(docker exec "$id" sh -c 'wc -l </starts')" "$id 3"
+}
+
+# limit test_a_first_deploy_starts_what_compose_starts 120
+test_a_first_deploy_starts_what_compose_starts() {
+	local long=consumer-of-the-subscriptions-for-all-the-generic-counters-too
+	folder_begin first
+	compose_file <<-END
+		services:
+		  db:
+		    <<: *idle
+		    command: sh -c 'nc -l -p 7000 -e true; echo ready >/index.html; exec httpd -f -h /'
+		    healthcheck: {test: "wget -qO- 127.0.0.1", interval: 300ms, retries: 1}
+		    networks: {default: {ipv4_address: 172.29.71.2}}
+		  setup: {<<: *idle, command: "sh -c 'until nc db 7000; do sleep 0.2; done'", depends_on: [db]}
+		  helper: {image: busybox, command: "sh -c 'echo it exists; exit 1'"}
+		  extra: {<<: *idle, healthcheck: {test: "false", interval: 200ms, retries: 1}}
+		  $long:
+		    <<: *idle
+		    command: sh -c 'httpd -f -h /data -p \$\$(ping -c1 -W1 $long | grep -om1 "172[.0-9]*"):80'
+		    platform: linux/s390x
+		    environment: {A: a}
+		    volumes: [data:/data]
+		    networks: {default: {ipv4_address: 172.29.71.3}}
+		    depends_on: {extra: {condition: service_healthy, required: false}}
+		    deploy: {restart_policy: {condition: unless-stopped}, update_config: {monitor: 200ms}}
+		    pre_start:
+		      - {command: "sh -c 'echo -n \$\$A\$\$B >/data/index.html'", environment: {B: b}}
+		      - {command: "sh -c 'echo c >>/data/index.html'", image: busybox}
+		networks: {default: {ipam: {config: [{subnet: 172.29.71.0/24}]}}}
+		volumes: {data: }
+	END
+	exits 0 deploy --timeout 40s
+	has "$out" "no node runs the platform linux/s390x"
+	has "$out" "helper: warning: *non-zero exit (1)*helper | it exists"
+	has "$out" "extra: warning: *its health check fails"
+	wait_for 10 serves extra 172.29.71.3 abc
+	is "$(in_service extra "wget -qO- 172.29.71.2 $long" | xargs)" "ready abc"
+	is "$(docker service logs --raw first_helper)" "it exists"
+	has_not "$("$TRITON" status --as me 2>&1 || true)" first_helper
+}
+
+test_a_first_deploy_that_keeps_crashing_fails_at_the_time_limit() {
+	folder_begin loop
+	compose_file <<<'services: {app: {image: busybox, restart: always, command: "sh -c \"echo no key; exit 3\""}}'
+	exits 1 deploy --timeout 5s
+	has "$out" "app | no key"
+	has "$out" "app has failed: *status 3"
+	is "$(docker ps -aqf name=loop_app | wc -l)" 1
+}
+
+# limit test_an_update_fails_no_connection_and_leaves_time_to_stop 150
+test_an_update_fails_no_connection_and_leaves_time_to_stop() {
+	folder_begin next
+	compose_file <<-'END'
+		services:
+		  slow: &slow {<<: *idle, command: "sh -c 'sleep 2; echo $V >/index.html; exec httpd -f -p 5000 -h /'"}
+		  writer: {<<: *slow, volumes: [data:/data]}
+		  proxy: *idle
+		  worker:
+		    <<: *idle
+		    command: sh -c 'trap "sleep $$((24 - $V * 12)); exit" TERM; sleep 900 & wait'
+		    stop_signal: SIGTERM
+		    stop_grace_period: 1m
+		volumes: {data: }
+	END
+	V=1 deploy
+	wait_for 20 serves proxy "slow:5000 writer:5000" $'1\n1'
+	docker exec -d next-proxy-1 sh -c 'for name in slow writer; do
+		while sleep 0.1; do wget -qO- $name:5000; done >/$name 2>&1 & done; wait'
+	wait_for 10 in_service proxy 'test -s /slow -a -s /writer'
+	V=2 deploy --timeout 10s
+	wait_for 20 in_service proxy 'grep -x 2 /slow && grep -x 2 /writer'
+	is "$(in_service proxy 'sort -u /slow /writer' | xargs)" "1 2"
+	is "$(docker ps -aqf name=next_worker | xargs docker inspect | jq '.[0].State.StartedAt > .[1].State.FinishedAt')" true
+}
+
+# limit test_the_commands_of_compose_work_or_say_what_to_type 150
+test_the_commands_of_compose_work_or_say_what_to_type() {
+	local id compose
+	folder_begin tools
+	compose_file <<-'END'
+		services:
+		  web: {<<: *idle, command: "sh -c 'echo hello; echo >>/starts; sleep 900'", container_name: front}
+		  once: {image: busybox, command: echo prepared}
+		  worker: {<<: *idle, depends_on: [web]}
+	END
+	deploy
+	id=$(docker ps -qf name=tools_web)
+	for compose in "$ROOT"/build/cache/{clients,compose2}/bin/docker-compose; do
+		is "$($compose ps -a --format '{{.Name}} {{.State}}' | xargs)" "front running tools-once-1 exited tools-worker-1 running"
+		has "$($compose logs web)" "front*hello"
+		$compose cp compose.yaml web:/copied
+		$compose exec -T web rm /copied
+		is "$($compose run --rm -T web echo alone)" alone
+		is "$($compose run --rm -T --no-deps worker echo alone)" alone
+		refused "docker compose run --no-deps" "$compose" run --rm -T worker true
+		$compose restart
+		refused "docker service scale tools_web=0" "$compose" stop web
+		refused "docker stack rm tools" "$compose" down
+		refused "triton deploy" "$compose" up -d
+		refused "docker service update --force tools_once" "$compose" start once
+	done
+	refused "docker service scale tools_web=0" docker stop front
+	is "$(docker exec front sh -c 'hostname; wc -l </starts' | xargs)" "$id 3"
+	is "$(planned)" "once unchanged, web unchanged, worker unchanged"
+}
+
+test_the_table_of_keys_has_all_of_composes_schema() {
+	folder_begin schema
+	python3 - "$DOCKER_CONFIG/cli-plugins/docker-compose" "$ROOT/docs/compose-keys.md" <<-'END'
+		import json, sys
+		program = open(sys.argv[1], "rb").read()
+		begin = program.rindex(b"{", 0, program.index(b'"$id": "compose_spec.json"'))
+		schema = json.JSONDecoder().raw_decode(program[begin : begin + 500000].decode("latin-1"))[0]
+		rows = [line.split("|") for line in open(sys.argv[2]) if line.startswith("|")]
+		parts = {"services.*": "service", "services.*.pre_start": "pre_start_hook", "services.*.deploy": "deployment"}
+		for section, part in parts.items():
+		    listed = "".join(row[2] for row in rows if row[1].strip(" `") == section)
+		    lacking = [key for key in schema["$defs"][part]["properties"] if f"`{key}`" not in listed]
+		    assert not lacking, (section, lacking)
+	END
+	compose_file <<<'services: {app: {build: {context: ., ssh: [id=/key]}}}'
+	refused "load the key with ssh-add" deploy
+}

@@ -231,7 +231,7 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	docker compose exec -T app sh -c 'echo kept | tee /named/f /anonymous/f /bound/f /settings.json'
 	before=$(docker compose exec -T app sh -c "$look")
 
-	echo 'services: {check: {image: busybox, command: "false", restart: "no", depends_on: [app]}}' >"$TMP/check.yaml"
+	echo 'services: {check: {image: busybox, command: "false", restart: "no", expose: [80], depends_on: [app]}}' >"$TMP/check.yaml"
 	refused "taken is back at the version before" deploy --no-snapshot -f compose.yaml -f "$TMP/check.yaml"
 	is "$(docker compose ps -q | wc -l) $(docker service ls -q)" "2 "
 
@@ -239,11 +239,11 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	has "$out" "takes over from*Open to the world: port 18080/tcp (app:80)?Note*triton forward taken_app:81"
 	has "$out" "Snapshots first: *(app:/anonymous)"
 	is "$(in_service app "$look")" "$before"
-	is "$(docker compose ps -aq)" ""
+	is "$(docker ps -aqf label=com.docker.compose.project=taken)" ""
 	is "$(planned)" "db unchanged, app unchanged"
 
 	refused "already runs this as service taken_*docker stack rm taken" docker compose up -d
-	is "$(docker compose ps -aq)" ""
+	is "$(docker ps -aqf label=com.docker.compose.project=taken)" ""
 	docker stack rm taken
 	wait_for 30 docker compose up -d
 	is "$(docker compose exec -T app cat /named/f)" kept
@@ -356,7 +356,8 @@ test_an_update_names_what_it_costs_and_waits_for_dependencies() {
 	has_not "$out" Note:
 
 	V=2 exits 0 deploy
-	has "$out" "Note: app: connections fail*502*order: start-first"
+	has "$out" "app *pauses, since it writes to /data"
+	has_not "$out" "connections fail"
 	has "$out" "Note: proxy: the firewall will not guard its new tasks"
 	has "$(grep -Em1 '^(app: (up;|ready)|proxy: updating)' <<<"$out")" app:
 	wait_for 10 in_service proxy 'test -s /seen'

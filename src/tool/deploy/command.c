@@ -3,6 +3,8 @@
 
 #include "base/clock.h"
 #include "tool/deploy/deploy.h"
+#include "tool/deploy/model.h"
+#include "tool/deploy/sites.h"
 #include "tool/docker_context.h"
 #include "tool/profile.h"
 #include "tool/sync.h"
@@ -85,7 +87,7 @@ static struct json *release_of_folder(struct deploy *d, struct err *e)
 {
 	struct json *release;
 
-	if (files_survey(d, e) || images_look(d, e))
+	if (model_fit(d, e) || files_survey(d, e) || images_look(d, e))
 		return NULL;
 	release = release_make(&d->project, &d->stack, &d->findings);
 	if (release_check(d, release, e))
@@ -306,6 +308,10 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 	if (r->plan.changes && apply(d, release, r, e))
 		return -1;
 	r->outcome = r->plan.changes ? "deployed" : "unchanged";
+	if (sites_verify(d, &r->plan, e)) {
+		r->outcome = "failed";
+		return -1;
+	}
 	r->addresses = show_addresses(d);
 	return 0;
 }

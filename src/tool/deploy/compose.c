@@ -2,6 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "os/path.h"
+#include "tool/deploy/model.h"
 #include "tool/docker_command.h"
 #include "tool/sync.h"
 
@@ -53,7 +54,7 @@ static struct json *config(struct deploy *d, struct strs flags, const char *opti
 {
 	auto_fd errors = unnamed_file(STR(""), e);
 	struct strs argv = { 0 };
-	struct str output = STR(""), said;
+	struct str output = STR(""), said = STR("");
 	int status;
 
 	if (errors < 0)
@@ -78,10 +79,8 @@ static struct json *config(struct deploy *d, struct strs flags, const char *opti
 	    read_to_end(d->a, errors, 1 << 20, &said, e) == 0)
 		fputs(said.p, stderr);
 	if (status)
-		return err_set_null(e, EINVAL,
-		                    "Compose cannot read the project; nothing has changed");
-	return json_parse(d->a, dollars_halve(d->a, output), e)
-	               ?: err_wrap_null(e, "the output of Compose");
+		return model_failure(said, e);
+	return model_parse(dollars_halve(d->a, output), &d->findings, e);
 }
 
 static struct json *project_config(struct deploy *d, const char *option, struct err *e)

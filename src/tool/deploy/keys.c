@@ -20,7 +20,8 @@ const struct compose_keys compose_keys[] = {
 	  "depends_on deploy dns dns_opt dns_search entrypoint env_file environment expose extends "
 	  "extra_hosts group_add healthcheck hostname image init isolation label_file labels links "
 	  "logging mem_limit mem_reservation network_mode networks oom_score_adj pids_limit "
-	  "platform ports profiles pull_policy read_only restart scale secrets security_opt "
+	  "platform ports pre_start profiles pull_policy read_only restart scale secrets "
+	  "security_opt "
 	  "shm_size stdin_open stop_grace_period stop_signal sysctls tmpfs tty ulimits user "
 	  "volumes working_dir",
 	  NULL },
@@ -78,13 +79,15 @@ const struct compose_keys compose_keys[] = {
 	{ SERVICE ".healthcheck", KEY_HONOURED,
 	  "disable interval retries start_interval start_period test timeout", NULL },
 	{ SERVICE ".logging", KEY_HONOURED, "driver options", NULL },
-	{ SERVICE ".networks.*", KEY_HONOURED, "aliases driver_opts", NULL },
+	{ SERVICE ".networks.*", KEY_HONOURED, "aliases driver_opts ipv4_address ipv6_address",
+	  NULL },
 	{ SERVICE ".networks.*", KEY_NOTED, "gw_priority interface_name priority",
 	  "a task joins its networks in the order of their names" },
-	{ SERVICE ".networks.*", KEY_REFUSED,
-	  "ipv4_address ipv6_address link_local_ips mac_address", OWN_ADDRESS },
+	{ SERVICE ".networks.*", KEY_REFUSED, "link_local_ips mac_address", OWN_ADDRESS },
 	{ SERVICE ".ports", KEY_HONOURED, "host_ip mode name protocol published target", NULL },
 	{ SERVICE ".ports", KEY_NOTED, "app_protocol", "the door reads `triton.http.protocol`" },
+	{ SERVICE ".pre_start", KEY_HONOURED, "command environment image user working_dir", NULL },
+	{ SERVICE ".pre_start", KEY_REFUSED, "per_replica privileged", COMPOSE_UP },
 	{ SERVICE ".volumes", KEY_HONOURED, "bind image read_only source target tmpfs type volume",
 	  NULL },
 	{ SERVICE ".volumes", KEY_NOTED, "consistency", "it is only for Docker Desktop" },

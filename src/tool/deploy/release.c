@@ -3,6 +3,7 @@
 
 #include "base/find.h"
 #include "codec/crypto/sha256.h"
+#include "model/service.h"
 
 static void finding_add(struct arena *a, struct strs *list, struct str text)
 {
@@ -67,7 +68,8 @@ struct strs spec_hosts(struct arena *a, const struct json *spec)
 		for (const char *at = label->text; *(at += strspn(at, ", \r\n"));) {
 			size_t n = strcspn(at, ", \r\n");
 
-			strs_add(a, &hosts, arena_str(a, str_make(at, n)));
+			if (!strs_has(&hosts, str_make(at, n)))
+				strs_add(a, &hosts, arena_str(a, str_make(at, n)));
 			at += n;
 		}
 	}
@@ -110,6 +112,10 @@ static const char *service_name(struct arena *a, const struct project *p, const 
 
 	for (char *dot = name; (dot = strchr(dot, '.'));)
 		*dot = '-';
+	if (strlen(name) > SERVICE_NAME_MAX)
+		return arena_printf(a, "%.*s-%.8s", SERVICE_NAME_MAX - 9, name,
+		                    short_hash(a, str_of(name)))
+		        .p;
 	return name;
 }
 
@@ -131,6 +137,7 @@ static void translate(struct translation *t)
 	translate_networks(t);
 	translate_ports(t);
 	translate_policies(t);
+	translate_rules(t);
 	/* As the docker command sends it back: the order of labels and options counts as a change.
 	 */
 	json_sort(t->spec);

@@ -5,14 +5,17 @@
  *     from           to        when
  *     WAITING        BEGUN     those that it depends on are far enough, and its spec is sent
  *     WAITING        DONE      likewise, but there is nothing to watch
- *     BEGUN          READY     all its new tasks are ready, so the monitor period runs
- *     BEGUN, READY   DONE      the data center calls it settled, or it has ended with 0
+ *     BEGUN          STARTED   a new task has started, which is enough for `service_started`
+ *     BEGUN..STARTED READY     all its new tasks are ready, so the monitor period runs
+ *     BEGUN..READY   DONE      it has settled, has ended with 0, or has failed but is dispensable
  *     any but DONE   FAILED    a request fails, the data center gives it up, or its time is over
  *
  * After a failure no step begins and only jobs are awaited, unless the rollout is an undo. */
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
+#include "tool/deploy/rules.h"
+#include "tool/deploy/sites.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -22,15 +25,17 @@
 #define LOG_MS      1000
 #define QUIET_MS    10000 /* then it says what a step is waiting for */
 #define PORT_MS     30000 /* that dependents wait for a port which may never open */
+#define REPEATS     3
 #define LAST_LINES  "20"
 
-enum phase { WAITING, BEGUN, READY, DONE, FAILED };
+enum phase { WAITING, BEGUN, STARTED, READY, DONE, FAILED };
 
 struct run {
 	const struct step *step;
 	const char *key;
 	enum phase phase;
-	bool sent;
+	bool sent, has_exited;
+	bool explained; /* its log has been shown, while it may yet recover */
 	int64_t began_ms, moved_ms, said_ms;
 	int64_t running;    /* the most tasks of the new spec so far */
 	const char *logged; /* the job's task whose output is being shown */
@@ -47,7 +52,7 @@ struct rollout {
 
 static bool is_active(const struct run *run)
 {
-	return run->phase == BEGUN || run->phase == READY;
+	return run->phase > WAITING && run->phase < DONE;
 }
 
 static void fail(struct rollout *r, struct run *run, const char *why)
@@ -56,6 +61,27 @@ static void fail(struct rollout *r, struct run *run, const char *why)
 	deploy_say(r->d, "%s: failed: %s", run->key, why);
 	if (!r->failure.code)
 		err_set(&r->failure, EIO, "%s has failed: %.300s", run->key, why);
+}
+
+/* As in Compose, a helper that ends with an error fails nothing else, and neither does a service
+ * that is not required. But a service that ran until now is no helper. */
+static bool is_dispensable(const struct run *run)
+{
+	return spec_has_rule(run->step->spec, RULE_OPTIONAL) ||
+	       (spec_has_rule(run->step->spec, RULE_HELPER) && run->has_exited &&
+	        !json_has(run->step->present, "ServiceStatus/RunningTasks"));
+}
+
+static void give_up(struct rollout *r, struct run *run, const char *why)
+{
+	if (!is_dispensable(run)) {
+		fail(r, run, why);
+		return;
+	}
+	run->phase = DONE;
+	deploy_say(r->d, "%s: warning: %s; nothing requires it, so the deploy goes on", run->key,
+	           why);
+	note(&r->d->findings, "%s has failed, but nothing requires it: %s", run->key, why);
 }
 
 /* --- changing a service --- */
@@ -193,7 +219,9 @@ static bool may_begin(const struct rollout *r, const struct run *run)
 			continue;
 		if (other->phase == WAITING && frees_port_for(other->step, run->step))
 			return false;
-		if (other->phase < READY && r->kind != ROLLOUT_UNDO &&
+		if (other->phase <
+		            (spec_awaits_health(run->step->spec, other->key) ? READY : STARTED) &&
+		    r->kind != ROLLOUT_UNDO &&
 		    spec_depends_on(run->step->spec, other->step->name.p))
 			return false;
 	}
@@ -265,10 +293,10 @@ static void time_check(struct rollout *r, struct run *run, const struct json *se
 	if (now_ms - run->moved_ms >
 	    r->d->timeout_ms + json_int(service, "Spec/UpdateConfig/Monitor") / NS_PER_MS +
 	            json_int(service, "Spec/UpdateConfig/Delay") / NS_PER_MS) {
-		fail(r, run,
-		     arena_printf(r->d->a, "%s, after %s (--timeout waits longer)", state,
-		                  r->d->timeout)
-		             .p);
+		give_up(r, run,
+		        arena_printf(r->d->a, "%s, after %s (--timeout waits longer)", state,
+		                     r->d->timeout)
+		                .p);
 		failure_show(r->d, run, service);
 	} else if (now_ms - run->said_ms > QUIET_MS) {
 		run->said_ms = now_ms;
@@ -293,7 +321,7 @@ static void job_watch(struct rollout *r, struct run *run, const struct json *ser
 		run->moved_ms = run->said_ms = clock_mono_ms();
 	}
 	if (json_has(service, "Progress/failed")) {
-		fail(r, run, message);
+		give_up(r, run, message);
 		if (!run->lines)
 			failure_show(r->d, run, service);
 	} else if (settled) {
@@ -306,8 +334,10 @@ static void job_watch(struct rollout *r, struct run *run, const struct json *ser
 /* What the tasks of the new spec show. */
 struct census {
 	int64_t running;
-	bool closed;   /* a task counts as ready, although its port has not opened */
-	bool checking; /* a health check or a probe has yet to give its verdict */
+	bool alive;              /* a task has been started, and has not ended for good */
+	bool restarted, repeats; /* in the same container; again and again after the status 0 */
+	bool closed;             /* a task's port has not opened */
+	bool checking;           /* a health check or a probe has yet to give its verdict */
 };
 
 static struct census census_take(const struct json *service)
@@ -319,8 +349,12 @@ static struct census census_take(const struct json *service)
 			continue;
 		c.running += json_is(task, "Status/State", "running");
 		c.closed |= json_has(task, "Status/PortClosed");
-		c.checking |=
-			json_is(task, "Status/State", "starting") && !json_has(task, "Status/Err");
+		c.checking |= json_is(task, "Status/State", "starting") &&
+		              !json_has(task, "Status/Err") && !json_has(task, "Status/PortClosed");
+		c.restarted |= json_has(task, "Status/Restarts");
+		c.repeats |= json_int(task, "Status/Restarts") >= REPEATS &&
+		             !json_has(task, "Status/ContainerStatus/ExitCode");
+		c.alive |= c.running || c.restarted || json_is(task, "Status/State", "starting");
 	}
 	return c;
 }
@@ -364,9 +398,41 @@ static bool may_yet_recover(const struct rollout *r, const struct run *run,
 	return false;
 }
 
+/* Under Compose's rules, a task that crashes or is unhealthy has until the time limit. */
+static bool may_recover_in_place(const struct rollout *r, const struct run *run,
+                                 const struct json *service)
+{
+	return json_has(service, "Progress/compose") &&
+	       json_is(service, "Progress/state", "failed") && !is_dispensable(run) &&
+	       (r->kind != ROLLOUT_UNDO || !census_take(service).restarted);
+}
+
+static void recovery_await(struct rollout *r, struct run *run, const struct json *service)
+{
+	if (!run->explained) {
+		deploy_say(r->d, "%s: does not work yet; it has %s to recover", run->key,
+		           r->d->timeout);
+		failure_show(r->d, run, service);
+	}
+	run->explained = true;
+	time_check(r, run, service, json_text(service, "Progress/message"));
+}
+
+/* That is enough for `service_started`, once the name leads to no old task. A port that the file
+ * states gets a while to open, which only spares the dependents a race. */
+static bool has_started(const struct rollout *r, const struct run *run, const struct json *service)
+{
+	struct census c = census_take(service);
+
+	return json_has(service, "Progress/compose") && c.alive &&
+	       json_int(service, "ServiceStatus/RunningTasks") <= c.running &&
+	       (!c.closed || c.restarted ||
+	        clock_mono_ms() - run->began_ms >= MIN(PORT_MS, r->d->timeout_ms / 2));
+}
+
 static void monitor_begin(struct rollout *r, struct run *run)
 {
-	if (run->phase == BEGUN && run->sent)
+	if (run->phase < READY && run->sent)
 		deploy_say(r->d, "%s: up; watching that it stays up", run->key);
 	run->phase = READY;
 }
@@ -378,16 +444,25 @@ static void service_watch(struct rollout *r, struct run *run, const struct json 
 	bool failed = json_has(service, "Progress/failed");
 	struct census c = census_take(service);
 
-	if (c.running > run->running || (c.checking && !failed))
+	if (c.running > run->running || (c.checking && !failed && !c.restarted) ||
+	    json_has(service, "Progress/stopping"))
 		run->moved_ms = clock_mono_ms();
 	run->running = MAX(run->running, c.running);
+	run->has_exited = json_is(task_newest(json_at(service, "Tasks")), "Status/State", "failed");
+	if (run->phase == BEGUN && has_started(r, run, service))
+		run->phase = STARTED;
 	if (service_has_finished(service)) {
 		finish(r, run, "has ended with status 0");
 	} else if (str_starts(str_of(json_text(service, "UpdateStatus/State")), STR("rollback"))) {
-		fail(r, run, json_text(service, "UpdateStatus/Message"));
+		give_up(r, run, json_text(service, "UpdateStatus/Message"));
 		failure_show(r->d, run, service);
-	} else if (failed && !may_yet_recover(r, run, services)) {
-		fail(r, run, message);
+	} else if (c.repeats && !c.closed && !json_has(service, "Spec/EndpointSpec/Ports") &&
+	           !spec_hosts(r->d->a, run->step->spec).n) {
+		finish(r, run, "ends with status 0, and is started again each time");
+	} else if (failed && c.alive && may_recover_in_place(r, run, service)) {
+		recovery_await(r, run, service);
+	} else if (failed && (is_dispensable(run) || !may_yet_recover(r, run, services))) {
+		give_up(r, run, message);
 		failure_show(r->d, run, service);
 	} else if (c.closed && port_is_awaited(r, run)) {
 		time_check(r, run, service, "nothing listens on its port");
@@ -452,6 +527,7 @@ int deploy_roll_out(struct deploy *d, const struct plan *plan, enum rollout_kind
 	struct rollout r = { .d = d,
 		             .kind = kind,
 		             .runs = arena_new_n(d->a, struct run, plan->steps.n) };
+	struct strs answered = { 0 };
 	int pause_ms = POLL_MIN_MS, watched;
 	struct err why;
 
@@ -459,6 +535,8 @@ int deploy_roll_out(struct deploy *d, const struct plan *plan, enum rollout_kind
 	for (size_t i = 0; i < plan->steps.n; i++)
 		r.runs[i] = (struct run){ .step = &plan->steps.v[i],
 			                  .key = spec_key(plan->steps.v[i].spec) };
+	if (kind != ROLLOUT_UNDO && !d->rollback)
+		answered = sites_answering(d, plan);
 	removals_do(&r, true);
 	do {
 		for (struct run *run; (run = next_to_begin(&r)); pause_ms = POLL_MIN_MS)
@@ -470,5 +548,6 @@ int deploy_roll_out(struct deploy *d, const struct plan *plan, enum rollout_kind
 	if (watched < 0)
 		return -1;
 	removals_do(&r, false);
-	return r.failure.code ? err_set(e, r.failure.code, "%s", r.failure.msg) : 0;
+	return r.failure.code ? err_set(e, r.failure.code, "%s", r.failure.msg)
+	                      : sites_compare(d, plan, answered, e);
 }

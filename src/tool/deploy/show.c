@@ -5,6 +5,7 @@
 #include "model/binds.h"
 #include "model/door.h"
 #include "model/firewall.h"
+#include "tool/deploy/rules.h"
 
 #include <arpa/inet.h>
 #include <sys/param.h>
@@ -69,7 +70,9 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 	if (step->in_the_way)
 		return "pauses, since it is created anew";
 	if (!stops_all_tasks_first(step))
-		return "no pause";
+		return step->replaces_tasks && spec_has_rule(spec, RULE_FREE_ORDER)
+		               ? "no pause if it listens on a port"
+		               : "no pause";
 	return spec_writes(spec)
 	               ? arena_printf(d->a, "pauses, since it writes to %s", spec_writes(spec)).p
 	               : "pauses, since it stops first";
@@ -109,7 +112,8 @@ static void pauses_note(struct deploy *d, const struct plan *plan)
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];
 
-		if (stops_all_tasks_first(step) && !spec_hosts(d->a, step->spec).n)
+		if (stops_all_tasks_first(step) && !spec_hosts(d->a, step->spec).n &&
+		    !json_has(step->present, "Progress/compose"))
 			strs_add(d->a, &keys, str_of(spec_key(step->spec)));
 	}
 	if (keys.n)

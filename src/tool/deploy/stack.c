@@ -2,6 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
+#include "tool/deploy/sites.h"
 
 #include <errno.h>
 
@@ -159,8 +160,8 @@ static void refusal_add(struct deploy *d, const char *key, const char *why)
 {
 	if (strstr(why, "the door has it"))
 		refuse(&d->findings,
-		       "%s: the door has the ports 80 and 443; serve the site with --host NAME=%s",
-		       key, key);
+		       "%s: the door has the ports 80 and 443; serve the site with %s", key,
+		       host_advice(d, key));
 	else if (strstr(why, "--network=host"))
 		refuse(&d->findings,
 		       "%s: network_mode host is only for an operator's account; use `ports` "

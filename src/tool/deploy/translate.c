@@ -62,6 +62,14 @@ static struct json *as_literal(struct arena *a, const struct json *value)
 	return json_string(a, arena_cstr(a, buf_as_str(&b)));
 }
 
+/* Compose also takes the words of `restart` here. */
+static struct json *as_condition(struct arena *a, const struct json *value)
+{
+	if (json_is(value, "", "always") || json_is(value, "", "unless-stopped"))
+		return json_string(a, "any");
+	return json_string(a, json_is(value, "", "no") ? "none" : value->text);
+}
+
 /* Of two rows with one target, the later wins. */
 struct mapping {
 	const char *from, *to;
@@ -113,7 +121,7 @@ static const struct mapping policy_mappings[] = {
 	{ "deploy/endpoint_mode", "EndpointSpec/Mode", json_copy },
 	{ "deploy/placement/constraints", PLACEMENT "Constraints", json_copy },
 	{ "deploy/placement/max_replicas_per_node", PLACEMENT "MaxReplicas", json_copy },
-	{ "deploy/restart_policy/condition", RESTART "Condition", json_copy },
+	{ "deploy/restart_policy/condition", RESTART "Condition", as_condition },
 	{ "deploy/restart_policy/delay", RESTART "Delay", as_span },
 	{ "deploy/restart_policy/max_attempts", RESTART "MaxAttempts", json_copy },
 	{ "deploy/restart_policy/window", RESTART "Window", as_span },

@@ -21,6 +21,9 @@ struct translation {
 #define SPEC_PUT(t, path, ...) json_put((t)->a, (t)->spec, path, json_make((t)->a, __VA_ARGS__))
 #define SPEC_ADD(t, path, ...) json_append((t)->a, (t)->spec, path, json_make((t)->a, __VA_ARGS__))
 
+/* Adds to a label that is a list with commas. */
+void list_extend(struct translation *t, const char *path, const char *item);
+
 /* Whether another service depends on this one; with `condition` NULL, in any way. */
 bool is_depended_on(const struct translation *t, const char *condition);
 
@@ -33,5 +36,6 @@ void translate_mounts(struct translation *t);
 void translate_networks(struct translation *t);
 void translate_ports(struct translation *t);
 void translate_policies(struct translation *t);
+void translate_rules(struct translation *t);
 
 #endif

@@ -2,7 +2,9 @@
 #include "tool/deploy/translate.h"
 
 #include "base/find.h"
+#include "model/compose_rules.h"
 #include "model/deploy.h"
+#include "model/door.h"
 
 #define NETWORKS "TaskTemplate/Networks"
 #define PORTS    "EndpointSpec/Ports"
@@ -35,6 +37,23 @@ static void aliases_add(struct translation *t, struct json *attachment, const st
 				alias_add(t, attachment, alias.p);
 }
 
+static void address_fix(struct translation *t, const char *label, const char *network,
+                        const struct json *address)
+{
+	if (!json_has(address, ""))
+		return;
+	json_set(t->a, json_at(t->spec, "Labels"), arena_printf(t->a, "%s%s", label, network).p,
+	         address);
+	if (json_is(t->from, "deploy/endpoint_mode", "dnsrr"))
+		refuse(t->findings,
+		       "%s: with endpoint_mode dnsrr a service has no address; remove that, or %s",
+		       t->key, address->name);
+	note(t->findings,
+	     "%s: %s leads to the service, but its container has another address, so it must "
+	     "listen on all",
+	     t->key, address->text);
+}
+
 void translate_networks(struct translation *t)
 {
 	const char *mode = json_text(t->from, "network_mode");
@@ -53,6 +72,8 @@ void translate_networks(struct translation *t)
 		struct json *attachment = SPEC_ADD(t, NETWORKS, "{'Target':'%s'}", name);
 
 		aliases_add(t, attachment, on);
+		address_fix(t, LABEL_DEPLOY_IPV4, name, json_at(on, "ipv4_address"));
+		address_fix(t, LABEL_DEPLOY_IPV6, name, json_at(on, "ipv6_address"));
 		json_set(t->a, attachment, "DriverOpts", json_at(on, "driver_opts"));
 		if (json_find(t->stack->networks, "Name", name))
 			continue;
@@ -170,12 +191,35 @@ static const char *http_port(struct translation *t, const struct json *host)
 	return ports->first->text;
 }
 
-static void list_extend(struct translation *t, const char *path, const char *item)
+void list_extend(struct translation *t, const char *path, const char *item)
 {
 	const char *list = json_text(t->spec, path);
 
 	if (!str_lists(str_of(list), ',', str_of(item)))
 		SPEC_PUT(t, path, "'%s%s%s'", list, *list ? "," : "", item);
+}
+
+/* The port of the container that the file publishes under this number, or "". */
+static const char *target_of(const struct translation *t, const char *published)
+{
+	return json_text(json_find(json_at(t->from, "ports"), "published", published), "target");
+}
+
+/* Whether the service has the ports of a web server of its own, and this is the one for HTTPS. */
+static bool is_own_https(const struct translation *t, const char *port)
+{
+	return *target_of(t, "80") && strcmp(port, target_of(t, "443")) == 0 &&
+	       strcmp(port, target_of(t, "80")) != 0;
+}
+
+/* Caddy accepts no connection until it has a certificate of its own, so the CA must reach it. */
+static void challenges_route(struct translation *t, const char *name)
+{
+	list_extend(t, ROUTE "acme.host", name);
+	SPEC_PUT(t, ROUTE "acme.path", "'" ACME_CHALLENGE_PATH "'");
+	SPEC_PUT(t, ROUTE "acme.port", "'%s'", target_of(t, "80"));
+	json_put(t->a, t->spec, ROUTE "acme.certificate", json_at(t->spec, ROUTE "certificate"));
+	json_put(t->a, t->spec, ROUTE "acme.http2", json_at(t->spec, ROUTE "http2"));
 }
 
 /* The first port gets the route without a name, and with it the file's options for that. */
@@ -189,8 +233,10 @@ static void route_add(struct translation *t, const char *name, const char *port)
 	list_extend(t, arena_printf(t->a, "%shost", route).p, name);
 	SPEC_PUT(t, arena_printf(t->a, "%sport", route).p, "'%s'", port);
 	protocol = arena_printf(t->a, "%sprotocol", route).p;
-	if (strcmp(port, "443") == 0 && !json_has(t->spec, protocol))
+	if ((strcmp(port, "443") == 0 || is_own_https(t, port)) && !json_has(t->spec, protocol))
 		SPEC_PUT(t, protocol, "'https'");
+	if (is_own_https(t, port))
+		challenges_route(t, name);
 }
 
 static bool has_gateway(const struct translation *t)
@@ -271,6 +317,17 @@ static void ready_port_choose(struct translation *t)
 		SPEC_PUT(t, "Labels/" LABEL_READY_PORT, "'%s'", port->text);
 }
 
+/* The nodes have port 8443 for CloudAPI, unless the service already publishes it. */
+static bool yields_to_routes(const struct translation *t, const struct json *port,
+                             const struct json *routes)
+{
+	if (json_is(port, "published", "8443"))
+		return json_find(routes, "", json_text(port, "target")) &&
+		       !json_find(json_at(t->present, PORTS), "PublishedPort", "8443");
+	return routes->first &&
+	       (json_is(port, "published", "80") || json_is(port, "published", "443"));
+}
+
 void translate_ports(struct translation *t)
 {
 	struct json *routes = json_make(t->a, "{}");
@@ -285,8 +342,7 @@ void translate_ports(struct translation *t)
 	JSON_EACH (route, routes)
 		route_add(t, route->name, route->text);
 	JSON_EACH (port, json_at(t->from, "ports"))
-		if (!routes->first ||
-		    (!json_is(port, "published", "80") && !json_is(port, "published", "443")))
+		if (!yields_to_routes(t, port, routes))
 			port_translate(t, port);
 	ready_port_choose(t);
 }

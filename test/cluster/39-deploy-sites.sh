@@ -1,0 +1,132 @@
+# shellcheck shell=bash
+# nodes 1
+# A deploy succeeds when its site answers, also behind a proxy of the project's own.
+# shellcheck disable=SC1091,SC2016,SC2154
+. test/cluster/lib/door.sh
+. test/cluster/lib/project.sh
+
+site_begin() { # PROJECT
+	door_prepare
+	trap 'as ann stack rm "${FOLDER##*/}"; laptop_jobs_end; operator door disable >/dev/null' EXIT
+	touch "$C/laptop.pids"
+	project_begin "$1"
+	programs_tar | as ann import - box
+	cat >"$FOLDER/compose.yaml" <<-'END'
+		x-quick: &quick {stop_signal: SIGKILL, deploy: {update_config: {monitor: 300ms}}}
+		services:
+		  app:
+		    <<: *quick
+		    image: box
+		    environment:
+		      PAGE: |
+		        #!/bin/sh
+		        echo it says ${STATUS:-200} >&2
+		        printf 'Status: ${STATUS:-200} So\r\nLocation: /\r\nContent-Length: 3\r\nConnection: close\r\n\r\napp'
+		    labels: {triton.ready.path: "${ASK:-/}"}
+		    working_dir: /tmp
+		    command: sh -c 'mkdir cgi-bin; echo "$$PAGE" | tee well >cgi-bin/index.cgi; chmod +x cgi-bin/*; sleep ${DELAY:-0}; httpd -f'
+	END
+}
+
+acme_begin() {
+	pebble_start 10.77.0.1
+	operator door enable --acme "$ACME" --acme-ca "$C/pebble.crt"
+}
+
+test_a_site_that_answers_5xx_is_no_success_even_without_a_certificate() {
+	site_begin errors
+	operator door enable --acme none
+	STATUS=500 refused "errors stays as it is now" project_deploy --host errors.example.test=app
+	has "$out" "app | it says 500" "https://errors.example.test/ fails: it answers with status 500"
+	project_deploy
+	STATUS=500 refused "errors is back at the version before" project_deploy
+	has "$out" "app | it says 500"
+	is "$(project_deploy --json | jq -r .outcome)" unchanged
+	STATUS=308 refused "redirects to itself" project_deploy
+	STATUS=500 ASK=/well project_deploy
+	STATUS=500 ASK=none project_deploy
+	ASK=well refused "takes a path such as /health" project_deploy
+}
+
+site_problems() { get 1 alert.example.test >/dev/null && sleep 1 && { at_home "$TRITON" status || :; } | grep -c 5xx; }
+
+test_a_site_with_mostly_5xx_for_a_minute_is_a_problem() {
+	site_begin alert
+	acme_begin
+	STATUS=500 ASK=none project_deploy --host alert.example.test=app
+	until_is 120 1 site_problems
+	project_deploy
+	until_is 60 0 site_problems
+}
+
+test_behind_its_own_nginx_a_pause_fails_no_request() {
+	local load
+	site_begin own
+	acme_begin
+	nginx_tar >/dev/null
+	sed -i 's|server {.*|server { listen 80; location / { proxy_pass http://app; } }|' "$C/nginx/nginx.conf"
+	tar -C "$C/nginx" -c . | as ann import - nginx
+	cat >>"$FOLDER/compose.yaml" <<-END
+		    volumes: [data:/data]
+		  proxy: {<<: *quick, image: nginx, command: ${NGINX[*]}, ports: ["80:80"], depends_on: [app]}
+		volumes: {data: }
+	END
+	project_deploy --host own.example.test=proxy
+	until_is 20 app get 1 own.example.test
+	resolving own.example.test 10.77.0.1 wrk -t1 -c2 -d100 --timeout 60 https://own.example.test/well >"$C/wrk" &
+	load=$!
+	has "$(DELAY=2 project_deploy --no-snapshot)" "pauses, since it writes to /data"
+	load_end $load
+}
+
+# The proxy's configuration is on the standard input, and becomes /config.yaml.
+own_proxy() { # PROGRAM ARGUMENTS
+	local name=${1##*/}
+	[ -x "$1" ] || skip "no $name (packaging/deps test needs micromamba)"
+	cat >"$C/config"
+	site_begin "$name"
+	acme_begin
+	install -D "$C/config" "$C/image/config.yaml" && cp "$C/pebble.crt" "$C/image"
+	programs_tar "$1" | as ann import - "$name"
+	cat >>"$FOLDER/compose.yaml" <<-END
+		  proxy:
+		    stop_signal: SIGKILL
+		    image: $name
+		    command: $name $2
+		    environment: {HOME: /data, SSL_CERT_FILE: /pebble.crt}
+		    ports: ["80:80", "443:443"]
+		    volumes: [data:/data]
+		volumes: {data: }
+	END
+	refused "--host NAME=proxy:443" project_deploy
+	project_deploy --host "$name.example.test=proxy:443"
+	until_is 20 app get 1 "$name.example.test"
+	refused "redirects to itself; use --host $name.example.test=proxy:443" project_deploy --host "$name.example.test=proxy"
+	until_is 20 app get 1 "$name.example.test"
+}
+
+test_a_project_with_caddy_goes_live() {
+	own_proxy "$ROOT/build/cache/caddy/bin/caddy" "run --adapter caddyfile --config /config.yaml" <<-END
+		{
+		  acme_ca $ACME
+		}
+		caddy.example.test {
+		  reverse_proxy app:80
+		}
+	END
+}
+
+test_a_project_with_traefik_goes_live() {
+	own_proxy "$ROOT/build/cache/swarm-clients/bin/traefik" "--configFile=/config.yaml" <<-END
+		global: {checkNewVersion: false, sendAnonymousUsage: false}
+		entryPoints:
+		  web: {address: ":80", http: {redirections: {entryPoint: {to: secure}}}}
+		  secure: {address: ":443"}
+		certificatesResolvers:
+		  ca: {acme: {caServer: "$ACME", storage: /data/acme.json, httpChallenge: {entryPoint: web}}}
+		providers: {file: {filename: /config.yaml}}
+		http:
+		  routers: {app: {rule: 'Host("traefik.example.test")', service: app, tls: {certResolver: ca}}}
+		  services: {app: {loadBalancer: {servers: [{url: "http://app"}]}}}
+	END
+}
