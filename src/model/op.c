@@ -22,6 +22,7 @@ const struct field revision_fields[] = {
 	FIELD(2, revision, alone,   "alone",   0),
 	FIELD(3, revision, current, "current", 0),
 	FIELD(4, revision, booted_ns, "booted_ns", 0),
+	FIELD(5, revision, sole_voter, "sole_voter", 0),
 	FIELD_END
 };
 

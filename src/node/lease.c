@@ -23,7 +23,7 @@ static int64_t opened_ms;
 
 bool lease_over(const struct node_role *n)
 {
-	return !n->alone && clock_boot_ms() >= n->lease.until_ms; /* alone: nobody could start anything elsewhere */
+	return !n->sole_voter && clock_boot_ms() >= n->lease.until_ms; /* without the only voter, nobody could start anything elsewhere */
 }
 
 /* A node role that has just started has had no chance to renew it, and a restart must stop nothing that the watchdog has let run. */

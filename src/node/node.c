@@ -95,6 +95,8 @@ static int on_revision(struct ipc_req *r, void *in, struct err *e)
 	(void)e;
 	agreed_time_set(((struct revision *)in)->booted_ns, ((struct revision *)in)->alone);
 	n->alone = ((struct revision *)in)->alone;
+	n->watchdog.dirty |= n->sole_voter != ((struct revision *)in)->sole_voter;
+	n->sole_voter = ((struct revision *)in)->sole_voter;
 	view_notify(n->view, ((struct revision *)in)->n);
 	scan_within(n, 0);
 	if (n->joined && !n->registered && !n->introduced_ms) /* once: the lease counts from when that was sent which is answered */

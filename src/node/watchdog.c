@@ -20,14 +20,15 @@ static struct watched watched_of(const struct local *l)
 {
 	struct str name = l->rec.config.stop_signal;
 	int stop_signal = name.n ? signal_parse(name, NULL) : SIGTERM;
-	bool fenced = container_is_fenced(&l->rec, &l->n->policy);
+	bool may_fail_over = !l->n->sole_voter;
+	bool fenced = may_fail_over && container_is_fenced(&l->rec, &l->n->policy);
 
 	return (struct watched){
 		.id = l->id,
 		.pid = l->phase == RUNNING && !l->unheard ? l->pid : 0,
 		.stop_signal = stop_signal > 0 ? stop_signal : SIGTERM,
 		.fenced = fenced,
-		.leased = !fenced && container_needs_lease(&l->rec, &l->n->policy),
+		.leased = may_fail_over && !fenced && container_needs_lease(&l->rec, &l->n->policy),
 		.ip = l->rec.own.ip,
 		.ip6 = l->rec.own.ip6,
 		/* The record of a stale instance has the epoch of its replacement. */

@@ -611,11 +611,12 @@ struct replica_status replica_status(struct replica *r)
 	auto_arena a = ARENA_INIT;
 	struct engine_member *m;
 	uint64_t *voters = NULL;
+	size_t votes = members_voters(r, &a, &voters);
 
 	return (struct replica_status){ .revision = (int64_t)r->db.applied, .term = (int64_t)engine_term(r->engine),
 		.last_index = (int64_t)engine_last(r->engine), .snapshot_index = (int64_t)r->snap_index,
 		.log_bytes = (int64_t)logfile_bytes(r->log), .server = logfile_server(r->log), .leader_server = engine_leader(r->engine),
-		.members = engine_members(r->engine, &a, &m), .voters = members_voters(r, &a, &voters),
+		.members = engine_members(r->engine, &a, &m), .voters = votes, .sole_voter = votes == 1 && voters[0] == logfile_server(r->log),
 		.leader = engine_is_leader(r->engine), .alone = members_alone(r),
 		.leading_ms = engine_is_leader(r->engine) ? mono_now(r) - r->office_ms : 0,
 		.booted_ns = r->time.booted, .outside = feed_outside(r), .current = engine_current(r->engine) };

@@ -49,7 +49,7 @@ struct state {
 	int64_t            revision;
 	int64_t            told_booted_ns;
 	bool               clock_is_wrong;
-	bool               told_alone, told_current;
+	bool               told_alone, told_sole_voter, told_current;
 	bool               removed;                   /* as managers have told the peer role */
 	int                status;                    /* exit status */
 };
@@ -84,12 +84,13 @@ static void broadcast(struct state *s)
 	agreed_time_set(r.booted_ns, r.alone);
 	clock_watch(s);
 	s->removed &= !r.current;
-	if (s->told == r.n && s->told_alone == r.alone && s->told_current == r.current && !time_moved)
+	if (s->told == r.n && s->told_alone == r.alone && s->told_sole_voter == r.sole_voter && s->told_current == r.current && !time_moved)
 		return;
 	if (time_moved)
 		s->told_booted_ns = r.booted_ns;
 	s->told = r.n;
 	s->told_alone = r.alone;
+	s->told_sole_voter = r.sole_voter;
 	s->told_current = r.current;
 	roles = replica_status(s->replica).leader || time_moved ? LISTENERS : LISTENERS & ~ROLE_SCHEDULER;
 	for (int i = 0; i < CHANNELS_MAX; i++)

@@ -27,11 +27,6 @@
 #define WATCHLIST_MAX (64 << 20)
 #define GRACE_MS      (LEASE_GRACE_S * INT64_C(1000))
 
-struct deadline {
-	int64_t ms;
-	int64_t signalled_ms; /* the one at which stop signals were last sent */
-};
-
 struct watchdog {
 	int run;
 	int sockets[2]; /* for heartbeats by IPv4 and IPv6; -1: closed */
@@ -39,9 +34,9 @@ struct watchdog {
 	struct address_watch addresses;
 	pid_t node_role;
 	char pid[16];
-	struct deadline fenced; /* the latest expiry of the node's lease */
-	struct deadline leased; /* the later of that and of `answers` */
-	struct heartbeat_lease answers;
+	int64_t lease_ms;  /* the latest expiry of the node's lease */
+	int64_t fenced_ms; /* when fence() last ran */
+	struct heartbeat_leases answers;
 };
 
 static bool is_running(struct watchdog *w, struct arena *a, const struct watched *c)
@@ -70,9 +65,10 @@ static void send_stop_signal(struct watchdog *w, struct arena *a, const struct w
 static void stop_if_overdue(struct watchdog *w, struct arena *a, const struct watched *c,
                             int64_t now_ms, bool orphaned)
 {
-	const struct deadline *d = c->fenced ? &w->fenced : &w->leased;
-	bool kills = now_ms >= d->ms + GRACE_MS;
-	bool signals = now_ms >= d->ms && orphaned && d->signalled_ms != d->ms;
+	int64_t answered_ms = c->fenced ? 0 : heartbeat_lease_until_ms(&w->answers, c->id);
+	int64_t deadline_ms = MAX(w->lease_ms, answered_ms);
+	bool kills = now_ms >= deadline_ms + GRACE_MS;
+	bool signals = orphaned && now_ms >= deadline_ms && w->fenced_ms < deadline_ms;
 	struct err ignored;
 
 	if (c->leased && (kills || signals) && is_running(w, a, c))
@@ -91,10 +87,7 @@ static void fence(struct watchdog *w, struct arena *a, const struct watchlist *l
 	for (size_t i = 0; i < list->containers.n; i++)
 		if (list->containers.v[i].fenced || list->containers.v[i].leased)
 			stop_if_overdue(w, a, &list->containers.v[i], now_ms, orphaned);
-	if (now_ms >= w->fenced.ms)
-		w->fenced.signalled_ms = w->fenced.ms;
-	if (now_ms >= w->leased.ms)
-		w->leased.signalled_ms = w->leased.ms;
+	w->fenced_ms = now_ms;
 }
 
 /* Kept, since each new source port takes a conntrack entry on both sides. Datagrams that wait for
@@ -106,6 +99,8 @@ static int heartbeat_socket(struct watchdog *w, int family)
 	if (*fd < 0) {
 		*fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 		setsockopt(*fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){ INT_MAX / 2 }, sizeof(int));
+		setsockopt(*fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ HEARTBEAT_BUFFER },
+		           sizeof(int));
 	}
 	return *fd;
 }
@@ -131,12 +126,18 @@ static void send_to(struct watchdog *w, struct arena *a, struct str address,
 
 /* To all nodes, since any of them may be the leader by now. */
 static void send_heartbeats(struct watchdog *w, struct arena *a, const struct watchlist *list,
-                            const struct strs *ids, int64_t nonce)
+                            const struct strs *ids, const struct strs *leased)
 {
 	struct strs datagrams = { 0 };
 
+	for (struct str *id = leased->v; id < leased->v + leased->n; id++) {
+		int64_t nonce = heartbeat_lease_nonce(&w->answers, *id, clock_boot_ms());
+		struct heartbeat beat = { list->node, { id, 1 }, nonce };
+
+		strs_add(a, &datagrams, rec_encode_arena(a, heartbeat_fields, &beat));
+	}
 	for (size_t at = 0; at < ids->n; at += HEARTBEAT_IDS) {
-		struct heartbeat beat = { list->node, { ids->v + at, ids->n - at }, nonce };
+		struct heartbeat beat = { list->node, { ids->v + at, ids->n - at }, 0 };
 
 		if (beat.ids.n > HEARTBEAT_IDS)
 			beat.ids.n = HEARTBEAT_IDS;
@@ -162,9 +163,8 @@ static void renew(struct watchdog *w)
 	int64_t lease_ms = lease_file_read(w->run, LEASE_FILE);
 
 	for (size_t i = 0; i < 2; i++)
-		heartbeat_lease_receive(&w->answers, w->sockets[i], w->run);
-	w->fenced.ms = MAX(w->fenced.ms, lease_ms);
-	w->leased.ms = MAX(w->fenced.ms, w->answers.until_ms);
+		heartbeat_leases_receive(&w->answers, w->sockets[i], w->run);
+	w->lease_ms = MAX(w->lease_ms, lease_ms);
 }
 
 /* Returns false when this process is no longer needed. */
@@ -172,19 +172,18 @@ static bool watch(struct watchdog *w)
 {
 	auto_arena a = ARENA_INIT;
 	bool orphaned = getppid() != w->node_role, any_running = false, late, *running;
-	bool any_leased = false;
-	int64_t nonce = 0;
 	struct watchlist list = { 0 };
-	struct strs kept = { 0 };
+	struct strs kept = { 0 }, leased = { 0 };
 	struct str bytes;
 	struct err e;
 
 	if (is_replaced(w, &a))
 		return false;
 	renew(w);
-	late = clock_boot_ms() >= w->fenced.ms - LEASE_MS + HEARTBEAT_AFTER_MS;
+	late = clock_boot_ms() >= w->lease_ms - LEASE_MS + HEARTBEAT_AFTER_MS;
 	if (!late && !orphaned) {
 		address_watch_stop(&w->addresses);
+		heartbeat_leases_release(&w->answers);
 		fd_close(&w->sockets[0]);
 		fd_close(&w->sockets[1]);
 		return true;
@@ -201,14 +200,11 @@ static bool watch(struct watchdog *w)
 		if (!running[i])
 			continue;
 		any_running = true;
-		any_leased |= c->leased;
 		if (!c->fenced && c->id.n)
-			strs_add(&a, &kept, c->id);
+			strs_add(&a, c->leased ? &leased : &kept, c->id);
 	}
-	if (late && any_leased)
-		nonce = heartbeat_lease_nonce(&w->answers, clock_boot_ms());
 	if (late)
-		send_heartbeats(w, &a, &list, &kept, nonce);
+		send_heartbeats(w, &a, &list, &kept, &leased);
 	address_watch_run(&w->addresses, &list, running);
 	return any_running || !orphaned;
 }
@@ -216,7 +212,7 @@ static bool watch(struct watchdog *w)
 /* Wakes at whole intervals from the lease's expiry, and so exactly at both deadlines. */
 static int sleep_ms(const struct watchdog *w)
 {
-	int rest = (int)((w->fenced.ms - clock_boot_ms()) % HEARTBEAT_MS);
+	int rest = (int)((w->lease_ms - clock_boot_ms()) % HEARTBEAT_MS);
 
 	_Static_assert(GRACE_MS % HEARTBEAT_MS == 0, "SIGKILL would come late");
 	return rest > 0 ? rest : rest + HEARTBEAT_MS;
@@ -235,7 +231,7 @@ static int start(struct watchdog *w, int argc, char **argv, struct err *e)
 		return err_sys(e, "open %s", argv[1]);
 	if (cgroups_open(&w->cgroups, argv[2], e))
 		return -1;
-	w->answers.until_ms = lease_file_read(w->run, HEARTBEAT_LEASE_FILE);
+	w->answers.inherited_ms = lease_file_read(w->run, HEARTBEAT_LEASE_FILE);
 	snprintf(w->pid, sizeof w->pid, "%d\n", (int)getpid());
 	return path_write(w->run, PID_FILE, str_of(w->pid), 0644, false, e);
 }

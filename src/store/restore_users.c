@@ -18,6 +18,8 @@
 #define NOTES_MAX     16
 #define LEASE_LEFT_NS ((WATCH_MOVE_MS - WATCH_LOST_MS) * INT64_C(1000000)) /* of a lost node */
 
+#define HEARTBEAT_LEASE_LEFT_NS (WATCH_MOVE_MS * INT64_C(1000000))
+
 struct user {
 	struct container ct;
 	bool lost, stays_behind;
@@ -406,21 +408,26 @@ static int take_empty_volumes(struct users *all, const struct container *ct, str
 	return 0;
 }
 
-static bool may_hold_lease(const struct users *all, const struct container *ct)
+/* For how long it may run on after the restore has begun. Until then, the leader has answered the
+ * heartbeats of one that is not fenced. */
+static int64_t lease_left_ns(const struct users *all, const struct container *ct)
 {
 	struct node n = { 0 };
 
+	if (container_is_fenced(ct, &all->dc))
+		return LEASE_LEFT_NS;
 	node_get(all->c, ct->node, &n, NULL);
-	return container_is_fenced(ct, &all->dc) ||
-	       (container_needs_lease(ct, &all->dc) && n.server && container_is_running(ct));
+	return container_needs_lease(ct, &all->dc) && n.server && container_is_running(ct)
+	               ? HEARTBEAT_LEASE_LEFT_NS
+	               : 0;
 }
 
 static int abandon(struct users *all, struct container *ct, struct err *e)
 {
 	struct command_env *c = all->c;
+	int64_t left_ns = all->r->failover ? 0 : lease_left_ns(all, ct);
 
-	if (!all->r->failover && may_hold_lease(all, ct) &&
-	    c->now_ns < all->r->created.ns + LEASE_LEFT_NS)
+	if (left_ns && c->now_ns < all->r->created.ns + left_ns)
 		return err_set(e, EINPROGRESS, "container %.*s may still run on its lost node",
 		               STR_ARG(ct->name));
 	if ((ct->want == WANT_RUNNING || container_is_running(ct)) &&

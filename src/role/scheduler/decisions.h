@@ -38,6 +38,10 @@ struct container_move move_command(const struct move *m);
 struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
                                             const struct liveness *liveness);
 
+/* Whether a restore replaces one of its volumes, or has done so since it started. The restore
+ * relies on the end of the container's lease, so that must not be renewed. */
+bool container_awaits_restore(struct view_txn *t, struct str account, struct str id);
+
 /* Those that may need another node. */
 struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a);
 

@@ -97,7 +97,7 @@ static int64_t heartbeat_take(struct scheduler *s, struct view_txn *t, struct st
 	auto_arena a = ARENA_INIT;
 	struct heartbeat beat = { 0 };
 	int64_t now = clock_mono_ms();
-	bool known = false;
+	bool granted = false;
 	struct err e;
 
 	if (rec_decode(&a, datagram, heartbeat_fields, &beat, &e) || beat.ids.n > HEARTBEAT_IDS)
@@ -109,10 +109,10 @@ static int64_t heartbeat_take(struct scheduler *s, struct view_txn *t, struct st
 		if (id.n == 64 && view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) == 1 &&
 		    view_get(t, &a, key_make(&a, "c", account, id, STR_NONE), container_place_fields, &c, &e) == 1 && str_eq(c.node, beat.node)) {
 			liveness_heard(&s->liveness, id, now);
-			known = true;
+			granted |= beat.nonce && !container_awaits_restore(t, account, id);
 		}
 	}
-	if (!known || !beat.nonce || now - s->led_ms > HEARTBEAT_STALE_MS)
+	if (!granted || now - s->led_ms > HEARTBEAT_STALE_MS)
 		return 0;
 	liveness_answered(&s->liveness, beat.node, now);
 	return beat.nonce;

@@ -171,3 +171,20 @@ struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a,
 			all.v[n++] = all.v[i];
 	return (struct drbd_volumes){ all.v, n };
 }
+
+bool container_awaits_restore(struct view_txn *t, struct str account, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	struct container c = { 0 };
+
+	view_get(t, &a, key_make(&a, KEY_CONTAINER, account, id), container_fields, &c, NULL);
+	for (const struct mount_point *m = c.mounts.v; m < c.mounts.v + c.mounts.n; m++) {
+		struct volume_restore r = { 0 };
+
+		view_get(t, &a, key_make(&a, KEY_RESTORE, account, m->name), volume_restore_fields,
+		         &r, NULL);
+		if (restore_is_running(&r) || (r.switched && r.created.ns > c.started.ns))
+			return true;
+	}
+	return false;
+}
