@@ -39,7 +39,8 @@ static const char *excuse(struct req *r, struct str id, const struct err *failur
 			continue;
 		if (!m->wanted)
 			return "no node has this build step";
-		if (failure->code == ENODATA && !may_be_on_a_node(&t, &r->arena, &census, m))
+		if ((failure->code == ENODATA || m->restored_on.n) &&
+		    !may_be_on_a_node(&t, &r->arena, &census, m))
 			return BACKUP_IMAGE_LOST;
 	}
 	return NULL;

@@ -17,6 +17,7 @@
 #include "node/eviction.h"
 #include "node/guest_sockets.h"
 #include "node/image/fetch.h"
+#include "node/image/parts.h"
 #include "node/interrupted.h"
 #include "node/lease.h"
 #include "node/net/net.h"
@@ -598,6 +599,8 @@ void life_events(struct node_role *n, struct view_txn *t)
 			n->images_dirty = true;
 		if (str_is(ev.type, "image") || str_is(ev.type, "node"))
 			copies_soon(n);
+		if (str_is(ev.type, "node") && str_is(ev.action, "remove") && !n->worker)
+			repull_start(n);
 		if (str_is(ev.type, "container") && str_is(ev.action, "update")) {
 			refresh(map_get(&n->locals, ev.id), t);
 			n->watchdog.dirty = true;     /* its list may have an earlier run, with the old policy */

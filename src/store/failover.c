@@ -1,5 +1,6 @@
 #include "store/failover.h"
 
+#include "store/image_copies.h"
 #include "store/removed.h"
 #include "store/service/task.h"
 #include "store/sites.h"
@@ -168,8 +169,7 @@ int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 		if (stale_addresses_release(c, node, str_drop(stale.v[i], prefix.n), e))
 			return -1;
 	}
-	return records_delete_some(c, key_prefix(c->a, KEY_IMAGE_COPY, node), FORGET_KEYS, e)
-	               ?: stale.n == FORGET_KEYS;
+	return image_copies_forget_node(c, node, e) ?: stale.n == FORGET_KEYS;
 }
 
 /* --- replacing a container --- */

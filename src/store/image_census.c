@@ -142,6 +142,7 @@ int64_t image_census_short(const struct image_census *c)
 	for (size_t i = 0; i < c->nodes.n && possible < COPIES; i++)
 		possible += !str_is(c->nodes.v[i].availability, "drain");
 	for (size_t i = 0; i < c->images.n; i++)
-		count += c->images.v[i].wanted && c->images.v[i].copies < possible;
+		count += c->images.v[i].wanted && !c->images.v[i].restored_on.n &&
+		         c->images.v[i].copies < possible;
 	return count;
 }

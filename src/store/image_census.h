@@ -21,7 +21,7 @@ struct image_census {
 
 int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e);
 
-/* How many images have fewer than COPIES copies; 0 in a data center of one node. */
+/* How many images with content have fewer than COPIES copies; 0 in a data center of one node. */
 int64_t image_census_short(const struct image_census *c);
 
 #endif

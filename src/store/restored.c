@@ -23,15 +23,20 @@ static const struct field volume_node_fields[] = {
 	FIELD_END,
 };
 
+void restored_mark_image(struct arena *a, struct image *image, struct str node)
+{
+	image->restored_on = node;
+	image->step = STR_NONE; /* no build may take it from the cache */
+	pairs_set(a, &image->config.labels, STR(LABEL_CONTENT), STR("missing"));
+}
+
 static int mark_image(struct arena *a, struct str *val, struct str node, struct err *e)
 {
 	struct image image = { 0 };
 
 	if (rec_decode(a, *val, image_fields, &image, e))
 		return -1;
-	image.restored_on = node;
-	image.step = STR_NONE; /* no build may take it from the cache */
-	pairs_set(a, &image.config.labels, STR(LABEL_CONTENT), STR("missing"));
+	restored_mark_image(a, &image, node);
 	*val = rec_encode_arena(a, image_fields, &image);
 	return 0;
 }
@@ -159,8 +164,8 @@ struct str restored_image_node(struct view_txn *t, struct arena *a, struct str a
 static int no_content(struct str name, struct err *e)
 {
 	return err_set(e, ENOENT,
-	               "No such image: %.*s: its content was not in the backup; pull, load or "
-	               "build it again",
+	               "No such image: %.*s: its content was not in the backup, or went with a "
+	               "removed node; deploy, pull, load or build it again",
 	               STR_ARG(str_head(name, 256)));
 }
 

@@ -21,7 +21,7 @@ int build_layers_of(struct ipc_req *r, struct str account, struct str id, struct
 
 /* --- repull.c --- */
 
-/* Once, when the node has registered. It ends by itself when no such image is left. */
+/* When this node has registered, or another is removed. It ends when no such image is left. */
 void repull_start(struct node_role *n);
 
 /* --- making room before the node's disk fills (tidy.c, model/tidy.h) --- */

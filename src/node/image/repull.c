@@ -1,6 +1,6 @@
-/* After `triton restore`, the restored node pulls the images that came from a registry again, one
- * at a time and by digest, so that a tag that has moved changes nothing. No password is stored:
- * an image that needs one waits until its owner pulls or runs it. */
+/* After `triton restore` or the removal of a node, one node pulls the lost images that came from a
+ * registry again, one at a time and by digest, so that a tag that has moved changes nothing. No
+ * password is stored: an image that needs one waits until its owner pulls or runs it. */
 #include "node/image/parts.h"
 
 #include "base/backoff.h"

@@ -5,6 +5,7 @@
 
 #include "base/find.h"
 #include "os/path.h"
+#include "store/restored.h"
 #include "tool/docker_command.h"
 
 #include <errno.h>
@@ -143,8 +144,9 @@ static const char *dockerfile_of(struct arena *a, const struct json *build)
 static bool needs_pull(struct deploy *d, const struct json *service)
 {
 	struct str policy = str_of(json_text(service, "pull_policy"));
+	const struct json *image = json_member(d->project.images, service->name);
 
-	return !json_member(d->project.images, service->name) ||
+	return !image || json_has(image, "Config/Labels/" LABEL_CONTENT) ||
 	       (policy.n && !str_lists(STR("missing if_not_present never build"), ' ', policy));
 }
 
