@@ -124,9 +124,11 @@ static int binding_seal(struct req *r, struct str given, struct str *out, struct
 
 static bool is_of_containers(struct cidr subnet)
 {
+	struct str range =
+		subnet.ip.family == 6 ? STR(OVERLAY_UPLINKS6 "/96") : STR(OVERLAY_UPLINKS);
 	struct cidr uplinks;
 
-	return cidr_parse(STR(OVERLAY_UPLINKS), &uplinks) && subnet.bits >= uplinks.bits &&
+	return cidr_parse(range, &uplinks) && subnet.bits >= uplinks.bits &&
 	       cidr_has(uplinks, subnet.ip);
 }
 

@@ -57,6 +57,31 @@ test_a_container_is_no_proxy_although_its_node_is() {
 	done
 }
 
+status_at_door() { # ADDRESS NAME COMMAND...
+	"${@:3}" curl -s -m 10 --cacert "$ROOTS" --connect-to "::$1:" -o /dev/null -w '%{http_code}' "https://$2.example.test/"
+}
+
+test_lists_and_passwords_judge_a_container_alike_in_both_families() {
+	local door inside
+	guards_begin --trusted-proxy none
+	refused "containers of any account" operator door enable --trusted-proxy fd74:7269:746f:6e00::/96
+	htpasswd -nbm ann word | as ann secret create staff -
+	site ann private allow=10.0.0.0/8,fc00::/7
+	site ann containers allow=198.19.0.0/16
+	site ann staff users=staff
+	as bob network create --ipv6 dual
+	as bob run -d --init --name visitor --network dual -e constraint:node==n1 bb:1 sleep 600
+	inside=(nsenter -n -t "$(as bob inspect -f '{{.State.Pid}}' visitor)")
+	sweep_now
+	for door in 10.77.0.1 10.77.0.2 '[fd77::1]' '[fd77::2]'; do
+		until_is 20 200 status_at_door "$door" private on 9
+		until_is 20 200 status_at_door "$door" containers "${inside[@]}"
+		is "$(status_at_door "$door" private "${inside[@]}") $(status_at_door "$door" containers on 9)" "403 403" "$door"
+		until_is 20 401 status_at_door "$door" staff "${inside[@]}"
+		until_is 20 200 status_at_door "$door" ann:word@staff "${inside[@]}"
+	done
+}
+
 forwarding_headers() { get 1 www.example.test "$@" | grep -E '^HTTP_(X_)?(FORWARDED|REAL)' | sort | xargs; } # PATH FLAG...
 status_of_name() { # NAME: in the handshake and in the request, although it may be no valid name
 	printf 'GET / HTTP/1.0\r\nHost: %s\r\n\r\n' "$1" |

@@ -194,9 +194,7 @@ static void node_address_add(struct arena *a, struct pairs *all, struct str addr
 	if (all->n == NODE_ADDRESSES_MAX || !ip_parse(address, &ip) ||
 	    !cidr_parse(STR(OVERLAY_UPLINKS), &uplinks))
 		return;
-	pairs_add(a, all, address,
-	          ip.family == 6 ? STR(OVERLAY_UPLINKS6)
-	                         : arena_str(a, ip_format(uplinks.ip, text)));
+	pairs_add(a, all, address, arena_str(a, ip_format(uplinks.ip, text)));
 }
 
 struct pairs door_node_addresses(struct view_txn *t, struct arena *a)
