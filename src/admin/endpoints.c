@@ -80,6 +80,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/nodes/{node}/poweroff",      admin_poweroff,        ADMIN | STALE_OK, "" },
 	{ POST,   "/triton/v1/nodes/{node}/netboot",       admin_netboot,         ADMIN, "" },
 	{ POST,   "/triton/v1/netboot",                    admin_netboot,         ADMIN, "" },
+	{ GET,    "/triton/v1/nodes/{node}/df",            admin_node_df,         ADMIN, "" },
 	{ GET,    "/triton/v1/nodes/{node}/removal",       admin_node_removal_plan, ADMIN, "force give_up_objects" },
 	{ DELETE, "/triton/v1/nodes/{node}",               admin_node_remove,     ADMIN, "force give_up_objects progress" },
 	{ GET,    "/triton/v1/networks",                   admin_pools,           ADMIN, "" },

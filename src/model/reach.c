@@ -127,6 +127,10 @@ struct reach reach_on(const struct container *c, const struct sites *sites, stru
 		if (r.cost > worst.cost || (r.cost == worst.cost && r.home_is_down))
 			worst = r;
 	}
+	if (sites && worst.home_is_down) {
+		worst.all = sites->v;
+		worst.mounts = c->mounts.n;
+	}
 	return worst;
 }
 
@@ -166,6 +170,32 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 	                    cause.p, copy.p, STR_ARG(s->volume.name));
 }
 
+/* The container runs only when all of its volumes are back. Anonymous ones follow the others. */
+static struct str sites_explain_down(struct arena *a, const struct reach *r)
+{
+	struct str text = site_explain_down(a, r->site);
+	struct strs named = { 0 };
+
+	strs_add(a, &named, r->site->volume.name);
+	for (size_t i = 0; i < r->mounts; i++) {
+		const struct site *s = &r->all[i];
+
+		if (!str_is(s->home.state, "lost") || s->volume.anonymous ||
+		    volume_type_of(&s->volume.options).n || strs_has(&named, s->volume.name))
+			continue;
+		strs_add(a, &named, s->volume.name);
+		if (volume_copy_is_restorable(&s->copy))
+			text = arena_printf(
+				a,
+				"%s. It also needs `triton volume restore %.*s --if-down`, from %s",
+				text.p, STR_ARG(s->volume.name),
+				volume_copy_describe(a, &s->copy).p);
+		else
+			text = arena_printf(a, "%s. Also, %s", text.p, site_explain_down(a, s).p);
+	}
+	return text;
+}
+
 struct str reach_explain(struct arena *a, const struct reach *r)
 {
 	struct str cause;
@@ -173,7 +203,7 @@ struct str reach_explain(struct arena *a, const struct reach *r)
 	if (r->cost == REACH_FREE)
 		return STR("");
 	if (r->home_is_down)
-		return site_explain_down(a, r->site);
+		return sites_explain_down(a, r);
 	cause = arena_printf(a, "%s%.*s", r->cause, STR_ARG(str_head(r->object, 200)));
 	if (r->cost == REACH_NEVER)
 		return arena_printf(a, "%s; remove it, and create it again on another node",

@@ -95,7 +95,7 @@ static bool would_be_short(int dir, int64_t bytes)
 static int need_space(struct session *s, int64_t bytes, struct err *e)
 {
 	if (free_bytes(s->dir) <= bytes || (s->q.expendable && would_be_short(s->dir, bytes)))
-		return err_set(e, ENOSPC, "its disk is too full");
+		return err_set(e, ENOSPC, BLOB_DISK_FULL);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "base/err.h"
 
 #define BLOB_DIRECTORY "objects" /* in the data directory */
+#define BLOB_DISK_FULL "its disk is too full"
 
 /* Removes the unfinished files of an earlier process. */
 int blob_disk_prepare(int dir, struct err *e);

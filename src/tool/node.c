@@ -19,6 +19,7 @@
 const char node_usage[] =
 	"usage: triton node list\n"
 	"       triton node show NODE\n"
+	"       triton node df NODE                 lists the containers and volumes that take the most of its disk\n"
 	"       triton node report NODE [FILE]      writes its state and log to a new file for a bug report; - is stdout\n"
 	"       triton node accept [CODE]           admits the machine whose console shows CODE; without one, lists who waits\n"
 	"       triton node promote NODE            a worker becomes a manager: it gets the keys, and may vote\n"
@@ -281,6 +282,7 @@ int tool_node(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "list",     0, node_list,     0 },
 		{ "show",     1, node_show,     0 },
+		{ "df",       1, node_df,       0 },
 		{ "report",   1, node_report_write, ADMIN_OPTIONAL_WORD },
 		{ "accept",   0, node_accept,   ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ROLE },
 		{ "promote",  1, node_promote,  0 },

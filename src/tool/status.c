@@ -114,6 +114,15 @@ static void problems_print(struct admin *c, const struct problems *all)
 						       STR_ARG(remedy_add_flag(a, p->text, "triton ", "--as", as)))));
 }
 
+static size_t managers_down(const struct status *s)
+{
+	size_t count = 0;
+
+	for (const struct node_status *n = s->nodes.v; n < s->nodes.v + s->nodes.n; n++)
+		count += n->server && !str_is(n->role, "worker") && !str_is(n->state, "up");
+	return count;
+}
+
 static void status_print(struct admin *c, const struct status *s)
 {
 	if (s->state.removed)
@@ -127,7 +136,9 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("Docker API   tcp://%.*s\n", STR_ARG(s->docker));
 	printf("Accounts     %lld\n", (long long)s->accounts);
 	printf("State        revision %lld%s, term %lld, ", (long long)s->state.revision, s->quorum ? "" : " (stale)", (long long)s->state.term);
-	if (s->quorum)
+	if (s->quorum && managers_down(s))
+		printf("%lld voter%s, %zu manager%s DOWN", (long long)s->state.voters, s->state.voters == 1 ? "" : "s", managers_down(s), managers_down(s) == 1 ? "" : "s");
+	else if (s->quorum)
 		printf("%lld of %zu nodes vote", (long long)s->state.voters, s->nodes.n);
 	else if (s->state.voters)
 		printf("a quorum needs %lld of %lld voters", (long long)s->state.voters / 2 + 1, (long long)s->state.voters);
@@ -157,7 +168,7 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("No content   images: %lld, volumes: %lld, containers: %lld; %s\n"
 		       "             (`docker images` and `docker volume ls` list them with -f label=" LABEL_CONTENT "=missing)\n",
 		       (long long)s->no_content.images, (long long)s->no_content.volumes, (long long)s->no_content.containers,
-		       s->backup.restoring.n ? "`triton restore --data` brings back what the backup has" : "their files were not in the backup");
+		       s->backup.restoring.n ? "`triton restore --data` brings back what the backup has" : "their files were not in the backup, or went with a removed node");
 	if (s->problems.n)
 		putchar('\n');
 	problems_print(c, &s->problems);

@@ -72,6 +72,26 @@ test_a_node_without_room_for_the_image_gets_no_task() {
 	until_ok 20 eval '! says disk_free operator state dump --json "R/$(cat "$C/3/data/node")"'
 }
 
+disk_remedy() { operator status --json | jq -r '.problems[]? | select(.type == "disk").text | split("`")[1]'; }
+
+test_the_remedy_for_a_full_disk_finds_a_tasks_own_files() {
+	local first
+	tidy_begin
+	volume_on n3 small
+	service hoarder --constraint node.hostname==n3
+	until_is 20 n3 nodes_of hoarder
+	ann exec "$(task_on hoarder n3)" sh -c 'busybox head -c 64000000 /dev/zero >/hoard; busybox sync /hoard'
+	fallocate -l $(($(stat -f -c '(%a - %b / 6) * %S' "$C/3/data") + (32 << 20))) "$C/3/data/ballast"
+	until_is 20 "triton node df n3" disk_remedy
+	has "$(operator node df n3)" "triton volume move small --account ann"
+	is "$(operator node df n3 --json | jq -c '.[0] | [.kind, .account, .bytes >= 64000000]')" '["task","ann",true]'
+	first=$(operator node df n3 | sed -n '2s/.* docker //p')
+	eval "ann $first"
+	until_is 30 '' disk_remedy
+	until_is 20 n3 nodes_of hoarder
+	rm "$C/3/data/ballast"
+}
+
 test_removed_volumes_and_old_copies_go_first_when_the_disk_is_short() {
 	local volume
 	names() { laptop volume list --removed --json | jq -r '.[] | "\(.name) \(.state)"' | grep -E "^(older|newer|moving) " | xargs; }

@@ -86,7 +86,7 @@ static bool follow_for_node(const struct problem *p)
 	if (says(p->text, "bring it back") || says(p->text, "start it") ||
 	    says(p->text, "check its network"))
 		return bring_back(p->name);
-	return says(p->text, "remove images or volumes") && make_room();
+	return says(p->text, "`triton node df ") && make_room();
 }
 
 /* --- remedies for services --- */

@@ -25,6 +25,18 @@ static struct str silent_managers(const struct problem_search *s)
 	return strs_join(s->a, &names, ',');
 }
 
+/* Their removals belong in one plan, since each may have had the copies of the other's data. */
+static struct str lost_nodes(const struct problem_search *s)
+{
+	const struct node_statuses *all = &s->dc->nodes;
+	struct strs names = { 0 };
+
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++)
+		if (n->server && str_is(n->state, "lost") && !n->planned.n)
+			strs_add(s->a, &names, n->name);
+	return strs_join(s->a, &names, ',');
+}
+
 static int survivors_read(const struct problem_search *s, struct nodes *out, struct err *e)
 {
 	const struct node_statuses *all = &s->dc->nodes;
@@ -61,15 +73,26 @@ static struct str recovery_remedy(const struct problem_search *s, const struct n
 		str_find(names, ',') < 0 ? "it is" : "all silent managers are");
 }
 
+static struct str loss_remedy(const struct problem_search *s, struct str name,
+                              const struct nodes *survivors)
+{
+	struct str names = lost_nodes(s), install = install_remove_command(s->a, names, survivors);
+
+	if (install.n && !str_eq(names, name))
+		return arena_printf(s->a, "run `%s` if all of those are gone for good", install.p);
+	return arena_printf(s->a, "run `%s` if it is gone for good",
+	                    removal_command(s->a, name, survivors));
+}
+
 static void node_down_report(struct problem_search *s, const struct node_status *n,
                              const struct nodes *survivors)
 {
 	struct problem p = { .kind = STR("node"), .name = n->name };
-	struct str why = n->problem;
+	struct str said = n->problem, why;
 
-	if (str_starts(why, n->id)) /* "ID: connect to ..." */
-		why = str_drop(why, n->id.n + 2);
-	why = why.n ? arena_printf(s->a, "%.*s; ", STR_ARG(why)) : STR("");
+	if (str_starts(said, n->id)) /* "ID: connect to ..." */
+		said = str_drop(said, n->id.n + 2);
+	why = said.n ? arena_printf(s->a, "%.*s; ", STR_ARG(said)) : STR("");
 	if (n->planned.n) {
 		p.wait = WAIT_LONG;
 		problem_reportf(s, p, "it is %.*s; start it, or run `%s`", STR_ARG(n->planned),
@@ -87,10 +110,9 @@ static void node_down_report(struct problem_search *s, const struct node_status 
 		p.level = PROBLEM_CRITICAL;
 		problem_reportf(
 			s, p,
-			"%sit is lost; bring it back, or run `%s` if it is gone for good, "
-			"which restores its volumes on other nodes without the writes since "
-			"their newest copies",
-			why.p, removal_command(s->a, n->name, survivors));
+			"%sit is lost; bring it back, or %s, which restores its volumes on other "
+			"nodes without the writes since their newest copies",
+			why.p, loss_remedy(s, n->name, survivors).p);
 	} else {
 		problem_reportf(s, p, "%scheck its network, and `triton log` on that node", why.p);
 	}
@@ -123,8 +145,8 @@ void check_node_disk(struct arena *a, const struct node_status *n, struct proble
 	p->text = arena_printf(
 		a,
 		"its disk has %lld %% left (%lld MiB), so it keeps no removed "
-		"volumes; remove images or volumes, or move some with `triton volume move`",
-		(long long)percent, (long long)(n->disk_free >> 20));
+		"volumes; `triton node df %.*s` shows what fills it, and how to free that",
+		(long long)percent, (long long)(n->disk_free >> 20), STR_ARG(n->name));
 }
 
 static bool is_bare(const struct node_status *n)

@@ -13,6 +13,8 @@
 #include "codec/deflate.h"
 #include "codec/rec.h"
 #include "model/task_ended.h"
+#include "model/tidy.h"
+#include "object/disk.h"
 #include "os/fd.h"
 #include "sched/rollout.h"
 #include "store/view_records.h"
@@ -340,6 +342,18 @@ static void collect(struct req *r, struct str below)
 		clock_sleep_ms(RETRY_MS);
 }
 
+/* That one problem then stands for those of all services. */
+static bool lists_full_disk(const struct problem_search *s)
+{
+	for (size_t i = 0; s->dc && i < s->dc->nodes.n; i++) {
+		const struct node_status *n = &s->dc->nodes.v[i];
+
+		if (!n->stale && disk_is_short(n->disk, n->disk_free))
+			return true;
+	}
+	return false;
+}
+
 int check_kept_logs(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct service *service = record;
@@ -354,11 +368,13 @@ int check_kept_logs(struct problem_search *s, const void *record, struct err *e)
 	for (const struct task *t = all.v; t < all.v + all.n && !service->removed; t++) {
 		if (!task_log_is_open(t) || !t->log_error.n)
 			continue;
-		problem_reportf(
-			s, p,
-			"its logs are not kept: %.*s. To do without kept logs, run `mmkdir -H "
-			"'m-size: 0' ~~/reports/logs`",
-			STR_ARG(t->log_error));
+		if (!str_contains(t->log_error, BLOB_DISK_FULL))
+			problem_reportf(s, p, "its logs are not kept: %.*s", STR_ARG(t->log_error));
+		else if (!lists_full_disk(s))
+			problem_reportf(
+				s, p,
+				"its logs are not kept: %.*s; an operator must make room there",
+				STR_ARG(t->log_error));
 		break;
 	}
 	return 0;

@@ -98,6 +98,7 @@ TEST(more_mounts_never_cost_less_and_a_restore_is_advised_only_with_a_snapshot)
 		enum reach_cost before = REACH_FREE;
 		auto_arena a = ARENA_INIT;
 		unsigned state = seed;
+		bool has_copy = false; /* of any lost volume */
 
 		begin(seed % 2);
 		for (int i = 0; i < MOUNTS; i++) {
@@ -113,9 +114,35 @@ TEST(more_mounts_never_cost_less_and_a_restore_is_advised_only_with_a_snapshot)
 			REQUIRE(r.cost >= before &&
 			        (r.cost >= REACH_MOVE || !lost || kind >= ANONYMOUS));
 			REQUIRE(!reach_explain(&a, &r).n == (r.cost == REACH_FREE));
-			REQUIRE(!strstr(reach_explain(&a, &r).p, "volume restore") ==
-			        !(r.home_is_down && r.site->copy.kind));
+			has_copy |= s->copy.kind;
+			if (strstr(reach_explain(&a, &r).p, "volume restore"))
+				REQUIRE(r.home_is_down && has_copy);
+			else
+				REQUIRE(!r.home_is_down || !r.site->copy.kind);
 			before = r.cost;
 		}
 	}
+}
+
+TEST(the_remedy_names_each_lost_volume_once)
+{
+	static const char *const names[] = { "rows", "files", "rows", "cache" };
+	auto_arena a = ARENA_INIT;
+	const char *text, *rows;
+	struct reach r;
+
+	begin(true);
+	for (size_t i = 0; i < MOUNTS; i++) {
+		struct site *s = add(LOCAL, "a");
+
+		s->volume.name = str_of(names[i]);
+		s->home.state = STR("lost");
+		s->copy.kind = i == 1 ? VOLUME_COPY_NONE : VOLUME_COPY_SNAPSHOT;
+	}
+	r = reach_on(&c, &sites, REACH_ELSEWHERE);
+	text = arena_cstr(&a, reach_explain(&a, &r));
+	REQUIRE((rows = strstr(text, "`triton volume restore rows --if-down`")));
+	CHECK(!strstr(rows + 1, "`triton volume restore rows"));
+	CHECK(strstr(text, "`triton volume restore cache --if-down`"));
+	CHECK(strstr(text, "volume files is on node") && !strstr(text, "restore files"));
 }

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "model/failover.h"
 #include "model/node_ssh.h"
+#include "object/disk.h"
 #include "unit/store/fixture.h"
 
 static struct fixture f;
@@ -108,6 +109,54 @@ TEST(a_lost_node_is_removed_by_install_only_where_that_knows_the_way)
 	CHECK_LISTED("node node2: it is lost; bring it back, or run `triton node remove node2` if");
 	label_as_install_does();
 	CHECK_LISTED("run `triton install --remove node2 root@h1 root@h3 root@h4` if");
+}
+
+TEST(two_lost_nodes_are_removed_by_one_command)
+{
+	open_datacenter("mmm", "10.0.0");
+	dc.nodes.v[0].state = dc.nodes.v[1].state = STR("lost");
+	label_as_install_does();
+	CHECK_LISTED("run `triton install --remove node1,node2 root@h3` if all of those are gone");
+	CHECK(!strstr(listed(), "--remove node1 ") && !strstr(listed(), "--remove node2 "));
+}
+
+TEST(a_full_disk_is_one_problem_however_many_logs_it_costs)
+{
+	struct task t;
+
+	open_datacenter("m", "10.0.0");
+	service_create();
+	fixture_started(&f, only_task().container);
+	t = only_task();
+	t.log_error = STR("node node1 cannot store a copy: " BLOB_DISK_FULL);
+	put(task_key(&f.a, t.account, t.service, t.id), task_fields, &t);
+	CHECK_LISTED("an operator must make room there");
+	dc.nodes.v[0].disk = 1 << 30;
+	CHECK_LISTED("`triton node df node1`");
+	CHECK(!strstr(listed(), "its logs are not kept"));
+}
+
+TEST(an_image_is_without_content_once_its_last_node_is_removed)
+{
+	struct str key, name;
+
+	open_datacenter("mmm", "10.0.0");
+	key = key_make(&f.a, KEY_IMAGE, f.account, f.image_id);
+	name = str_drop(key, strlen(KEY_IMAGE "/"));
+	for (size_t i = 1; i < 3; i++) {
+		f.node = dc.nodes.v[i].id;
+		REQUIRE_OK(RUN(&f, CMD_IMAGE_HOLDINGS, image_holdings, { .added = { &name, 1 } }),
+		           f.e);
+	}
+	f.node = STR("node1");
+	for (size_t i = 1; i < 3; i++) {
+		struct image image = { 0 };
+
+		REQUIRE_OK(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = dc.nodes.v[i].id }), f.e);
+		REQUIRE(fixture_get(&f, key, image_fields, &image));
+		CHECK_INT(image.restored_on.n > 0, i == 2);
+	}
+	CHECK_INT(fixture_count(&f, KEY_IMAGE_COPY "/"), 0);
 }
 
 TEST(without_a_quorum_the_silent_managers_are_removed_together)
