@@ -6,6 +6,7 @@
 #include "api/drbd_volumes.h"
 #include "api/handler.h"
 #include "api/problem/list.h"
+#include "api/problems.h"
 #include "base/clock.h"
 #include "model/failover.h"
 #include "model/sizing.h"
@@ -87,7 +88,8 @@ int admin_status(struct req *r, struct err *e)
 		return -1;
 	for (size_t i = 0; i < s.nodes.n; i++)
 		count_containers(&s.nodes.v[i], &all);
-	if (restored_count(&t, &s, e) || drbd_volume_census_take(&t, &s.mirrors, e) ||
+	if (restored_count(&t, &s, e) || services_down_read(&t, &r->arena, &s, e) ||
+	    drbd_volume_census_take(&t, &s.mirrors, e) ||
 	    authority_read(&t, &r->arena, &authority, e) ||
 	    view_cluster(&t, &r->arena, &cluster, e) < 0)
 		return -1;

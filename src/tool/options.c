@@ -65,8 +65,20 @@ bool options_first_word_is(const struct option *table, const char *word, int arg
 	return true;
 }
 
+/* A script may append a flag to override an earlier one, so this is no error. */
+static void warn_if_overridden(struct arena *a, struct pairs *given, const struct option *o, const char *value)
+{
+	const struct str *earlier = pairs_get(given, str_of(o->name));
+
+	if (earlier && !str_is(*earlier, value))
+		fprintf(stderr, "triton: warning: --%s is given more than once, and only the last counts\n", o->name);
+	pairs_set(a, given, str_of(o->name), str_of(value));
+}
+
 int options_parse(const struct option *table, const char *command, int argc, char **argv, void *out, struct err *e)
 {
+	auto_arena a = ARENA_INIT;
+	struct pairs given = { 0 };
 	int words = 0;
 
 	for (int i = 1; i < argc; i++) {
@@ -92,6 +104,7 @@ int options_parse(const struct option *table, const char *command, int argc, cha
 		}
 		if (set(o, command, value, out, e))
 			return -1;
+		warn_if_overridden(&a, &given, o, value);
 	}
 	return words;
 }

@@ -56,10 +56,9 @@ test_the_majority_is_lost() {
 	has "$out" '`triton install --remove n1,n2 root@198.51.100.3`'
 	refused "node n2 still answers" triton_install --yes --remove n1,n2 $N3
 	servers_lose 2
-	refused "only copy of" triton_install --yes --remove n1,n2 $N3
-	has "$out" "recover the quorum" "volume deploy/files loses the writes since its last" \
-		'`triton storage check --as admin`'
-	converge --force
+	converge
+	has "$result" "recover the quorum" "volume deploy/files loses the writes since its last" \
+		"has no copy on a node that is up"
 	end_state_holds
 	backup_now
 	t storage check
@@ -83,7 +82,7 @@ test_an_image_and_a_deploys_snapshot_go_with_the_majority() {
 	servers_lose 1 2
 	refused "images were lost with the nodes" triton_install --yes --remove n1,n2 $N3
 	has "$out" "rows/before-deploy.20990101000000000 has no copy" "The change of servers is complete."
-	until_ok 60 eval 'problems | grep "the image is lost, so deploy"'
+	until_ok 60 eval 'problems | grep "went with a removed node"'
 	refused "images were lost with the nodes" triton_install --yes --remove n1,n2 $N3
 	backup_now
 	late_image_make
@@ -151,6 +150,8 @@ test_the_laptop_follows_the_nodes() {
 	triton_install --yes $N1
 	deploy ps
 
+	refused 'there is no node "n8"' triton_install --yes --remove n8 --remove n9 $N1
+	has "$out" 'there is no node "n9"'
 	t node remove n1
 	[[ $(context_host) = tcp://198.51.100.[23]:2376 ]]
 	deploy ps
@@ -163,6 +164,7 @@ test_the_laptop_follows_the_nodes() {
 	until_ok 20 deploy ps
 	is "$(deploy node inspect n4 -f '{{len .Spec.Labels}}')" 0
 	until_ok 40 advised_removal
+	has "$(t status || :)" "3 voters, 1 manager DOWN"
 	[[ $(advised_removal) = "triton install -k ~/.ssh/id_ed25519 --remove n"[23]" "*"root@198.51.100.4" ]]
 	has "$(advice_paste)" "has 2 nodes"
 

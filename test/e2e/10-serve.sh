@@ -288,6 +288,7 @@ test_help_and_version() {
 	refused "there is no command" "$TRITON" ""
 	refused "flags such as --as go after the command" "$TRITON" --as admin status
 	refused "add needs more arguments" "$TRITON" account --json --run-dir /none domain add
+	refused "--role is given more than once" "$TRITON" user add joe --role admin --role deploy --run-dir /none
 	has "$("$TRITON" help serve)" "--data-dir DIR"
 	has "$("$TRITON" account --help)" "account add LOGIN"
 	has "$("$TRITON" version --licenses)" "BearSSL"

@@ -365,12 +365,12 @@ int blobs_check_removal(struct command_env *c, const struct node *n, struct err 
 		return err_set(
 			e, EBUSY,
 			"node %.*s has the only copy of %lld objects, which `triton storage check` "
-			"lists; bring it back, or give them up with --force",
+			"lists; bring it back, or give them up with --give-up-objects",
 			STR_ARG(n->name), (long long)only);
 	return err_set(e, EBUSY,
 	               "node %.*s has the only copy of %lld objects; drain it and wait for `triton "
-	               "storage status`, or give them up with --force (`triton storage check` then "
-	               "lists them)",
+	               "storage status`, or give them up with --give-up-objects (`triton storage "
+	               "check` then lists them)",
 	               STR_ARG(n->name), (long long)only);
 }
 

@@ -55,11 +55,13 @@ const struct option install_options[] = {
 	             "the backups' key, which --backup makes (default ~/.triton/backup.key)"),
 	OPTION_VALUE(install_flags, alert, "alert", 0, "URL", "send problems to this webhook"),
 	OPTION_VALUE(install_flags, remove, "remove", 0, "NODES",
-	             "take these nodes out for good; names or ids, with commas"),
+	             "take these nodes out for good; names or ids, with commas or repeated"),
 	OPTION_VALUE(install_flags, restore, "restore", 0, "SOURCE",
 	             "restore the latest good backup from there"),
 	OPTION_SWITCH(install_flags, force, "force", 0,
 	              "give up the data that has no copy, as the plan lists it"),
+	OPTION_SWITCH(install_flags, give_up_objects, "give-up-objects", 0,
+	              "give up the objects that have no copy, but no volume"),
 	OPTION_SWITCH(install_flags, yes, "yes", 'y', "carry out the plan without asking"),
 	OPTION_SWITCH(install_flags, json, "json", 0, "print the result as JSON"),
 	OPTION_END,
@@ -90,6 +92,8 @@ static int flags_check(struct install *i, struct err *e)
 			"--restore removes the old nodes by itself, so it takes no --remove");
 	if (f->force && !f->remove && !f->restore)
 		return err_set(e, EINVAL, "--force goes with --remove or --restore");
+	if (f->give_up_objects && !f->remove)
+		return err_set(e, EINVAL, "--give-up-objects goes with --remove");
 	if (f->data_disk && data_disk_parse(f->data_disk, &i->data_disk, e))
 		return -1;
 	if (safeguards_check_flags(i, e))
@@ -232,13 +236,10 @@ static int install(struct install *i, const char **outcome, struct err *e)
 	if (end_state_check(i, &unmet, e))
 		return -1;
 	summary_print(i, unmet);
-	if (!i->lacks_images || !workloads_have_problems(i))
-		return 0;
-	fflush(stdout);
+	if (fflush(stdout))
+		return err_sys(e, "write the result");
 	*outcome = "The change of servers is complete.";
-	return err_set(e, ENODATA,
-	               "images were lost with the nodes, and not everything runs; deploy each "
-	               "site that is down again from its folder, or build or pull its images");
+	return end_state_check_workloads(i, e);
 }
 
 int tool_install(int argc, char **argv)
@@ -251,8 +252,11 @@ int tool_install(int argc, char **argv)
 	char sockets[] = "/tmp/triton-install.XXXXXX"; /* $TMPDIR may be too long for a socket */
 	const char *outcome = "Nothing was changed.";
 	struct err e = { 0 };
+	struct strs removed = options_take_repeated(&a, "--remove", &argc, argv);
 	int words = options_parse(install_options, "install", argc, argv, &i.flags, &e), rc;
 
+	if (removed.n)
+		i.flags.remove = arena_cstr(&a, strs_join(&a, &removed, ','));
 	if (words == 0)
 		return usage_error("install", "name the servers, as USER@HOST");
 	if (words < 0 || flags_check(&i, &e))

@@ -57,8 +57,8 @@ const char *losses_override(struct losses announced, struct losses now, bool may
 	if (may_force &&
 	    (is->deleted.n || (is_refused && was->refusal.n && !was->only_for_objects)))
 		return "--force";
-	if (is->only_for_objects && now.objects->all.n &&
-	    (may_force || now.objects->are_expendable))
+	if (is->only_for_objects &&
+	    (now.objects->are_expendable || (may_force && now.objects->all.n)))
 		return "--give-up-objects";
 	return NULL;
 }

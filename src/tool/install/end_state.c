@@ -6,6 +6,8 @@
 #include "tool/docker_context.h"
 #include "tool/managers.h"
 
+#include <errno.h>
+
 #define STALL_MS  120000
 #define POLL_MS   1000
 #define REPORT_MS 10000
@@ -49,6 +51,28 @@ static int await_copies(struct install *i, struct err *e)
 	struct patience p = { 0 };
 
 	while (copies_to_make(s) && patience_wait(i, &p, copies_to_make(s), "copies to make"))
+		if (survey_status(i, e))
+			return -1;
+	return 0;
+}
+
+/* A server that leaves in good order is one of the hosts. */
+static bool recovers_from_loss(const struct install *i)
+{
+	EACH_LEAVER (l, i)
+		if (!l->host)
+			return true;
+	return i->flags.restore;
+}
+
+/* A lost image is not waited for, and other services may need the one that lacks it. */
+static int await_services(struct install *i, struct err *e)
+{
+	const struct status *s = &i->dc.status;
+	struct patience p = { 0 };
+
+	while (s->services_down.n && !s->services_lack_images &&
+	       patience_wait(i, &p, (int64_t)s->services_down.n, "services to start"))
 		if (survey_status(i, e))
 			return -1;
 	return 0;
@@ -104,6 +128,8 @@ int end_state_check(struct install *i, struct strs *unmet, struct err *e)
 
 	if ((i->has_new_nodes || i->leavers.n) && await_copies(i, e))
 		return -1;
+	if (recovers_from_loss(i) && await_services(i, e))
+		return -1;
 	for (const struct problem *p = all->v; p < all->v + all->n; p++) {
 		struct str text = install_advice(i, p->text);
 
@@ -114,5 +140,22 @@ int end_state_check(struct install *i, struct strs *unmet, struct err *e)
 	}
 	check_login(i, &i->operator_, unmet);
 	check_login(i, &i->ordinary, unmet);
+	return 0;
+}
+
+int end_state_check_workloads(struct install *i, struct err *e)
+{
+	const struct status *s = &i->dc.status;
+
+	if (!recovers_from_loss(i))
+		return 0;
+	if (s->services_lack_images || (i->lacks_images && workloads_have_problems(i)))
+		return err_set(
+			e, ENODATA,
+			"images were lost with the nodes, and not everything runs; deploy each "
+			"site that is down again from its folder, or build or pull its images");
+	if (s->services_down.n)
+		return err_set(e, EAGAIN, "`triton status` says why these services do not run: %s",
+		               arena_cstr(i->a, strs_join(i->a, &s->services_down, ' ')));
 	return 0;
 }

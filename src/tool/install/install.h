@@ -75,7 +75,7 @@ struct login {
 
 struct lost_objects {
 	LIST_OF(struct storage_problem) all;
-	bool are_expendable; /* there are some, and none of them takes --force */
+	bool are_expendable; /* all of them may be given up */
 };
 
 /* A node that is to be removed, or that an earlier run has removed. */
@@ -104,7 +104,7 @@ struct install {
 	struct install_flags {
 		const char *key, *domain, *account, *operator_, *from, *data_disk;
 		const char *remove, *restore, *backup, *backup_key, *alert;
-		bool yes, force, json;
+		bool yes, force, give_up_objects, json;
 	} flags;
 	FILE *out;          /* for people */
 	struct str release; /* of this program: release_name() */
@@ -292,6 +292,8 @@ struct patience { /* zeroed */
 bool patience_wait(struct install *i, struct patience *p, int64_t left, const char *what);
 /* Waits for the copies that the data center is making, and lists what is still wrong. */
 int end_state_check(struct install *i, struct strs *unmet, struct err *e);
+/* Fails if servers were lost, and what ran on them does not run again. */
+int end_state_check_workloads(struct install *i, struct err *e);
 bool workloads_have_problems(const struct install *i); /* services or containers */
 struct str host_public_ip(struct install *i, const struct host *h);
 void summary_print(struct install *i, struct strs unmet);

@@ -1,5 +1,5 @@
-/* The objects that went with dead nodes. What triton keeps unasked is given up without --force:
- * logs, and the default and deploy snapshots of volumes that still exist. */
+/* The objects that went with dead nodes. Logs and snapshots are given up without a flag, except a
+ * snapshot that somebody has kept of a removed volume: that is data of its own. */
 #include "tool/install/install.h"
 
 #include "model/deploy.h"
@@ -31,14 +31,15 @@ static bool is_expendable(struct str path, const struct volume_homes *volumes)
 	if (!str_starts(rest, snapshots))
 		return str_starts(rest, STR("reports/logs/"));
 	return str_cut(str_drop(rest, snapshots.n), '/', &volume, &name) &&
-	       (is_dated(name, STR("default-")) || is_dated(name, STR(DEPLOY_SNAPSHOT))) &&
-	       volume_exists(volumes, login, volume);
+	       (volume_exists(volumes, login, volume) || is_dated(name, STR("default-")) ||
+	        is_dated(name, STR(DEPLOY_SNAPSHOT)));
 }
 
 int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e)
 {
 	const struct storage_health *health = &i->dc.status.storage;
 	struct volume_homes volumes;
+	size_t precious = 0;
 	struct str text;
 
 	*out = (struct lost_objects){ 0 };
@@ -49,9 +50,16 @@ int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e
 	                     e) ||
 	    survey_volumes(i, &volumes, e))
 		return -1;
-	out->are_expendable = out->all.n > 0;
-	for (size_t k = 0; k < out->all.n; k++)
-		out->are_expendable &= is_expendable(out->all.v[k].path, &volumes);
+	/* The plan shows only the first, so those come first that somebody may miss. */
+	for (size_t k = 0; k < out->all.n; k++) {
+		struct storage_problem one = out->all.v[k];
+
+		if (is_expendable(one.path, &volumes))
+			continue;
+		out->all.v[k] = out->all.v[precious];
+		out->all.v[precious++] = one;
+	}
+	out->are_expendable = !precious || i->flags.give_up_objects;
 	return 0;
 }
 
