@@ -10,10 +10,16 @@
 #define PROFILE "triton-container"
 
 /* A bare `file` grants execution with inheritance. */
-static const char profile[] = "profile " PROFILE " flags=(attach_disconnected,mediate_deleted) {\n"
-			      "  file, capability, network, unix, dbus, signal, ptrace,\n"
-			      "  mount, umount, pivot_root, change_profile,\n"
-			      "}\n";
+#define RULES                                                                 \
+	"profile " PROFILE " flags=(attach_disconnected,mediate_deleted) {\n" \
+	"  file, capability, network, unix, dbus, signal, ptrace,\n"          \
+	"  mount, umount, pivot_root, change_profile,\n"                      \
+	"}\n"
+
+/* Without it, a parser denies whatever has got a rule since, such as user namespaces. AppArmor 2
+ * has neither the file nor such rules. */
+#define ABI "abi/3.0"
+
 static bool loaded;
 
 static const char *find_parser(void)
@@ -32,6 +38,8 @@ static const char *find_parser(void)
 int apparmor_load(struct err *e)
 {
 	const char *parser = find_parser();
+	const char *profile =
+		access("/etc/apparmor.d/" ABI, R_OK) ? RULES : "abi <" ABI ">,\n" RULES;
 	struct subprocess p = { .argv = ARGV(parser, "--replace", "--skip-cache", "--quiet") };
 	auto_arena a = ARENA_INIT;
 	struct str said;
