@@ -479,8 +479,9 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 		return -1;
 	if (p.text.n &&
 	    (reach.cost == REACH_FREE || reach.cost == REACH_NEVER || reach.home_is_down))
-		s->stuck = arena_printf(s->a, "%s %.*s of account %.*s cannot leave: %s", p.kind.p,
-		                        STR_ARG(c.name), STR_ARG(c.account), p.text.p);
+		s->stuck = arena_printf(s->a, "%.*s %.*s of account %.*s cannot leave: %.*s",
+		                        STR_ARG(p.kind), STR_ARG(c.name), STR_ARG(c.account),
+		                        STR_ARG(p.text));
 	if (!p.text.n && !c.task.id.n && !container_moves(&c) && c.want != WANT_REMOVED)
 		p.text = STR("it is not reschedulable; drain with --move-data");
 	problem_add(s->a, p.text.n ? &s->d->staying : &s->d->leaving, p);

@@ -144,7 +144,7 @@ int vm_plan(struct req *r, struct view_txn *t, struct create_request *q, struct 
 	strs_add(a, &q->config.cmd, STR(VMM_PROGRAM));
 	strs_add(a, &q->config.cmd, STR("vmm"));
 	strs_add(a, &q->config.env,
-	         arena_printf(a, "constraint:" LABEL_VM "==%s", c->vm.accelerator.p));
+	         arena_printf(a, "constraint:" LABEL_VM "==%.*s", STR_ARG(c->vm.accelerator)));
 	pairs_set(a, &q->config.labels, STR("triton.vm.accelerator"), c->vm.accelerator);
 	q->config.open_stdin = true;
 	q->config.stdin_once = false;

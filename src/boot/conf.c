@@ -268,7 +268,7 @@ static int parse_line(struct arena *a, struct str line, struct strs *seen, struc
 	key = arena_lower(a, str_trim(key));
 	value = text_value(value);
 	if (strs_has(seen, key))
-		return err_set(e, EINVAL, "%s is set twice; use one line", key.p);
+		return err_set(e, EINVAL, "%.*s is set twice; use one line", STR_ARG(key));
 	if (value.n && !str_is(key, "key"))
 		strs_add(a, seen, key);
 	if (strs_has(seen, STR("join")) && strs_has(seen, STR("datacenter")))

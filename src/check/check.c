@@ -21,7 +21,8 @@ void check_add(struct checker *c, const char *name, const char *result, const ch
 
 struct str finding_text(struct arena *a, const struct finding *f)
 {
-	return f->remedy.n ? arena_printf(a, "%s; remedy: %s", f->detail.p, f->remedy.p)
+	return f->remedy.n ? arena_printf(a, "%.*s; remedy: %.*s", STR_ARG(f->detail),
+	                                  STR_ARG(f->remedy))
 	                   : f->detail;
 }
 

@@ -133,7 +133,7 @@ int url_resolve(struct arena *a, struct url *u, struct str reference, struct err
 	if (reference.p[strcspn(reference.p, ":/?#")] == ':')
 		return url_parse(a, reference, u, e);
 	if (str_starts(reference, STR("//")))
-		return url_parse(a, arena_printf(a, "%.*s:%s", STR_ARG(u->scheme), reference.p), u, e);
+		return url_parse(a, arena_printf(a, "%.*s:%.*s", STR_ARG(u->scheme), STR_ARG(reference)), u, e);
 	str_cut(reference, '#', &reference, &u->fragment);
 	if (!reference.n)
 		return 0;

@@ -200,7 +200,7 @@ static void check_all(struct checker *c, struct serve *s)
 static void print(struct arena *a, const struct check_report *r)
 {
 	for (const struct finding *f = r->checks.v; f < r->checks.v + r->checks.n; f++) {
-		printf("%-8s %-14s %.*s\n", f->result.p, f->name.p,
+		printf("%-8.*s %-14.*s %.*s\n", STR_ARG(f->result), STR_ARG(f->name),
 		       STR_ARG(table_clean(a, f->detail)));
 		if (f->remedy.n)
 			printf("%-23s remedy: %.*s\n", "", STR_ARG(table_clean(a, f->remedy)));

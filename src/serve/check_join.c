@@ -40,13 +40,14 @@ static void judge_way_back(struct checker *c, const struct probe_request *q, int
 		          arena_printf(c->a, "admit UDP %.*s and %d between the nodes",
 		                       STR_ARG(port), VXLAN_PORT)
 		                  .p,
-		          "%s from %s does not arrive, so %s", no_vxlan ? "VXLAN" : "UDP",
-		          q->dialled.p,
+		          "%s from %.*s does not arrive, so %s", no_vxlan ? "VXLAN" : "UDP",
+		          STR_ARG(q->dialled),
 		          no_vxlan ? "containers cannot reach those on other nodes"
 		                   : "heartbeats of containers are lost");
 	else
-		check_add(c, NAME, CHECK_PASSED, NULL, "%s answers, and reaches this machine at %s",
-		          q->dialled.p, q->address.p);
+		check_add(c, NAME, CHECK_PASSED, NULL,
+		          "%.*s answers, and reaches this machine at %.*s", STR_ARG(q->dialled),
+		          STR_ARG(q->address));
 }
 
 static uint16_t tunnel_port_of(struct str address)
@@ -60,13 +61,14 @@ static uint16_t tunnel_port_of(struct str address)
 static void judge_tunnel(struct checker *c, const struct probe_request *q, int tunnel)
 {
 	if (misses_datagram(tunnel))
-		check_add(c, NAME, CHECK_WARNING,
-		          arena_printf(c->a, "admit UDP %u between the nodes",
-		                       tunnel_port_of(q->address))
-		                  .p,
-		          "WireGuard from %s does not arrive, so containers cannot reach those on "
-		          "other nodes",
-		          q->dialled.p);
+		check_add(
+			c, NAME, CHECK_WARNING,
+			arena_printf(c->a, "admit UDP %u between the nodes",
+		                     tunnel_port_of(q->address))
+				.p,
+			"WireGuard from %.*s does not arrive, so containers cannot reach those on "
+			"other nodes",
+			STR_ARG(q->dialled));
 	else
 		judge_way_back(c, q, -1, -1);
 }
@@ -93,8 +95,8 @@ int check_join(struct checker *c, const struct serve_options *o, int udp, bool w
 
 	if (!host_port_cut(q.address, &host, &port) || !ip_parse(host, &own) || own.family != 4) {
 		check_add(c, NAME, CHECK_WARNING, PEER,
-		          "%s is no IPv4 address, which encryption and this check need",
-		          q.address.p);
+		          "%.*s is no IPv4 address, which encryption and this check need",
+		          STR_ARG(q.address));
 		return 0;
 	}
 	if (join_probe(c->a, o, &q, STR_NONE, &got, e)) {
@@ -104,20 +106,20 @@ int check_join(struct checker *c, const struct serve_options *o, int udp, bool w
 		return 0;
 	}
 	if (with_clock)
-		judge_clock(c, &got, q.dialled.p);
+		judge_clock(c, &got, arena_cstr(c->a, q.dialled));
 	/* A node dials only the address that a request comes from. Behind a proxy it sees another.
 	 */
 	const char *verdict = got.direct ? CHECK_FAILURE : CHECK_WARNING;
 
 	if (!str_eq(got.seen, host) && join_probe(c->a, o, &q, host, &got, e))
 		check_add(c, NAME, verdict, PEER,
-		          "%s is reached, but not from this node's address %s (%s)", q.dialled.p,
-		          q.address.p, e->msg);
+		          "%.*s is reached, but not from this node's address %.*s (%s)",
+		          STR_ARG(q.dialled), STR_ARG(q.address), e->msg);
 	else if (!str_eq(got.seen, host))
 		check_add(c, NAME, verdict,
 		          "NAT between nodes is not supported; link them by a private network or a "
 		          "VPN, and give --join and --peer addresses in it",
-		          "%s sees this machine as %.*s, not as %.*s", q.dialled.p,
+		          "%.*s sees this machine as %.*s, not as %.*s", STR_ARG(q.dialled),
 		          STR_ARG(str_head(got.seen, IP_TEXT_MAX)), STR_ARG(host));
 	else if (got.problem.n)
 		check_add(
@@ -127,7 +129,7 @@ int check_join(struct checker *c, const struct serve_options *o, int udp, bool w
 				"admit TCP and UDP %.*s and UDP %d from the other nodes, or " PEER,
 				STR_ARG(port), VXLAN_PORT)
 				.p,
-			"%s cannot reach this machine (%.*s)", q.dialled.p,
+			"%.*s cannot reach this machine (%.*s)", STR_ARG(q.dialled),
 			STR_ARG(str_head(got.problem, 120)));
 	else if (got.encrypted)
 		judge_tunnel(c, &q, tunnel);

@@ -86,8 +86,8 @@ static int add(struct admin *c, char **word, struct err *e)
 	if (post(c, STR(ROUTE), alert_receiver_fields, &to, e))
 		return -1;
 	to.name = table_clean(&c->arena, to.name);
-	admin_report(c, "Added receiver %s. Try it with `triton alert test %s%s%s`.", to.name.p,
-	             to.name.p, as, flag_shown(c, "--account", c->owner));
+	admin_report(c, "Added receiver %.*s. Try it with `triton alert test %.*s%s%s`.",
+	             STR_ARG(to.name), STR_ARG(to.name), as, flag_shown(c, "--account", c->owner));
 	return 0;
 }
 

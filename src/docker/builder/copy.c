@@ -90,7 +90,7 @@ static int add_source(struct build *b, const struct instruction *i, struct str w
 		return err_set(e, EINVAL, "forbidden path outside the build context: %.*s ()", STR_ARG(str_head(word, 200)));
 	path = build_source_path(b->a, pivot < 0 ? word : str_drop(word, (size_t)pivot));
 	if (pivot >= 0)
-		path = arena_printf(b->a, "%s/./%s", build_source_path(b->a, str_head(word, (size_t)pivot)).p, path.p);
+		path = arena_printf(b->a, "%.*s/./%.*s", STR_ARG(build_source_path(b->a, str_head(word, (size_t)pivot))), STR_ARG(path));
 	strs_add(b->a, &q->sources, path);
 	return 0;
 }

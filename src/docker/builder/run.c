@@ -192,10 +192,11 @@ int run_step(struct run *run, struct err *e)
 int run_failed(const struct run *run, struct err *e)
 {
 	struct build *b = run->b;
-	struct str why = run->c.oom_killed
-	                         ? arena_printf(b->a, ": %s",
-	                                        step_memory_explain(b, &run->memory, &run->c).p)
-	                         : STR("");
+	struct str why =
+		run->c.oom_killed
+			? arena_printf(b->a, ": %.*s",
+	                               STR_ARG(step_memory_explain(b, &run->memory, &run->c)))
+			: STR("");
 	struct str cmd = str_head(strs_join(b->a, &run->cmd, ' '), why.n       ? 100
 	                                                           : b->status ? 300
 	                                                                       : 400);

@@ -126,7 +126,7 @@ static int digest_take(struct arena *a, struct sync_message *file, struct err *e
 	while (fd >= 0 && (n = fd_read_full(fd, chunk, sizeof chunk)) > 0)
 		sha256_add(&sum, chunk, (size_t)n);
 	if (n < 0)
-		return err_sys(e, "cannot read %s", file->path.p);
+		return err_sys(e, "cannot read %.*s", STR_ARG(file->path));
 	file->digest = sum_hex(a, &sum);
 	return 0;
 }
@@ -156,8 +156,8 @@ static int entry_add(void *ctx, const struct sync_message *found, struct err *e)
 	}
 	if (S_ISREG(entry.mode) && digest_take(a, &entry, e))
 		return -1;
-	line = arena_printf(a, "%o %.*s %zu %s%s", entry.mode & (S_IFMT | 0755),
-	                    STR_ARG(entry.digest), entry.data.n, entry.data.p,
+	line = arena_printf(a, "%o %.*s %zu %.*s%s", entry.mode & (S_IFMT | 0755),
+	                    STR_ARG(entry.digest), entry.data.n, STR_ARG(entry.data),
 	                    entry.path.p + folder->path.n);
 	sha256_add(&l->sum, line.p, line.n + 1);
 	l->files += !S_ISDIR(entry.mode) || folder->versioned.n;

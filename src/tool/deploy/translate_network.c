@@ -291,7 +291,8 @@ static void port_translate(struct translation *t, const struct json *port)
 		note(t->findings, "%s: all replicas share port %.*s, the first of its range",
 		     t->key, STR_ARG(first));
 	if (first.n && !str_to_i64(first, &published))
-		refuse(t->findings, "%s: a published port is a number, not %s", t->key, first.p);
+		refuse(t->findings, "%s: a published port is a number, not %.*s", t->key,
+		       STR_ARG(first));
 	port = json_make(t->a,
 	                 "{'Name':'%s','Protocol':'%s','TargetPort':%lld,'PublishedPort':%lld,'"
 	                 "PublishMode':'%s'}",
