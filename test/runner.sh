@@ -4,7 +4,7 @@ mkdir -p build/test
 
 # The tests use flags that Debian 12's docker 20.10 lacks.
 use_recent_docker() {
-	[[ $(docker --version 2>/dev/null) != 'Docker version 20.'* ]] || PATH=$PWD/build/cache/docker-cli/usr/bin:$PATH
+	[[ $(docker --version 2>/dev/null) != 'Docker version 20.'* ]] || PATH=$PWD/build/cache/debian-clients/usr/bin:$PATH
 }
 use_recent_docker
 

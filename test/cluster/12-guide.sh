@@ -80,18 +80,6 @@ person_types() { # NAME COMMAND
 
 triton_get() { person_types "$1" "curl -fsS $RELEASE_URL/install.sh | sh"; } # NAME
 
-shop_images_publish() (
-	H=$C/images
-	rm -rf "$H" && mkdir "$H" && cd "$H" || exit
-	debian_tar
-	registry_add debian:trixie-slim debian.tar <<<'{"Env": ["PATH=/usr/bin:/bin"]}'
-	postgres_tar
-	registry_add postgres:17 postgres.tar <<-END
-		{"Cmd": ["sh", "-e", "/start"], "StopSignal": "SIGINT", "Volumes": {"/var/lib/postgresql/data": {}},
-		 "Env": ["PATH=/bin:$PG/bin", "PGDATA=/var/lib/postgresql/data", "TZ=UTC"]}
-	END
-)
-
 # --- what the prose asks for ---
 
 switch_off() { # I...

@@ -6,7 +6,6 @@
 . test/cluster/lib/install.sh
 . test/cluster/shop/images.sh
 
-COMPOSE=$ROOT/build/cache/clients/bin/docker-compose
 SHOP=$LAPTOP/shop
 
 shop_deploy() { laptop env -C shop "$TRITON" deploy --yes "$@"; }
@@ -16,8 +15,6 @@ version_set() { sed -i "s/^VERSION = .*/VERSION = $1/" "$SHOP/app/web.py"; }
 shop_prepare() (
 	docker() { deploy "$@"; }
 	cd "$LAPTOP" && H=$LAPTOP
-	mkdir -p .docker/cli-plugins
-	ln -s "$COMPOSE" "${COMPOSE%compose}buildx" .docker/cli-plugins
 	cp -r "$ROOT/docs/examples/shop" .
 	! grep -ri triton shop || fail "the example is to be an ordinary project"
 	debian_tar && docker import debian.tar debian:trixie-slim
@@ -94,9 +91,9 @@ a_deploy_from_ci() {
 
 story() { # SERVER...
 	local i event customers
-	[ -x "$COMPOSE" ] || skip "no current Compose (packaging/deps test needs micromamba)"
 	skip_unless_shop_packages
 	world_create "$@"
+	compose_install "$LAPTOP"
 	echo 198.51.100.1 >"$C/outside/site"
 	triton_install --domain example.test --yes "${@/#/root@198.51.100.}"
 	shop_prepare

@@ -8,7 +8,6 @@ import asyncio
 import collections
 import ssl
 import sys
-import time
 import urllib.parse
 
 
@@ -29,11 +28,10 @@ async def get(url, address, tls):
 
 async def client(delay, args, tls):
     await asyncio.sleep(delay)
-    began = time.monotonic()
     try:
         return await asyncio.wait_for(get(args.url, args.address, tls), args.timeout)
     except (ConnectionResetError, BrokenPipeError):
-        return "late" if time.monotonic() - began >= args.server_timeout else "reset"
+        return "reset"
     except asyncio.TimeoutError:
         return "timed out"
     except OSError as error:
@@ -48,14 +46,12 @@ async def main():
     parser.add_argument("--clients", type=int, default=600)
     parser.add_argument("--within", type=float, default=1, help="seconds until the last one starts")
     parser.add_argument("--timeout", type=float, default=150, help="seconds for each")
-    parser.add_argument("--server-timeout", type=float, default=float("inf"),
-                        help="a reset after so many seconds counts as late, and is no failure")
     args = parser.parse_args()
     tls = ssl.create_default_context(cafile=args.cacert) if args.url.scheme == "https" else None
     outcomes = collections.Counter(await asyncio.gather(
         *(client(args.within * i / args.clients, args, tls) for i in range(args.clients))))
     print(", ".join(f"{count} {outcome}" for outcome, count in outcomes.most_common()))
-    return not outcomes["served"] or outcomes["served"] + outcomes["late"] != args.clients
+    return outcomes["served"] != args.clients
 
 
 sys.exit(asyncio.run(main()))

@@ -14,6 +14,17 @@ traces() { server "$1" find /usr/local /etc /var/lib/triton -path '*triton*' ! -
 logins() { server "$1" journalctl -q -u ssh -g '^Accepted ' | wc -l; } # I
 nodes() { server 1 triton node list --json | jq -r '[.[].node | "\(.name) \(.address)"] | sort | join(", ")'; }
 
+DEBIAN_PLUGINS=$ROOT/build/cache/debian-clients/usr/libexec/docker/cli-plugins
+
+# By default the newest Compose and buildx, or without micromamba those of Debian 13.
+compose_install() { # HOME [DIRECTORY]
+	local from=${2:-$ROOT/build/cache/clients/bin}
+	[ -x "$from/docker-compose" ] || from=$DEBIAN_PLUGINS
+	[ -x "$from/docker-compose" ] || skip "no current Compose; run packaging/deps"
+	mkdir -p "$1/.docker/cli-plugins"
+	ln -s "$from"/docker-{compose,buildx} "$1/.docker/cli-plugins"
+}
+
 # Prints a value for RELEASE. It lacks the images, which are slow to send and to load.
 release_bare() { install -D "$TRITON" "$LAPTOP/bare/triton" && echo "$LAPTOP/bare"; }
 

@@ -4,7 +4,6 @@
 . test/cluster/lib/manual.sh
 . test/cluster/lib/install.sh
 
-CLIENTS=$ROOT/build/cache/clients/bin
 RELEASE_URL=http://$OUTSIDE:8000
 
 dns_points_at() { echo "198.51.100.$1" >"$C/outside/site"; } # I
@@ -24,12 +23,6 @@ release_publish() {
 	nsenter --net="/run/netns/$NS-8" timeout 3600 busybox httpd -f -p 8000 -h "$C/published" &>/dev/null &
 	echo $! >>"$C/outside/pid"
 	until_ok 10 on 9 curl -sfI "$RELEASE_URL/install.sh"
-}
-
-compose_install() { # HOME
-	mkdir -p "$1/.docker/cli-plugins"
-	[ ! -x "$CLIENTS/docker-compose" ] || ln -s "$CLIENTS"/docker-{compose,buildx} "$1/.docker/cli-plugins"
-	HOME=$1 docker compose version || skip "no current Compose (packaging/deps core needs micromamba)"
 }
 
 # Runs a command on a terminal of the laptop, answers its questions with yes, and prints what stays

@@ -9,7 +9,7 @@
 SERVER_SUITE=${SERVER_SUITE:-bookworm}
 SERVER_PACKAGES=systemd-sysv,dbus,openssh-server,sudo,ufw,iproute2,ca-certificates,procps
 SERVER_TREE=$(realpath "$ROOT/build/cache")/debian-server-$SERVER_SUITE
-CURRENT_PEBBLE=$ROOT/build/cache/pebble/usr/bin # with ARI and dns-persist-01, unlike Debian 12's
+CURRENT_PEBBLE=$ROOT/build/cache/debian-pebble/usr/bin # with ARI and dns-persist-01, unlike Debian 12's
 OUTSIDE=203.0.113.10
 LAPTOP=$C/laptop
 

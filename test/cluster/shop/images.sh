@@ -111,3 +111,16 @@ skip_unless_shop_packages() {
 	[ -x "$PG/bin/postgres" ] && [ -d $MODULES/psycopg2 ] && [ -d $MODULES/waitress ] ||
 		skip "the shop's packages are missing (packaging/deps core installs them)"
 }
+
+# Before world_create (lib/reader.sh): the default registry gets what the example shop pulls.
+shop_images_publish() (
+	H=$C/images
+	rm -rf "$H" && mkdir "$H" && cd "$H" || exit
+	debian_tar
+	registry_add debian:trixie-slim debian.tar <<<'{"Env": ["PATH=/usr/bin:/bin"]}'
+	postgres_tar
+	registry_add postgres:17 postgres.tar <<-END
+		{"Cmd": ["sh", "-e", "/start"], "StopSignal": "SIGINT", "Volumes": {"/var/lib/postgresql/data": {}},
+		 "Env": ["PATH=/bin:$PG/bin", "PGDATA=/var/lib/postgresql/data", "TZ=UTC"]}
+	END
+)
