@@ -87,15 +87,16 @@ static int start(struct restic *r, const char *const *args, int in, int out, str
 		                str_of(r->location), STR("--password-file"), str_of(r->key) };
 	struct strs words = { common, sizeof common / sizeof *common };
 	struct subprocess p = { .in = in, .prepare = prepare_child };
+	auto_arena a = ARENA_INIT;
 
 	while (*args)
-		strs_add(r->a, &words, str_of(*args++));
+		strs_add(&a, &words, str_of(*args++));
 	fd_close(&r->output);
 	fd_close(&r->errors);
 	r->output = memfd_create("output", MFD_CLOEXEC);
 	p.errors = r->errors = memfd_create("errors", MFD_CLOEXEC);
 	p.out = out >= 0 ? out : r->output;
-	p.argv = subprocess_argv(r->a, words);
+	p.argv = subprocess_argv(&a, words);
 	r->pid = subprocess_start(&p, e);
 	if (r->pid < 0 && e && (e->code == ENOENT || e->code == EACCES || e->code == ENOTDIR))
 		return err_set(e, ENOEXEC, "restic is missing; install it (`apt install restic`)");
@@ -103,10 +104,10 @@ static int start(struct restic *r, const char *const *args, int in, int out, str
 }
 
 /* The last `max` bytes. */
-static struct str tail_of(struct restic *r, int fd, off_t max)
+static struct str tail_of(struct arena *a, int fd, off_t max)
 {
 	off_t end = lseek(fd, 0, SEEK_END), size = MAX(MIN(end, max), 0);
-	char *p = arena_alloc(r->a, (size_t)size);
+	char *p = arena_alloc(a, (size_t)size);
 	ssize_t n = pread(fd, p, (size_t)size, end - size);
 
 	return str_make(p, (size_t)MAX(n, 0));
@@ -115,8 +116,9 @@ static struct str tail_of(struct restic *r, int fd, off_t max)
 static int quote(struct restic *r, struct str said, struct err *e)
 {
 	bool is_elsewhere = str_contains(said, "301 Moved") || str_contains(said, "region");
+	auto_arena a = ARENA_INIT;
 
-	return err_set(e, ECOMM, "%s: restic: %.*s%s", r->dest, STR_ARG(table_clean(r->a, said)),
+	return err_set(e, ECOMM, "%s: restic: %.*s%s", r->dest, STR_ARG(table_clean(&a, said)),
 	               is_elsewhere ? "; set AWS_REGION to the bucket's region, and "
 	                              "AWS_DEFAULT_REGION to no other"
 	                            : "");
@@ -124,7 +126,8 @@ static int quote(struct restic *r, struct str said, struct err *e)
 
 static int explain(struct restic *r, struct err *e)
 {
-	struct str all = tail_of(r, r->errors, ERRORS_MAX), rest = all, line;
+	auto_arena a = ARENA_INIT;
+	struct str all = tail_of(&a, r->errors, ERRORS_MAX), rest = all, line;
 	struct str said = STR("it ended without a message");
 
 	if (str_contains(all, "wrong password"))
@@ -149,9 +152,9 @@ static bool is_running(const struct restic *r)
 }
 
 /* Returns how many retries the child has reported lately, and the last one's cause. */
-static size_t count_retries(struct restic *r, struct str *cause)
+static size_t count_retries(struct restic *r, struct arena *a, struct str *cause)
 {
-	struct str rest = tail_of(r, r->errors, ERRORS_MAX), line, pause;
+	struct str rest = tail_of(a, r->errors, ERRORS_MAX), line, pause;
 	size_t count = 0;
 
 	while (str_next(&rest, '\n', &line)) {
@@ -159,7 +162,7 @@ static size_t count_retries(struct restic *r, struct str *cause)
 
 		count += at >= 0 && str_cut(str_drop(line, (size_t)at), ':', &pause, cause);
 	}
-	*cause = table_clean(r->a, str_trim(*cause));
+	*cause = table_clean(a, str_trim(*cause));
 	return count;
 }
 
@@ -168,6 +171,7 @@ static size_t count_retries(struct restic *r, struct str *cause)
 static int watch(struct restic *r, size_t limit, struct err *e)
 {
 	for (off_t seen = 0; is_running(r); clock_sleep_ms(POLL_MS)) {
+		auto_arena a = ARENA_INIT;
 		struct str cause = STR_NONE;
 		struct stat st;
 		size_t count;
@@ -175,7 +179,7 @@ static int watch(struct restic *r, size_t limit, struct err *e)
 		if (fstat(r->errors, &st) || st.st_size == seen)
 			continue;
 		seen = st.st_size;
-		count = count_retries(r, &cause);
+		count = count_retries(r, &a, &cause);
 		if (count >= limit && str_contains(cause, "bucket") &&
 		    str_contains(cause, "does not exist"))
 			return err_set(e, ENOENT, "there are no backups in %s", r->dest);
@@ -281,7 +285,7 @@ static struct stored_backup describe(struct arena *a, const struct listed *l)
  * warns, in words that differ between releases. So any line counts, but those about retries. */
 static struct str listing_warning(struct restic *r)
 {
-	struct str rest = tail_of(r, r->errors, OUTPUT_MAX), line;
+	struct str rest = tail_of(r->a, r->errors, OUTPUT_MAX), line;
 
 	while (str_next(&rest, '\n', &line))
 		if (str_trim(line).n && !str_contains(line, RETRYING) &&
@@ -319,7 +323,7 @@ int restic_list(struct restic *r, struct stored *out, struct err *e)
 	LIST_OF(struct listed) all = { 0 };
 
 	*out = (struct stored){ 0 };
-	if (list_in_any_region(r, e) || json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX),
+	if (list_in_any_region(r, e) || json_decode_list(r->a, tail_of(r->a, r->output, OUTPUT_MAX),
 	                                                 listed_fields, sizeof *all.v, &all, e))
 		return -1;
 	out->warning = listing_warning(r);
@@ -374,7 +378,7 @@ int restic_identify(struct restic *r, struct err *e)
 	if (r->id.n)
 		return 0;
 	if (run(r, ARGV("cat", "config", "--no-lock", "--quiet"), e) ||
-	    json_decode(r->a, tail_of(r, r->output, ERRORS_MAX), listed_fields, &config, e))
+	    json_decode(r->a, tail_of(r->a, r->output, ERRORS_MAX), listed_fields, &config, e))
 		return -1;
 	if (!str_is_hex(config.id, 64))
 		return err_set(e, EPROTO, "%s has no valid id", r->dest);
@@ -389,7 +393,7 @@ static int check(struct restic *r, const char *extent, struct err *e)
 
 	if (run(r, ARGV("check", "--no-lock", extent), e) == 0)
 		return 0;
-	errors = str_trim(tail_of(r, r->errors, OUTPUT_MAX));
+	errors = str_trim(tail_of(r->a, r->errors, OUTPUT_MAX));
 	if (!str_contains(errors, "repository contains errors") &&
 	    !str_contains(errors, "LoadIndex"))
 		return -1;
@@ -511,7 +515,7 @@ int restic_write_end(struct restic *r, int64_t *added, struct err *e)
 	recv(r->stream, &(char){ 0 }, 1, MSG_DONTWAIT);
 	if (finish(r, e))
 		return -1;
-	text = tail_of(r, r->output, ERRORS_MAX);
+	text = tail_of(r->a, r->output, ERRORS_MAX);
 	if (json_decode(r->a, str_drop(text, (size_t)MAX(str_rfind(text, '{'), 0)), summary_fields,
 	                &summary, e))
 		return err_wrap(e, "restic's summary");
@@ -521,6 +525,7 @@ int restic_write_end(struct restic *r, int64_t *added, struct err *e)
 
 int restic_read_begin(struct restic *r, const struct stored_backup *b, struct err *e)
 {
+	auto_arena a = ARENA_INIT;
 	auto_fd theirs = -1;
 	int ends[2];
 
@@ -528,6 +533,6 @@ int restic_read_begin(struct restic *r, const struct stored_backup *b, struct er
 		return -1;
 	r->stream = ends[0];
 	theirs = ends[1];
-	return start(r, ARGV("dump", "--no-lock", "--quiet", arena_cstr(r->a, b->id), path_of(b)),
+	return start(r, ARGV("dump", "--no-lock", "--quiet", arena_cstr(&a, b->id), path_of(b)),
 	             DEV_NULL, theirs, e);
 }

@@ -56,7 +56,8 @@ int restic_check(struct restic *r, int64_t parts, struct err *e);
 int restic_write_begin(struct restic *r, const struct stored_backup *b, struct err *e);
 int restic_write_end(struct restic *r, int64_t *added, struct err *e);
 
-/* Read the tar file from r->stream. */
+/* Read the tar file from r->stream. Neither this nor restic_abort() allocates from r->a, which the
+ * thread of an upload (loader.h) may be using. */
 int restic_read_begin(struct restic *r, const struct stored_backup *b, struct err *e);
 
 /* Stops the child, if there is one. If it has failed by itself, its error replaces `e`. */
