@@ -175,3 +175,40 @@ test_the_removed_volumes_and_kept_logs_of_44c8dfe_come_back() {
 }
 
 test_the_backup_with_data_of_44c8dfe_opens_whole() { backup_with_data_opens 44c8dfe; }
+
+test_the_data_and_interface_of_b4716d2_are_whole() {
+	data_directory_opens b4716d2
+	diff "$FIXTURES/objects" <(object_contents)
+	standby_is_current
+}
+
+test_the_projects_of_b4716d2_keep_their_data_through_a_rollback_and_a_deploy() {
+	unpack b4716d2 && serve_on_the_next_day
+	mv "$C/1/worker" "$C/2/data"
+	TRITON=$(clock_of 1) worker_serve
+	project_serves blog 2
+	project_serves wiki 1
+	is "$(default_snapshot_content blog_rows)" "written in blog"
+	folder_write blog 2
+	project_deploy blog --rollback
+	project_serves blog 1
+	folder_write wiki 3
+	project_deploy wiki
+	project_serves wiki 3
+	project_serves blog 1
+}
+
+test_the_users_of_b4716d2_keep_their_roles() {
+	unpack b4716d2 && fixture_serve
+	has "$(as_role read-only service ls)" blog_web
+	refused "may not" as_role read-only volume create scratch
+	as_role deploy volume create scratch
+	refused "may not" as_role deploy volume rm scratch
+	as_role admin volume rm scratch
+}
+
+test_the_backup_with_data_of_b4716d2_opens_whole() {
+	backup_with_data_opens b4716d2
+	project_serves blog 2
+	project_serves wiki 1
+}

@@ -4,6 +4,7 @@
 . "$ROOT/test/compat/since-bca0cb5.sh"
 . "$ROOT/test/compat/since-dc2e7c4.sh"
 . "$ROOT/test/compat/since-44c8dfe.sh"
+. "$ROOT/test/compat/since-b4716d2.sh"
 
 use_release() { RELEASE=$1 FIXTURES=$ROOT/test/compat/$1; } # COMMIT
 since_cdd0c31() { [ "$RELEASE" = fa1a50a ] || "$@"; }       # COMMAND...
@@ -11,6 +12,7 @@ has_services() { [[ $RELEASE != fa1a50a && $RELEASE != cdd0c31 ]]; }
 since_bca0cb5() { ! has_services || "$@"; }
 since_dc2e7c4() { ! has_services || [ "$RELEASE" = bca0cb5 ] || "$@"; }
 since_44c8dfe() { [ "$RELEASE" = dc2e7c4 ] || since_dc2e7c4 "$@"; }
+since_b4716d2() { [ "$RELEASE" = 44c8dfe ] || since_44c8dfe "$@"; }
 
 places_create() { link_start 1 && place_create 1 && place_create 2 && place_create 9; }
 
@@ -48,6 +50,7 @@ records() {
 	since_bca0cb5 records_services
 	since_dc2e7c4 records_unattended
 	since_44c8dfe records_kept
+	since_b4716d2 records_projects
 }
 
 # What only a data directory keeps.
@@ -99,6 +102,7 @@ interface() { # APITABLE SOURCE-TREE
 			since_bca0cb5 documents_services
 			since_dc2e7c4 documents_unattended
 			since_44c8dfe documents_kept
+			since_b4716d2 documents_projects
 		} | json_keys | without_unsteady_keys
 	} | LC_ALL=C sort -u
 }

@@ -114,8 +114,10 @@ populate_services() {
 	populate_stack
 	since_dc2e7c4 populate_unattended
 	since_44c8dfe populate_kept
+	since_b4716d2 populate_projects
 	populate_door
 	rotate_ca
+	since_b4716d2 populate_roles
 	openssl rand -hex 32 >"$BACKUP_KEY"
 	admin backup --data "$C/1/backup-with-data" --key "$BACKUP_KEY"
 }

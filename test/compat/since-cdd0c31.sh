@@ -49,7 +49,7 @@ records_more() {
 	sign_in
 	cloud $OBJECTS | jq -c '[.name, .type, .size, .etag]'
 	cloud $OBJECTS/small -i | tr -d '\r' | grep -e ^m- -e '^in the'
-	as_ann volume snapshots | awk 'NR > 1 { print $1 }'
+	as_ann volume snapshots | awk 'NR > 1 { print $1 }' | grep -v @default-
 	as_ann accesskey list | awk 'NR > 1 { print $1 }'
 	cloud /my/users | jq -c '.[] | [.id, .login, .email]'
 	cloud /my/policies | jq -c '.[] | [.id, .name, .rules]'
