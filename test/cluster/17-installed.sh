@@ -5,13 +5,13 @@
 . test/cluster/lib/install.sh
 LAPTOP=/run/laptop # as in the stored profiles
 
-test_the_data_center_of_44c8dfe_is_upgraded_and_gets_a_site() {
+upgrade_from() { # COMMIT
 	local released started page=(on 9 curl -sf -m 5 http://198.51.100.1:8080/)
-	local stored=test/compat/44c8dfe/installed.tar.xz
-	released=$("$ROOT/test/compat/build-release" 44c8dfe) || skip "it needs the git history"
+	local stored=test/compat/$1/installed.tar.xz
+	released=$("$ROOT/test/compat/build-release" "$1") || skip "it needs the git history"
 	world_create
-	tar -C "$C" --xattrs --xattrs-include '*' --numeric-owner -xf $stored server1
-	tar -C /run -xf $stored laptop
+	tar -C "$C" --xattrs --xattrs-include '*' --numeric-owner -xf "$stored" server1
+	tar -C /run -xf "$stored" laptop
 	install -D "$released/triton" "$C/server1/upper/usr/local/bin/triton"
 	servers_create 1
 	until_is 60 "in the volume" "${page[@]}"
@@ -24,3 +24,6 @@ test_the_data_center_of_44c8dfe_is_upgraded_and_gets_a_site() {
 	site_deploy
 	is "$(triton_install --domain example.test --json "$N1" | jq -c .done)" '[]'
 }
+
+test_the_data_center_of_44c8dfe_is_upgraded_and_gets_a_site() { upgrade_from 44c8dfe; }
+test_the_data_center_of_b4716d2_is_upgraded_and_gets_a_site() { upgrade_from b4716d2; }
