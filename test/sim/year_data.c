@@ -195,7 +195,8 @@ void data_restored(const struct volume_restore *r, uint64_t snapshot)
 		year_fail("%s fails over with the writes %llx, but its newest copy had %llx",
 		          f->volume.p, (unsigned long long)snapshot, (unsigned long long)f->saved);
 	outcome.given_up |= f->writes & ~snapshot;
-	f->writes = f->saved = snapshot;
+	f->writes = snapshot;
+	f->saved = r->removed.n ? 0 : snapshot; /* an undelete uses its copy up */
 	f->host = host_named(r->target);
 }
 
