@@ -314,8 +314,11 @@ test_a_failed_failover_leaves_no_remark_once_its_node_is_back() {
 	ann run -d --restart always -v broken:/d bb:1 sh -c 'echo to-be-damaged >/d/file; sleep 1000'
 	until_is 30 to-be-damaged file_of broken
 	laptop volume snapshot broken
+	until_ok 30 grep -rq to-be-damaged "$C"/[12]/data/fs
+	until_is 30 "up to date" listed broken .copies
 	power_off 3
-	grep -rl to-be-damaged "$C"/[12]/data/{objects,fs} | xargs sed -i s/to-be-damaged/was-destroyed/
+	rm -r "${C:?}"/[12]/data/fs/moves/* # a failover takes a current standby as it is
+	grep -rl to-be-damaged "$C"/[12]/data/objects | xargs sed -i s/to-be-damaged/was-destroyed/
 	until_ok 90 says "failover failed" listed broken .last_restore
 	power_on 3
 	until_is 60 "ready n3 " listed broken '"\(.state) \(.node) \(.last_restore // "")"'
