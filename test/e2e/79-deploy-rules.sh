@@ -69,7 +69,7 @@ test_a_first_deploy_starts_what_compose_starts() {
 		    command: sh -c 'nc -l -p 7000 -e true; echo ready >/index.html; exec httpd -f -h /'
 		    healthcheck: {test: "wget -qO- 127.0.0.1", interval: 300ms, retries: 1}
 		    networks: {default: {ipv4_address: 172.29.71.2}}
-		  setup: {<<: *idle, command: "sh -c 'until nc db 7000; do sleep 0.2; done'", depends_on: [db]}
+		  setup: {<<: *idle, command: "sh -c 'until nc db 7000; do sleep 0.2; done'", depends_on: [db, helper]}
 		  helper: {image: busybox, command: "sh -c 'echo it exists; exit 1'"}
 		  extra: {<<: *idle, healthcheck: {test: "false", interval: 200ms, retries: 1}}
 		  $long:

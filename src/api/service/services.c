@@ -9,7 +9,6 @@
 #include "base/rand.h"
 #include "base/version.h"
 #include "model/binds.h"
-#include "model/compose_rules.h"
 #include "model/deploy.h"
 #include "model/drbd_volume.h"
 #include "model/failover.h"
@@ -494,8 +493,6 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 
 	if (api_service_plan(r, old, q, pull, &put, e))
 		return -1;
-	q->spec.compose = pairs_get(&q->spec.labels, STR(LABEL_DEPLOY_RULES)) &&
-	                  !records_need(r, RECORDS_PROJECTS, "a project", &(struct err){ 0 });
 	q->spec.route_timeout_s = route_labels_timeout_s(&c->config);
 	shared_volumes_warn(r, q, c);
 	for (size_t i = 0; i < c->mounts.n; i++)

@@ -55,6 +55,8 @@ static void sites_add(struct arena *a, const struct step *step, const struct jso
 	for (const struct route_request *r = routes.v; r < routes.v + routes.n; r++) {
 		struct str root = arena_printf(a, "%.*s/", STR_ARG(r->options.path));
 
+		if (r->h2c && !path.n) /* a gRPC server may well reset a GET */
+			continue;
 		for (size_t i = 0; i < r->names.n; i++) {
 			struct site site = {
 				.step = step,

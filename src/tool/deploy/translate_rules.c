@@ -36,12 +36,20 @@ static bool is_public(const struct translation *t)
 	return json_has(t->spec, "EndpointSpec/Ports") || spec_hosts(t->a, t->spec).n;
 }
 
+/* A helper may have the image of a server, but then with a command of its own. */
+static bool is_server(const struct translation *t)
+{
+	return is_public(t) || json_has(t->spec, "Labels/" LABEL_READY_PORT) ||
+	       json_has(t->from, "healthcheck/test") || is_depended_on(t, "service_healthy") ||
+	       (json_first(json_at(t->image, "Config/ExposedPorts")) &&
+	        !json_has(t->from, "command") && !json_has(t->from, "entrypoint"));
+}
+
 static bool is_helper(const struct translation *t)
 {
 	return (!json_has(t->from, "restart") || json_is(t->from, "restart", "no")) &&
 	       !json_has(t->from, "deploy/restart_policy") && !spec_is_job(t->spec) &&
-	       !is_public(t) && !json_has(t->spec, "Labels/" LABEL_READY_PORT) &&
-	       !json_has(t->from, "healthcheck/test") && !is_required(t);
+	       !is_server(t);
 }
 
 void translate_rules(struct translation *t)

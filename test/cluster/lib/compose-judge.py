@@ -172,7 +172,8 @@ def main():
     same = [name for name in having("ends") if "VERSION" not in SERVICES[name]["environment"]]
     deploy("2", intended("unchanged-stay-ended", same))
     compare("a second version")
-    compose(THEIRS, "down", "-v", "-t0")
+    # The network stays: dockerd 20.10 can miscount its endpoints, and then refuses to remove it.
+    run(THEIRS, "docker", "rm", "-f", *map(container, SERVICES))
     run(OURS, "docker", "stack", "rm", PROJECT)
     print(f"seeds {sys.argv[3]} to {sys.argv[4]}: {len(having(*KINDS))} programs saw the same")
 

@@ -96,9 +96,7 @@ static void begin(const char *rules, bool checked)
 	                 .disk = 800LL << 30,
 	                 .records = RECORDS_PROJECTS }),
 	           f.e);
-	put.spec = (struct service_spec){
-		.name = STR("web"), .replicas = 1, .compose = true, .update = policy
-	};
+	put.spec = (struct service_spec){ .name = STR("web"), .replicas = 1, .update = policy };
 	pairs_add(&f.a, &put.spec.labels, STR(LABEL_DEPLOY_RULES), str_of(rules));
 	put.template.container.image_id = f.image_id;
 	put.template.container.config.healthcheck.test = (struct strs){ check, checked ? 2 : 0 };
