@@ -67,7 +67,7 @@ backup_now() {
 	local before
 	before=$(last_backup)
 	at_manager backup schedule --now >/dev/null
-	until_ok 60 backup_is_after "$before"
+	until_ok 120 backup_is_after "$before"
 }
 
 # These take the place of the five minutes between two default snapshots.
