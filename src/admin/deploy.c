@@ -5,6 +5,7 @@
 #include "api/handler.h"
 #include "api/labels.h"
 #include "api/object/blobs.h"
+#include "api/project/projects.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
@@ -12,32 +13,26 @@
 #include "model/cns.h"
 #include "model/route_labels.h"
 #include "store/gate/judge.h"
+#include "store/project/claims.h"
 #include "store/service/endpoint_trial.h"
 
 #include <errno.h>
 
 struct spec_verdict {
-	struct strs refusals, warnings;
+	struct strs refusals, warnings, hosts;
 	struct str removal_refusal;
 	bool compose; /* all nodes know Compose's rules */
 };
 static const struct field verdict_fields[] = {
 	FIELD(0, spec_verdict, refusals, "refusals", 0),
 	FIELD(0, spec_verdict, warnings, "warnings", 0),
+	FIELD(0, spec_verdict, hosts, "hosts", 0),
 	FIELD(0, spec_verdict, removal_refusal, "removal_refusal", FIELD_OMIT_EMPTY),
 	FIELD(0, spec_verdict, compose, "compose", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
 /* --- the rights of a user, as the gate will judge them --- */
-
-static struct judge judge_of(struct req *r, struct view_txn *t)
-{
-	const struct principal *p = who(r);
-
-	return (struct judge){ object_tree_of(t, &r->arena), p->login, p->user_id, p->roles,
-		               api_policy_request(r) };
-}
 
 static int effects_check(struct req *r, const struct container *c, struct err *e)
 {
@@ -48,7 +43,7 @@ static int effects_check(struct req *r, const struct container *c, struct err *e
 		return 0;
 	if (api_view(r, &t, e))
 		return -1;
-	j = judge_of(r, &t);
+	j = api_judge(r, &t, &r->arena);
 	return judge_written(&j, c, e);
 }
 
@@ -72,7 +67,7 @@ static int action_check(struct req *r, const char *action, struct str name, stru
 	             task_template_fields, &template, e) < 0)
 		return -1;
 	has = effects_of(&r->arena, &template.container);
-	j = judge_of(r, &t);
+	j = api_judge(r, &t, &r->arena);
 	return judge_service(&j, action, s, e) ?: judge_site_change(&j, action, s, &has, e);
 }
 
@@ -94,7 +89,18 @@ static int spec_labels_check(struct req *r, struct service_request *q, struct er
 	return service_schedule_read(r, q, e);
 }
 
-static int container_check(struct req *r, struct service_request *q, struct err *e)
+static int claims_check(struct req *r, struct service_request *q, const struct container *c,
+                        struct err *e)
+{
+	auto_view t = { 0 };
+
+	if (effects_check(r, c, e) || api_view(r, &t, e))
+		return -1;
+	return project_claims_check(object_tree_of(&t, &r->arena), who(r)->login, &q->spec, c,
+	                            &q->create.warnings, e);
+}
+
+int admin_spec_plan(struct req *r, struct service_request *q, struct container *out, struct err *e)
 {
 	struct create_request create = q->create;
 	struct container_create plan;
@@ -108,7 +114,15 @@ static int container_check(struct req *r, struct service_request *q, struct err 
 	if (api_container_plan(r, STR_NONE, STR_NONE, &create, &plan, e))
 		return -1;
 	q->create.warnings = create.warnings;
-	return effects_check(r, &plan.c, e);
+	*out = plan.c;
+	return 0;
+}
+
+static int container_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct container c;
+
+	return admin_spec_plan(r, q, &c, e) ?: claims_check(r, q, &c, e);
 }
 
 static int files_check(struct req *r, struct service_request *q, struct err *e)
@@ -119,12 +133,34 @@ static int files_check(struct req *r, struct service_request *q, struct err *e)
 	               ?: secret_files_decode(&r->arena, q->configs, true, &files, e);
 }
 
-static int routes_check(struct req *r, struct service_request *q, struct err *e)
+/* Has the labels that its tasks would have, with those of the image if that exists already. */
+static struct container labelled(struct req *r, const struct service_request *q)
 {
 	struct container c = { .config = q->create.config };
+	struct image image = { 0 };
+	auto_view t = { 0 };
+	struct err absent;
 
+	c.config.labels = (struct pairs){ 0 };
+	for (const struct pair *l = q->create.config.labels.v;
+	     l < q->create.config.labels.v + q->create.config.labels.n; l++)
+		pairs_add(&r->arena, &c.config.labels, l->key, l->val);
 	route_labels_inherit(&r->arena, &q->spec.labels, &c.config.labels);
-	return door_route_check(r, &c, &q->create.warnings, e) ?: effects_check(r, &c, e);
+	if (api_view(r, &t, &absent) ||
+	    image_find(r, &t, service_image_reference(&r->arena, q), &image, &absent))
+		return c;
+	for (const struct pair *l = image.config.labels.v;
+	     l < image.config.labels.v + image.config.labels.n; l++)
+		if (str_starts(l->key, STR(LABEL_HTTP)) && !pairs_get(&c.config.labels, l->key))
+			pairs_add(&r->arena, &c.config.labels, l->key, l->val);
+	return c;
+}
+
+static int routes_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct container c = labelled(r, q);
+
+	return door_route_check(r, &c, &q->create.warnings, e) ?: claims_check(r, q, &c, e);
 }
 
 /* A service of the same name hands on its ports and its address. */
@@ -153,6 +189,7 @@ int admin_service_check(struct req *r, struct err *e)
 	};
 	struct spec_verdict verdict = { 0 };
 	struct service_request q;
+	struct container routed;
 	struct str body;
 	struct err why;
 
@@ -165,6 +202,8 @@ int admin_service_check(struct req *r, struct err *e)
 	if (action_check(r, "deleteservice", q.spec.name, &why))
 		verdict.removal_refusal = arena_str(&r->arena, str_of(why.msg));
 	verdict.compose = !records_need(r, RECORDS_PROJECTS, "a project", &why);
+	routed = labelled(r, &q);
+	container_hosts_add(&r->arena, &routed, &verdict.hosts);
 	verdict.warnings = q.create.warnings;
 	return reply(r, 200, verdict_fields, &verdict, e);
 }

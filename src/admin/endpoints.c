@@ -2,6 +2,7 @@
 #include "admin/admin.h"
 #include "admin/deploy.h"
 #include "admin/backup_data.h"
+#include "admin/projects.h"
 #include "admin/routes.h"
 #include "api/auth/access.h"
 
@@ -38,6 +39,13 @@ const struct endpoint admin_endpoints[] = {
 	{ DELETE, "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account", "disablemachinefirewall" },
 	{ GET,    "/triton/v1/services",                   admin_services,        0, "name", "listservices" },
 	{ POST,   "/triton/v1/services/check",             admin_service_check,   0, "", "createservice" },
+	{ GET,    "/triton/v1/projects/{project}/deploy",  admin_deploy_state,    0, "brief", "listservices" },
+	{ POST,   "/triton/v1/projects/{project}/lock",    admin_project_lock,    0, "", "createservice" },
+	{ POST,   "/triton/v1/projects/{project}/begin",   admin_deploy_begin,    0, "", "createservice" },
+	{ POST,   "/triton/v1/projects/{project}/end",     admin_deploy_end,      0, "", "createservice" },
+	{ POST,   "/triton/v1/projects/{project}/volume",  admin_project_volume_ensure, 0, "holder", "createservice" },
+	{ GET,    "/triton/v1/projects/{project}/releases/{release}", admin_release_show, 0, "", "listservices" },
+	{ POST,   "/triton/v1/projects/{project}/releases/{release}/apply", admin_release_apply, 0, "", "createservice" },
 	{ POST,   "/triton/v1/secrets/fingerprint",        admin_secret_fingerprint, 0, "", "createsecret" },
 	{ POST,   "/triton/v1/services/{id}/run",          admin_service_run,     0, "", "updateservice" },
 	{ GET,    "/triton/v1/waiting",                    admin_waiting,         ADMIN, "" },
@@ -46,10 +54,11 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/volumes",                    admin_volumes,         0, "account all", "listvolumes" },
 	{ POST,   "/triton/v1/volumes/{name}/move",        admin_volume_move,     0, "account node" },
 	{ POST,   "/triton/v1/volumes/{name}/schedule",    admin_volume_set,      0, "account snapshot keep keep-hourly keep-daily failover" },
-	{ POST,   "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot, 0, "account name", "createvolumesnapshot" },
+	{ POST,   "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot, 0, "account name alone", "createvolumesnapshot" },
 	{ GET,    "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot_status, 0, "account", "createvolumesnapshot" },
 	{ POST,   "/triton/v1/volumes/{name}/restore",     admin_volume_restore,  0, "account snapshot if_down" },
 	{ GET,    "/triton/v1/volumes/{name}/restore",     admin_volume_restore_status, 0, "account", "getvolume" },
+	{ GET,    "/triton/v1/volumes/{name}/parts",       admin_volume_restore_parts, 0, "account snapshot" },
 	{ GET,    "/triton/v1/removed-volumes",            admin_removed_volumes, 0, "account all", "listvolumes" },
 	{ GET,    "/triton/v1/removed-volumes/{name}",     admin_removed_volume_show, 0, "account" },
 	{ POST,   "/triton/v1/removed-volumes/{name}/undelete", admin_volume_undelete, 0, "account to replace", EACH("createvolume") },

@@ -28,7 +28,7 @@ endpoint_fn admin_system_show, admin_system_upgrade, admin_reboot, admin_powerof
 endpoint_fn admin_volumes, admin_volume_move, admin_moves, admin_move_show, admin_move_act,
 	admin_volume_set, admin_volume_snapshot, admin_volume_snapshot_status,
 	admin_volume_snapshots, admin_volume_snapshot_get, admin_volume_snapshot_remove,
-	admin_volume_restore, admin_volume_restore_status;
+	admin_volume_restore, admin_volume_restore_parts, admin_volume_restore_status;
 /* The keys of this kind of one account, or with ?all=1 of every account. */
 int admin_choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e);
 endpoint_fn admin_removed_volumes, admin_removed_volume_show, admin_volume_undelete,

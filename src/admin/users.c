@@ -265,15 +265,21 @@ int admin_user_remove(struct req *r, struct err *e)
 {
 	const struct rbac_entry *user;
 	struct user_summary out;
+	struct account_keys keys = { 0 };
 	struct directory d;
 
 	if (admin_choose_account(r, e) || directory_read(r, &d, e) ||
 	    !(user = rbac_pick(&d.users, KEY_USER, req_var(r, "user"), e)) ||
+	    api_list(r, key_prefix(&r->arena, KEY_ACCOUNT_KEY, who(r)->login), account_key_fields,
+	             sizeof *keys.v, &keys, e) ||
 	    entry_remove(r, STR(KEY_USER), user->id, e))
 		return -1;
 	for (size_t i = 0; i < user->roles.n; i++)
 		if (own_role_remove(r, &d, user, user->roles.v[i], e))
 			return -1;
 	out = summary_of(r, &d, user);
+	for (size_t i = 0; i < keys.n; i++)
+		if (str_eq(keys.v[i].added_by, user->id))
+			strs_add(&r->arena, &out.added_keys, keys.v[i].sha256);
 	return reply(r, 200, user_summary_fields, &out, e);
 }

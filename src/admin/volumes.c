@@ -6,6 +6,7 @@
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/problem/list.h"
+#include "api/project/tree_snapshots.h"
 #include "api/removed_volumes.h"
 #include "api/service/services.h"
 #include "api/sizes.h"
@@ -72,7 +73,7 @@ static struct str restore_summary(struct view_txn *t, struct arena *a,
 	const char *kind = it->failover ? "failover" : it->removed.n ? "undelete" : "restore";
 	struct str text;
 
-	if (!it->id.n)
+	if (!it->id.n || (it->from_tree && it->installed))
 		return STR_NONE;
 	if (restore_is_running(it))
 		return arena_printf(a, "%s to %.*s under way", kind, STR_ARG(it->target_name));
@@ -270,7 +271,9 @@ int admin_volume_snapshot(struct req *r, struct err *e)
 	struct snapshot_plan plan = { 0 };
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e) || api_volume_snapshot(r, v.name, req_query(r, "name"), &plan, e))
+	if (volume_of(r, &v, e) || tree_snapshot_prepare(r, &v, e) ||
+	    api_volume_snapshot(r, v.name, req_query(r, "name"), &plan, e) ||
+	    (!req_query_bool(r, "alone") && tree_snapshot_spread(r, &plan, e)))
 		return -1;
 	return reply(r, 202, snapshot_plan_fields, &plan, e);
 }
@@ -285,7 +288,7 @@ int admin_volume_snapshot_status(struct req *r, struct err *e)
 	if (plan.pending && api_node_is_lost(r, v.node))
 		return err_set(e, EAGAIN,
 		               "the volume's node is lost; it takes the snapshot when it is back");
-	return reply(r, 200, snapshot_plan_fields, &plan, e);
+	return tree_snapshot_gather(r, &plan, e) ?: reply(r, 200, snapshot_plan_fields, &plan, e);
 }
 
 int admin_volume_snapshots(struct req *r, struct err *e)
@@ -299,9 +302,11 @@ int admin_volume_snapshots(struct req *r, struct err *e)
 
 int admin_volume_snapshot_get(struct req *r, struct err *e)
 {
-	if (admin_choose_account(r, e))
+	struct str ref = req_var(r, "snapshot"), path = req_query(r, "path");
+
+	if (admin_choose_account(r, e) || tree_snapshot_route(r, &ref, &path, e))
 		return -1;
-	return api_volume_snapshot_tar(r, req_var(r, "snapshot"), req_query(r, "path"), e);
+	return api_volume_snapshot_tar(r, ref, path, e);
 }
 
 int admin_volume_snapshot_remove(struct req *r, struct err *e)
@@ -310,7 +315,7 @@ int admin_volume_snapshot_remove(struct req *r, struct err *e)
 
 	if (admin_choose_account(r, e) ||
 	    api_volume_snapshot_find(r, req_var(r, "snapshot"), &s, e) ||
-	    api_volume_snapshot_remove(r, &s, e))
+	    tree_snapshot_remove_parts(r, &s, e) || api_volume_snapshot_remove(r, &s, e))
 		return -1;
 	return reply(r, 200, volume_snapshot_fields, &s, e);
 }
@@ -332,6 +337,18 @@ static int check_home_is_down(struct req *r, const struct volume *v, struct err 
 	               STR_ARG(v->name), STR_ARG(home->name));
 }
 
+int admin_volume_restore_parts(struct req *r, struct err *e)
+{
+	static const struct field fields[] = { FIELD(0, pair, key, "volume", 0),
+		                               FIELD(0, pair, val, "snapshot", 0), FIELD_END };
+	struct volume v = { 0 };
+	struct pairs parts;
+
+	if (volume_of(r, &v, e) || tree_restore_parts(r, &v, req_query(r, "snapshot"), &parts, e))
+		return -1;
+	return reply_array(r, fields, sizeof *parts.v, &parts, e);
+}
+
 int admin_volume_restore(struct req *r, struct err *e)
 {
 	struct volume_restore restore;
@@ -339,7 +356,7 @@ int admin_volume_restore(struct req *r, struct err *e)
 
 	if (volume_of(r, &v, e) || (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)))
 		return -1;
-	if (api_restore_begin(r, v.name, req_query(r, "snapshot"), &restore, e)) {
+	if (tree_restore_begin(r, &v, req_query(r, "snapshot"), &restore, e)) {
 		if (e->code == ENOSPC)
 			e->code = EBUSY;
 		return -1;
@@ -360,6 +377,8 @@ int admin_volume_restore_status(struct req *r, struct err *e)
 		               "node %.*s is lost; the restore continues when it is back, or on "
 		               "another node if you repeat the command",
 		               STR_ARG(restore.target_name));
+	if (tree_restore_gather(r, &restore, e))
+		return -1;
 	if (!restore_is_running(&restore))
 		api_restore_check_kept(r, &restore);
 	return reply(r, 200, volume_restore_fields, &restore, e);

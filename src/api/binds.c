@@ -4,7 +4,7 @@
 #include "api/auth/access.h"
 #include "api/create.h"
 #include "api/ports.h"
-#include "base/budget.h"
+#include "api/project/tree.h"
 #include "base/version.h"
 #include "image/change.h"
 #include "model/author.h"
@@ -16,8 +16,6 @@
 #include "volume/sync/protocol.h"
 
 #include <errno.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 
 static const struct {
 	const char *path, *type;
@@ -210,23 +208,6 @@ void tun_bind_convert(struct req *r, struct container *c, struct strs *warnings)
 	}
 }
 
-static int tree_find(struct req *r, bool create, struct volume *tree, struct err *e)
-{
-	if (api_volume_find(r, STR(BIND_TREE), tree, e) && e->code != ENOENT)
-		return -1;
-	if (pairs_get(&tree->options, STR("type")))
-		return err_set(e, EINVAL,
-		               "volume " BIND_TREE
-		               " holds bind mounts and cannot have a type; remove it");
-	if (tree->node.n)
-		return 0;
-	if (!create)
-		return err_set(e, ENOENT, "account %.*s " BIND_TREE_ABSENT, STR_ARG(who(r)->login));
-	*tree = (struct volume){ 0 };
-	return api_command(r, CMD_BIND_TREE_ENSURE, by_name_fields, &(struct by_name){ 0 },
-	                   volume_fields, tree, e);
-}
-
 int bind_tree_authorize(struct req *r, const char *action, struct err *e)
 {
 	const struct policy_resource tree = {
@@ -235,20 +216,6 @@ int bind_tree_authorize(struct req *r, const char *action, struct err *e)
 	};
 
 	return api_authorize(r, action, &tree, e);
-}
-
-int bind_tree_open(struct req *r, bool create, struct err *e)
-{
-	const struct volume_call call = { .account = who(r)->login, .name = STR(BIND_TREE) };
-	struct volume tree = { 0 };
-	size_t n = 1;
-	int fd = -1;
-
-	if (records_need(r, RECORDS_BINDS, "a bind mount", e) || tree_find(r, create, &tree, e) ||
-	    api_on(r, tree.node, OP_SYNC, volume_call_fields, &call, NULL, NULL, NULL, 0, &fd, &n,
-	           NODE_TIMEOUT_MS, e))
-		return -1;
-	return n ? fd : err_set(e, EIO, "the node answered without a stream");
 }
 
 /* `docker run --rm -v ./out:/out` asks for a place for results, and scripts read its output. */
@@ -279,26 +246,19 @@ static int report_missing(struct arena *a, const struct container *c, const stru
 
 static int check_sources(struct req *r, struct container *c, struct strs *warnings, struct err *e)
 {
-	const struct timeval limit = { .tv_sec = NODE_TIMEOUT_MS / 1000 };
-	auto_fd fd = bind_tree_open(r, false, e);
-	auto_sync_stream stream = sync_stream_of_fd(&fd);
+	auto_tree_session tree = { .r = r };
 
-	if (fd < 0 && e->code != ENOENT)
-		return -1;
-	if (fd >= 0)
-		setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-	budget_rest();
 	for (size_t i = 0; i < c->mounts.n;) {
 		const struct mount_point *m = &c->mounts.v[i++];
-		struct sync_message found = { .kind = SYNC_STAT, .path = m->source };
+		uint32_t mode;
 
 		if (!mount_in_tree(m))
 			continue;
-		if (fd >= 0 && sync_ask(&stream, &found, NULL, NULL, e))
+		if (tree_mode_read(&tree, m->source, &mode, e))
 			return -1;
 		/* A tree has no devices, though a bind of /dev/shm gives it a /dev. */
-		if ((!found.mode || str_is(m->source, "/dev")) &&
-		    str_eq(m->source, m->destination) && is_system_path(m->source)) {
+		if ((!mode || str_is(m->source, "/dev")) && str_eq(m->source, m->destination) &&
+		    is_system_path(m->source)) {
 			strs_add(
 				&r->arena, warnings,
 				arena_printf(&r->arena,
@@ -308,7 +268,7 @@ static int check_sources(struct req *r, struct container *c, struct strs *warnin
 			mount_drop(&c->mounts, --i);
 			continue;
 		}
-		if (!found.mode && report_missing(&r->arena, c, m, warnings, e))
+		if (!mode && report_missing(&r->arena, c, m, warnings, e))
 			return -1;
 		if (is_node_path(m->source))
 			strs_add(&r->arena, warnings,

@@ -4,6 +4,7 @@
 #include "api/bodies.h"
 #include "codec/json.h"
 #include "model/grant.h"
+#include "model/messages.h"
 #include "model/vm.h"
 #include "os/caps.h"
 
@@ -32,7 +33,7 @@ static int modes_check(const struct host_config *h, bool op, struct err *e)
 			return -1;
 	}
 	if (str_is(h->network_mode, "host"))
-		return only_operator(op, "--network=host", e);
+		return only_operator(op, MSG_HOST_NETWORK, e);
 	return 0;
 }
 

@@ -29,10 +29,6 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 /* The tree is one resource without role tags: a rule with the action is enough. EPERM. */
 int bind_tree_authorize(struct req *r, const char *action, struct err *e);
 
-/* A socket for volume/sync/protocol.h on the caller's tree. ENOENT: it has none, and `create` is
- * false. Blocks. */
-int bind_tree_open(struct req *r, bool create, struct err *e);
-
 /* After binds_confine(): with the grant net-admin, a bind of /dev/net/tun becomes that device.
  * Without it there is only a warning, since such programs often fall back to user space. */
 void tun_bind_convert(struct req *r, struct container *c, struct strs *warnings);

@@ -1,6 +1,7 @@
 /* An account's images: look-up, removal, and jobs that a node runs on them. */
 #include "api/api.h"
 
+#include "api/project/projects.h"
 #include "base/budget.h"
 #include "codec/json.h"
 #include "codec/rec.h"
@@ -45,7 +46,7 @@ static int image_by_id(struct req *r, struct view_txn *t, struct str hex, struct
 	return n == 0 ? 0 : image_get(r, t, id, i, e);
 }
 
-int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *i, struct err *e)
+static int image_lookup(struct req *r, struct view_txn *t, struct str ref, struct image *i, struct err *e)
 {
 	struct str hex = str_starts(ref, STR("sha256:")) ? str_drop(ref, 7) : ref;
 	struct reference parsed;
@@ -75,6 +76,11 @@ int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *
 			return found < 0 ? -1 : 0;
 	}
 	return no_image(ref, e);
+}
+
+int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *i, struct err *e)
+{
+	return image_lookup(r, t, ref, i, e) ?: project_image_authorize(r, t, i, e);
 }
 
 int image_here(struct req *r, struct str id, struct err *e)

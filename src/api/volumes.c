@@ -65,8 +65,8 @@ static int host_path_confine(struct req *r, struct volume *v, struct err *e)
 {
 	if (volume_is_nfs(&v->options))
 		return err_set(e, EPERM, "a volume that is NFS reaches into the machine itself and is for operator accounts only");
-	if (str_is(v->name, BIND_TREE))
-		return err_set(e, EINVAL, "volume " BIND_TREE " holds bind mounts and cannot have a type");
+	if (volume_holds_binds(v->name))
+		return err_set(e, EINVAL, "volume %.*s holds bind mounts and cannot have a type", STR_ARG(v->name));
 	if (str_is(v->driver, DRIVER_SHARED))
 		return err_set(e, EINVAL, "the option type is for the driver local");
 	v->bind = v->options;

@@ -25,6 +25,8 @@ static const struct target {
 	{ "/distribution/*", "images", NO_OBJECT },
 	{ "/networks/*connect", "machines", BODY },
 	{ "/networks*", "networks", PATH },
+	{ "/triton/binds/images", "images", NO_OBJECT },
+	{ "/triton/v1/projects*", "services", NO_OBJECT },
 	{ "*/services*", "services", PATH },
 	{ "*/secrets*", "secrets", PATH },
 	{ "/configs*", "configs", PATH },

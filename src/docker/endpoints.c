@@ -131,7 +131,8 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,  "/triton/v1/backup/images/{name}", backup_image_save, ADMIN, "account omit" },
 	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet partial" },
 	{ POST, "/triton/v1/vmm", vmm_load, ADMIN, "" },
-	{ POST, "/triton/binds/sync", binds_sync, 0, "create", EACH("syncfiles") },
+	{ POST, "/triton/binds/sync", binds_sync, 0, "create lazy", EACH("syncfiles") },
+	{ POST, "/triton/binds/images", image_load, 0, "quiet partial", "createimage" },
 	{ POST, "/triton/v1/forward", forward_port, 0, "name port kind", EACH("execmachine") },
 	{ 0 }
 };

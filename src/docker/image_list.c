@@ -47,7 +47,7 @@ static int lists_read(struct req *r, struct view_txn *t, struct image_lists *l, 
 	    view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_brief_fields, sizeof(*containers.v), &containers, e))
 		return -1;
 	users_count(&l->users, &containers);
-	if (service_images_view(t, a, login, &needed, e))
+	if (service_images_view(t, a, login, &needed, e) || release_images_view(t, a, login, &needed, e))
 		return -1;
 	for (size_t i = 0; i < needed.n; i++)
 		users_need_image(&l->users, needed.v[i].key);

@@ -2,22 +2,65 @@
 #include "docker/docker.h"
 
 #include "api/create_steps.h"
+#include "api/project/projects.h"
+#include "api/project/tree.h"
+#include "model/binds.h"
 
 #include <errno.h>
 
+struct client {
+	struct conn *conn;
+	struct str ahead; /* what came with the request */
+};
+
+static ssize_t client_read(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct client *c = ctx;
+	struct str part = str_head(c->ahead, n);
+
+	if (!part.n)
+		return c->conn->ops->read(c->conn, p, n, e);
+	memcpy(p, part.p, part.n);
+	c->ahead = str_drop(c->ahead, part.n);
+	return (ssize_t)part.n;
+}
+
+static int client_write(void *ctx, struct str bytes, struct err *e)
+{
+	return conn_write_all(((struct client *)ctx)->conn, bytes.p, bytes.n, e);
+}
+
+/* While the tree has one part, a failure to open that is the answer to the request. */
+static int tree_check(struct tree_session *s, bool create, struct err *e)
+{
+	struct tree_route top;
+	struct volumes others;
+
+	if ((create && tree_check_account(s->r, e)) || project_volumes_read(s->r, &others, e))
+		return -1;
+	if (others.n && !create)
+		return 0;
+	if (tree_route(s, STR("/"), create, &top, e))
+		return others.n ? 0 : -1;
+	return top.part ? 0
+	                : err_set(e, ENOENT, "account %.*s " BIND_TREE_ABSENT,
+	                          STR_ARG(who(s->r)->login));
+}
+
 int binds_sync(struct req *r, struct err *e)
 {
-	bool create = req_query_bool(r, "create");
-	int fd;
+	struct client client = { 0 };
+	auto_sync_stream stream = { .in = { client_read, &client }, .write = client_write };
+	auto_tree_session s = { .r = r };
+	struct err why;
 
-	if (bind_tree_authorize(r, "syncfiles", e))
+	if (bind_tree_authorize(r, "syncfiles", e) ||
+	    (!req_query_bool(r, "lazy") && tree_check(&s, req_query_bool(r, "create"), e)) ||
+	    !(client.conn = reply_take(r, "application/octet-stream", &client.ahead, e)))
 		return -1;
-	if (create && who(r)->operator_)
-		return err_set(e, EINVAL,
-		               "account %.*s is an operator, whose binds are paths of the nodes; "
-		               "use an ordinary account (`triton account add`)",
-		               STR_ARG(who(r)->login));
-	fd = bind_tree_open(r, create, e);
-	return fd < 0 ? -1
-	              : reply_hijack(r, api_of(r)->pump, "application/octet-stream", fd, -1, e);
+	client.conn->timeout_ms = -1;
+	if (tree_relay(&s, &stream, &why))
+		sync_send(&stream, &(struct sync_message){ SYNC_END, .data = str_of(why.msg) }, e);
+	conn_free(client.conn);
+	return 0;
 }

@@ -158,7 +158,7 @@ int volume_prune(struct req *r, struct err *e)
 		if ((!named && !v->anonymous) || users_of_volume(&users, v->name) || !filters_match_labels(&f, &v->labels) ||
 		    !resource_allows(r, "deletevolume", "volumes", v->name))
 			continue;
-		if (str_is(v->name, BIND_TREE))       /* no prune of Docker deletes the source of a bind */
+		if (volume_holds_binds(v->name))      /* no prune of Docker deletes the source of a bind */
 			continue;
 		if (volume_is_node_volume(&v->options)) /* it goes with the volume that it belongs to */
 			continue;

@@ -40,6 +40,7 @@ const struct field account_key_fields[] = {
 	FIELD(7, account_key, text,        "text",        FIELD_NO_JSON),
 	FIELD(8, account_key, self_service, "self_service", FIELD_OMIT_EMPTY),
 	FIELD(110, account_key, user,      "user",        FIELD_OMIT_EMPTY),
+	FIELD(130, account_key, added_by,  "added_by",    FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(account_key, unknown),
 	FIELD_END
 };

@@ -35,6 +35,7 @@ struct account_key {
 	struct str text;                              /* as sent to CloudAPI */
 	bool       self_service;                      /* from the account itself. It may be anybody's key, so it counts only with the login */
 	struct str user;                              /* id, if it is a user's key (model/rbac.h) */
+	struct str added_by;                          /* id of the user who has added it, with whom it goes */
 	struct field_time created;
 	struct str unknown;
 };

@@ -2,6 +2,7 @@
  * means a path of the node. `source` keeps the path that the client gave.
  *
  *   "volume"    the path `subpath` in the account's tree, which is the volume BIND_TREE
+ *               or, below /deploy/PROJECT, that project's own volume (model/project.h)
  *   "socket"    the Docker API; `name` identifies the user whose rights it has, if any
  *   "timezone"  a private copy of /etc/localtime or /etc/timezone
  *   "device"    the container's own /dev/null, or another of the devices that each one has
@@ -28,6 +29,57 @@
 #define BIND_OPERATOR_SOCKET "/proc/triton/operator.sock"
 #define BIND_PROGRAM         "/proc/triton/program"
 
+#define PROJECTS_PATH         "/deploy"
+#define PROJECT_VOLUME_PREFIX BIND_TREE "."
+/* Below a project's path, a sync can read each image of the account at /images/HEX. */
+#define PROJECT_IMAGES "/images"
+
+static inline struct str project_volume_name(struct arena *a, struct str project)
+{
+	return arena_printf(a, PROJECT_VOLUME_PREFIX "%.*s", STR_ARG(project));
+}
+
+/* The reverse; empty for any other volume. */
+static inline struct str volume_name_project(struct str name)
+{
+	const struct str prefix = STR(PROJECT_VOLUME_PREFIX);
+
+	return str_starts(name, prefix) ? str_drop(name, prefix.n) : STR("");
+}
+
+static inline bool volume_holds_binds(struct str name)
+{
+	return str_is(name, BIND_TREE) || volume_name_project(name).n;
+}
+
+/* The same for ACCOUNT/NAME, as the runtime names a volume. */
+static inline bool volume_path_holds_binds(struct str path)
+{
+	return volume_holds_binds(str_drop(path, (size_t)(str_find(path, '/') + 1)));
+}
+
+/* For a clean path that begins with the directory `top`: returns the next name, and gives `*below`
+ * the rest, or "/". For any other path the name is empty. */
+static inline struct str path_name_after(struct str path, struct str top, struct str *below)
+{
+	struct str name = STR(""), rest = STR("");
+
+	if (str_starts(path, top) && path.n > top.n && path.p[top.n] == '/')
+		str_cut(str_drop(path, top.n + 1), '/', &name, &rest);
+	*below = rest.n ? str_drop(path, path.n - rest.n - 1) : STR("/");
+	return name;
+}
+
+static inline struct str tree_path_project(struct str path, struct str *below)
+{
+	return path_name_after(path, STR(PROJECTS_PATH), below);
+}
+
+static inline bool tree_path_has_projects(struct str path)
+{
+	return str_is(path, "/") || str_is(path, PROJECTS_PATH);
+}
+
 static inline bool mount_is_operator_socket(const struct mount_point *m)
 {
 	return str_is(m->type, "socket") && str_is(m->source, BIND_OPERATOR_SOCKET);
@@ -35,7 +87,7 @@ static inline bool mount_is_operator_socket(const struct mount_point *m)
 
 static inline bool mount_in_tree(const struct mount_point *m)
 {
-	return str_is(m->type, "volume") && str_is(m->name, BIND_TREE) && m->source.n;
+	return str_is(m->type, "volume") && volume_holds_binds(m->name) && m->source.n;
 }
 
 /* Made anew at each start, on whichever node. */

@@ -33,6 +33,7 @@
 #include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/package.h"
+#include "model/project.h"
 #include "model/room.h"
 #include "model/s3_setting.h"
 #include "model/pool.h"
@@ -298,6 +299,17 @@ DECLARE(CMD_IMAGE_HOLDINGS, 48, "image.holdings", image_holdings, cmd_image_hold
 
 /* by_name (not used) -> volume: the account's tree (model/binds.h), on a node */
 DECLARE(CMD_BIND_TREE_ENSURE, 150, "binds.ensure", by_name, cmd_bind_tree_ensure, MAKES | TAKES)
+
+/* Takes, renews or releases a project's lock; the first makes the project. EBUSY */
+DECLARE(CMD_PROJECT_LOCK, 151, "project.lock", project_lock, cmd_project_lock, 0)
+/* Services that were changed since the last deploy become a release first */
+DECLARE(CMD_DEPLOY_BEGIN, 152, "deploy.begin", deploy_begin, cmd_deploy_begin, MAKES)
+/* After a success, the services become a release */
+DECLARE(CMD_DEPLOY_END, 153, "deploy.end", deploy_end, cmd_deploy_end, 0)
+/* -> service_stored. As CMD_SERVICE_PUT, for a service of a release */
+DECLARE(CMD_RELEASE_APPLY, 154, "release.apply", release_apply, cmd_release_apply, MAKES)
+/* -> volume_restore, if files must move there from the account's tree */
+DECLARE(CMD_PROJECT_VOLUME_ENSURE, 155, "project.volume", project_volume_ensure, cmd_project_volume_ensure, MAKES | TAKES)
 /* volume -> volume (the old one when it exists). Event create */
 DECLARE(CMD_VOLUME_CREATE, 50, "volume.create", volume, cmd_volume_create, MAKES | TAKES)
 /* volume with name and the options of its schedule that change -> volume. Event update */

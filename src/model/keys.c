@@ -23,6 +23,7 @@
 #include "model/node_kind.h"
 #include "model/package.h"
 #include "model/pool.h"
+#include "model/project.h"
 #include "model/rbac.h"
 #include "model/removed_volume.h"
 #include "model/room.h"
@@ -84,6 +85,9 @@ const struct key_kind key_kinds[] = {
 	{ KEY_SERVICE_LOAD "/", "service-loads", service_loads_fields, sizeof(struct service_loads), KIND_NOT_RESTORED },
 	{ KEY_SCALES_BY_CPU "/", "service-by-cpu", NULL, 0, 0 },
 	{ KEY_TASK_RELEASE "/", "task-release", task_release_fields, sizeof(struct task_release), KIND_NOT_RESTORED },
+	{ KEY_PROJECT "/", "project", project_record_fields, sizeof(struct project_record), KIND_OF_ACCOUNT },
+	{ KEY_RELEASE "/", "release", release_record_fields, sizeof(struct release_record), KIND_OF_ACCOUNT },
+	{ KEY_DEPLOYING "/", "deploying", deploy_begin_fields, sizeof(struct deploy_begin), KIND_OF_ACCOUNT },
 	{ KEY_SWARM "/", "swarm", NULL, 0, 0 },
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration), 0 },
 	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan), 0 },

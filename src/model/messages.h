@@ -10,6 +10,9 @@
 #define MSG_WRONG_JOB_KEY   "the key does not open the backups in "
 #define MSG_NO_SYSTEM_IMAGE "is not installed"
 #define MSG_TASK_TERMINATED "termination of task " /* and the task's id */
+#define MSG_DOOR_HAS_PORT   "the door has it"
+#define MSG_HOST_NETWORK    "--network=host"
+#define MSG_NO_SUCH_PAGE    "page not found"
 
 /* The manual cites this one. */
 #define MSG_UPGRADE_UNFINISHED "needs this release of triton on every node; finish the upgrade"

@@ -108,6 +108,7 @@ enum op {
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */
 
 	OP_GUEST_SOCKETS = 150, /* node -> api, event: stream_call with id and account (fd: the link of runtime/guest_socket.h) */
+	OP_SYNC_IMAGE   = 152, /* api -> node: image_call -> (fd: the same as below, on the files of an image that is here) */
 	OP_SYNC         = 151, /* api -> node: volume_call -> (fd: a session of volume/sync/protocol.h) */
 
 	/* node -> dns */

@@ -16,6 +16,7 @@ const struct field user_summary_fields[] = {
 	FIELD(5, user_summary, hosts, "hosts", 0),
 	FIELD(6, user_summary, keys, "keys", 0),
 	FIELD(7, user_summary, created, "created", 0),
+	FIELD(10, user_summary, added_keys, "added_keys", FIELD_OMIT_EMPTY),
 	FIELD(8, user_summary, cloudapi, "cloudapi", FIELD_OMIT_EMPTY),
 	FIELD(9, user_summary, ca_fingerprint, "ca_fingerprint", FIELD_OMIT_EMPTY),
 	FIELD_END,

@@ -14,7 +14,8 @@ extern const struct field user_request_fields[];
 struct user_summary {
 	struct str name, id, account;
 	struct strs roles, hosts;
-	struct strs keys; /* SHA256 fingerprints */
+	struct strs keys;       /* SHA256 fingerprints */
+	struct strs added_keys; /* only of a removed user: those that it had given the account */
 	struct field_time created;
 	struct str cloudapi, ca_fingerprint; /* only of a new user, for `triton setup` */
 };

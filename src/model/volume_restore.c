@@ -32,6 +32,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(109, volume_restore, recorded, "recorded", FIELD_OMIT_EMPTY),
 	FIELD(110, volume_restore, from_backup, "from_backup", FIELD_OMIT_EMPTY),
 	FIELD(111, volume_restore, backup, "backup", FIELD_OMIT_EMPTY),
+	FIELD(130, volume_restore, from_tree, "from_tree", FIELD_OMIT_EMPTY),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,

@@ -29,6 +29,8 @@ struct volume_restore {
 	bool failover;     /* begun by the scheduler */
 	bool from_backup;  /* its driver first fetches the snapshot from the scheduled backup */
 	struct str backup; /* its name, unless a release up to 0.6.0 took it */
+	bool from_tree; /* its source is a project's files in the tree (store/project/bound_data.c)
+	                 */
 	bool source_lost, switched, installed;
 	struct str state; /* running, successful, failed */
 	struct str error;

@@ -172,6 +172,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_SEALED_RENEW, ROLE_API, resealing_fields, sizeof(struct resealing), op_sealed_renew },
 	{ OP_CREDENTIAL_OPEN, ROLE_API, sealed_credential_fields, sizeof(struct sealed_credential), op_credential_open },
 	{ OP_SYNC,         CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_sync },
+	{ OP_SYNC_IMAGE,   CLIENTS, image_call_fields,   sizeof(struct image_call),   op_sync_image },
 	{ OP_SIZES,        CLIENTS, sizes_call_fields,   sizeof(struct sizes_call),   op_sizes },
 	{ OP_PUSH,         CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_push },
 	{ OP_SEARCH,       CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_search },

@@ -301,7 +301,7 @@ static int served_subpath_open(const struct runtime_mount *m, int volume, int ow
 	if (place < 0 || mount_attach(volume, place, "", e))
 		return -1;
 	sub = path_root_open(volume, arena_cstr(&a, m->subpath), O_PATH, 0, e);
-	if (sub < 0 && e->code == ENOENT && str_ends(m->source, STR("/" BIND_TREE)))
+	if (sub < 0 && e->code == ENOENT && volume_path_holds_binds(m->source))
 		return err_set(e, ENOENT, MSG_NO_BIND_SOURCE ": %.*s; " BIND_REMEDY, STR_ARG(str_head(m->subpath, 200)));
 	return sub < 0 ? -1 : mount_clone(sub, "", false, e);
 }
@@ -349,7 +349,7 @@ static int wrong_type(const struct runtime_mount *m, struct err *e)
 {
 	const char *what = "not a directory: Are you trying to mount a directory onto a file (or vice-versa)?";
 
-	if (m->kind == MOUNT_VOLUME && str_ends(m->source, STR("/" BIND_TREE)))
+	if (m->kind == MOUNT_VOLUME && volume_path_holds_binds(m->source))
 		return err_set(e, ENOTDIR, "%s Check %.*s; " BIND_REMEDY, what, STR_ARG(str_head(m->subpath, 200)));
 	if (m->kind == MOUNT_VOLUME && !m->subpath.n)
 		return err_set(e, ENOTDIR, "%s A volume is a directory, and the image has a file there: name the file's directory in VOLUME or -v", what);

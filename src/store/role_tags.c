@@ -74,7 +74,8 @@ COMMAND(cmd_as_user)
 
 	if (q->cmd == CMD_AS_USER)
 		return err_set(e, EINVAL, "a user's command cannot contain another");
-	if (q->cmd != CMD_BIND_TREE_ENSURE) /* the whole account's, whoever needs it first */
+	/* The tree is the whole account's, whoever needs it first. */
+	if (q->cmd != CMD_BIND_TREE_ENSURE && q->cmd != CMD_PROJECT_VOLUME_ENSURE)
 		inner.roles = q->roles;
 	inner.caller = q;
 	inner.operator_ = inner.from_node = inner.nested = false;

@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/keys.h"
+#include "model/project.h"
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -325,6 +326,8 @@ int txn_del_all(struct txn *t, struct str prefix, struct err *e)
 /* Kinds of keys, "c/<account>/..", that clients make as many of as they like. */
 static bool is_counted(struct str key)
 {
+	if (str_starts(key, STR(KEY_RELEASE "/")) || str_starts(key, STR(KEY_DEPLOYING "/")))
+		return true;
 	return key.n > 2 && key.p[0] && strchr("cfiltvNx", key.p[0]) && key.p[1] == '/';
 }
 
@@ -358,7 +361,7 @@ static int hold(struct txn *t, struct str key, int64_t more, struct err *e)
 	struct str account = STR(""), rest;
 	int64_t bytes;
 
-	if (!str_starts(key, STR("e/")) && (!is_counted(key) || !str_cut(str_drop(key, 2), '/', &account, &rest)))
+	if (!str_starts(key, STR("e/")) && (!is_counted(key) || !str_cut(str_drop(key, (size_t)str_find(key, '/') + 1), '/', &account, &rest)))
 		return 0;
 	bytes = txn_held(t, account) + more;
 	return bytes > 0 ? txn_put_raw(t, held_key(&t->a, account), arena_printf(&t->a, "%lld", (long long)bytes), e) :

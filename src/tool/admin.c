@@ -1,12 +1,14 @@
 #include "tool/admin.h"
 
 #include "codec/json.h"
+#include "model/messages.h"
 #include "os/fd.h"
 #include "portable/client.h"
 #include "tool/applet.h"
 #include "tool/docker_context.h"
 #include "tool/managers.h"
 #include "tool/profile.h"
+#include "tool/table.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -91,7 +93,7 @@ int admin_finish(struct admin *c, const char *command, int rc, const struct err 
 	bool unwritten = fflush(stdout) != 0;
 
 	if (rc)
-		fprintf(stderr, "triton %s: %s\n", command, e->msg);
+		fprintf(stderr, "triton %s: %s\n", command, lines_clean(&c->arena, str_of(e->msg)).p);
 	http_client_release(&c->http);
 	tls_identity_free(c->identity);
 	arena_release(&c->arena);
@@ -121,7 +123,7 @@ static int refused(struct admin *c, int status, struct err *e)
 	if (http_body(&c->http, &c->arena, 1 << 20, &body, &ignored) == 0 &&
 	    json_decode(&c->arena, body, api_error_fields, &said, &ignored) == 0 && said.message.n)
 		return err_set(e, status == 503 ? EAGAIN : EIO, "%.*s%s", STR_ARG(str_head(said.message, 400)),
-			       str_is(said.message, "page not found") ? ": the node runs an older release of triton; upgrade it" : "");
+			       str_is(said.message, MSG_NO_SUCH_PAGE) ? ": the node runs an older release of triton; upgrade it" : "");
 	return err_set(e, EIO, "the instance answered with status %d", status);
 }
 

@@ -17,6 +17,8 @@ int sync_choose_account(struct admin *c, struct err *e);
 
 /* Opens the zeroed `stream`; does nothing if it is open. */
 int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e);
+int sync_connect_with(struct admin *c, const char *query, struct sync_stream *stream,
+                      struct err *e);
 void sync_disconnect(struct sync_stream *stream);
 #define auto_sync_connection __attribute__((cleanup(sync_disconnect))) struct sync_stream
 

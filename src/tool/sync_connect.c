@@ -55,13 +55,19 @@ static int write_conn(void *conn, struct str bytes, struct err *e)
 
 int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e)
 {
-	struct str target = create ? STR("/triton/binds/sync?create=1") : STR("/triton/binds/sync");
+	return sync_connect_with(c, create ? "?create=1" : "", stream, e);
+}
+
+int sync_connect_with(struct admin *c, const char *query, struct sync_stream *stream, struct err *e)
+{
 	struct str ahead;
 	struct conn *conn;
 
 	if (stream->write)
 		return 0;
-	if ((!c->as && sync_choose_account(c, e)) || admin_open(c, "POST", target, STR_NONE, e))
+	if ((!c->as && sync_choose_account(c, e)) ||
+	    admin_open(c, "POST", arena_printf(&c->arena, "/triton/binds/sync%s", query), STR_NONE,
+	               e))
 		return -1;
 	conn = http_client_take(&c->http, &c->arena, &ahead);
 	if (!conn || ahead.n) {

@@ -125,3 +125,13 @@ struct str table_span(struct arena *a, int64_t s)
 		return arena_printf(a, "%lldh %lldm", (long long)s / 3600, (long long)s / 60 % 60);
 	return arena_printf(a, "%lldd %lldh", (long long)s / 86400, (long long)s / 3600 % 24);
 }
+
+struct str lines_clean(struct arena *a, struct str text)
+{
+	struct str clean = table_clean(a, text);
+
+	for (size_t i = 0; i < text.n; i++)
+		if (text.p[i] == '\n' || text.p[i] == '\t')
+			((char *)clean.p)[i] = text.p[i];
+	return clean;
+}

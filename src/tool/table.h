@@ -30,5 +30,6 @@ struct str table_size(struct arena *a, int64_t bytes);     /* "1.5G" */
 struct str table_span(struct arena *a, int64_t seconds);   /* "3d 4h", "12m", "5s" */
 struct str table_time(struct arena *a, int64_t wall_ns);   /* RFC 3339, to the second; "" for 0 */
 struct str table_clean(struct arena *a, struct str text);  /* without control characters */
+struct str lines_clean(struct arena *a, struct str text);  /* the same, but for line breaks and tabs */
 
 #endif

@@ -25,9 +25,9 @@ const char user_usage[] =
 	"deployed keep running.\n";
 
 static const char host_caveat[] =
-	"--host protects only services and deployed projects that have another host name. This\n"
-	"user can still change all others, and reach every volume and secret. To keep\n"
-	"projects apart, give each an account.\n";
+	"--host protects the other projects of `triton deploy`, and services that have another\n"
+	"host name. This user can still change all others, list every service with its variables,\n"
+	"and join every network. To keep projects apart, give each an account.\n";
 
 struct user_flags {
 	struct admin admin;
@@ -114,10 +114,15 @@ static int list(struct admin *c, struct err *e)
 static int remove_user(struct admin *c, const char *name, struct err *e)
 {
 	struct str target = admin_path(c, ROUTE "/", name, "");
+	struct user_summary was = { 0 };
 
-	if (admin_do(c, "DELETE", admin_query(c, target, "account", c->owner), e))
+	if (admin_ask(c, "DELETE", admin_query(c, target, "account", c->owner), user_summary_fields,
+	              &was, e))
 		return -1;
 	admin_report(c, "User %s is removed, and its keys no longer work.\n", name);
+	for (size_t i = 0; i < was.added_keys.n && !c->json; i++)
+		printf("The key %s, which it had added to the account, is removed too.\n",
+		       table_clean(&c->arena, was.added_keys.v[i]).p);
 	return 0;
 }
 

@@ -436,10 +436,13 @@ static int restore(struct admin *c, char **word, struct err *e)
 	struct str path = admin_path(c, VOLUMES "/", word[0], "/restore");
 	const char *label = word[1];
 	struct volume_restore r = { 0 };
+	struct strs parts = { 0 };
 	int rc;
 
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the snapshot is empty");
+	if (tree_restore_confirm(c, word[0], word[1], &parts, e))
+		return -1;
 	if (c->if_down)
 		path = admin_query(c, path, "if_down", "1");
 	else if ((!label || strcmp(label, "latest") == 0 ||
@@ -450,7 +453,7 @@ static int restore(struct admin *c, char **word, struct err *e)
 	                   volume_restore_fields, &r, e))
 		return -1;
 	volume_warn_unkept(c, &r);
-	rc = volume_await_restore(c, &r, e);
+	rc = volume_await_restore(c, &r, e) ?: volumes_await_restores(c, parts, e);
 	volume_progress(c, STR(""));
 	if (rc)
 		return -1;

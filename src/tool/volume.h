@@ -46,4 +46,12 @@ int volume_purge(struct admin *c, char **word, struct err *e);
 
 int node_remove(struct admin *c, char **word, struct err *e);
 
+/* --- volume_tree.c --- */
+
+/* Before a restore of the account's tree: names the projects that go back, and asks on a terminal.
+ * `parts` gets their volumes. */
+int tree_restore_confirm(struct admin *c, const char *volume, const char *label, struct strs *parts,
+                         struct err *e);
+int volumes_await_restores(struct admin *c, struct strs volumes, struct err *e);
+
 #endif

@@ -60,3 +60,29 @@ part_deploy() {
 	rm "${plugins[@]/%//docker-compose}"
 	buildx_remove
 }
+
+deploy_files_timed() { # WHAT: changes one bound file, and deploys it
+	echo "$EPOCHREALTIME" >"$E2E/files/data/changed"
+	as me /usr/bin/time -o "$E2E/deploy.time" -f "$1: %e s, the largest process %M KiB" \
+		"$TRITON" deploy --yes -f "$E2E/files/compose.yaml" >"$E2E/deploy.log" 2>&1 ||
+		{ tail "$E2E/deploy.log" && return 1; }
+	cat "$E2E/deploy.time"
+}
+
+# What 50,000 bound files, and 2 GB that a container has written, add to a deploy.
+part_bound() {
+	local plugin=$E2E/docker/cli-plugins/docker-compose i
+	mkdir -p "$E2E/files/data" "${plugin%/*}"
+	ln -sf "$ROOT/build/cache/compose2/bin/docker-compose" "$plugin"
+	echo 'services: {web: {image: busybox, init: true, command: sleep 10000, volumes: [./data:/data]}}' \
+		>"$E2E/files/compose.yaml"
+	deploy_files_timed "the first deploy" && deploy_files_timed "one file of one" || return 1
+	mkdir "$E2E/files/data/"{0..99}
+	for i in {1..50000}; do echo "$i" >"$E2E/files/data/$((i % 100))/$i"; done
+	as me "$TRITON" service exec files_web -- \
+		sh -c 'for i in $(seq 1000); do dd if=/dev/urandom of=/data/upload$i bs=1M count=2 2>/dev/null; done'
+	deploy_files_timed "50,000 new files" || return 1
+	for i in 1 2 3; do deploy_files_timed "one file of 50,000" || return 1; done
+	ours stack rm files >/dev/null
+	rm "$plugin"
+}

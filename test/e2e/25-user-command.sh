@@ -106,14 +106,71 @@ test_a_deploy_that_lacks_a_right_changes_nothing() {
 	END
 	refused "web: *usehostname*other.example.test*nothing has changed" \
 		typed_by job "$job -p stage --host other.example.test=web:80"
-	refused "web: *usehostname*live.example.test*nothing has changed" typed_by job "$job"
-	refused "web: *usehostname*live.example.test*nothing has changed" typed_by job "$job --host live.example.test="
+	refused "project live: *usehostname*live.example.test" typed_by job "$job"
+	refused "project live: *usehostname*live.example.test" typed_by job "$job --host live.example.test="
 	typed_by job "$job --dry-run -p stage --host stage.example.test=web:80"
 	refused "usehostname*live.example.test" typed_by job "docker service rm live_db"
 	refused "usehostname*live.example.test" typed_by job "docker service scale -d live_db=0"
 	sed -i /web:/d "$TMP/live/compose.yaml"
-	refused "web cannot be removed: *usehostname*nothing has changed" typed_by job "$job"
+	refused "project live: *usehostname" typed_by job "$job"
 	is "$(docker service ps -q live_db | wc -l) $(docker service ls -q | wc -l)" "1 2"
+}
+
+# The socket shows whose rights a service has: only the account may remove a volume.
+# limit test_a_deploy_key_gets_no_rights_through_the_owners_commands 150
+test_a_deploy_key_gets_no_rights_through_the_owners_commands() {
+	local job="cd ../rights; export DOCKER_CONFIG=$TMP/docker;" image secret
+	author() { "$TRITON" state dump --json --run-dir "$RUN" "c/me/$(docker ps -q --no-trunc -f name=rights_web.1)" | grep -o '"author":"[^"]*"'; }
+	owner() (cd "$TMP/rights" && deploy "$@")
+	folder_begin rights
+	compose_file <<-'END'
+		services:
+		  web:
+		    <<: *idle
+		    command: sh -c 'test $V != bad && sleep 1000'
+		    deploy: {update_config: {monitor: 1s, order: stop-first}}
+		    volumes: [/var/run/docker.sock:/var/run/docker.sock, ./settings:/settings:ro, ./html:/html:ro]
+	END
+	mkdir html && echo password | tee settings html/config
+	cd "$ROOT" || return
+	users_begin
+	trap 'docker stack rm rights; users_end' EXIT
+	colleague job --role deploy
+	colleague viewer --role read-only
+	typed_by job "$job V=1 triton deploy --yes"
+	V=2 owner
+	is "$(author)" '"author":"account"'
+	owner --rollback
+	has_not "$(author)" account
+	typed_by job "$job triton deploy --yes --rollback"
+	is "$(author)" '"author":"account"'
+
+	docker service inspect rights_web | jq '{base: {rights_web: (.[0].Spec | .TaskTemplate.ContainerSpec.Env = ["FORGED=1"])}}' |
+		typed_by job 'docker config create rights.deploy-history -'
+	V=bad refused "rights is back" owner
+	has_not "$(docker service inspect rights_web)" FORGED
+	docker config rm rights.deploy-history
+
+	image=$(docker service inspect -f '{{.Spec.TaskTemplate.ContainerSpec.Image}}' rights_web)
+	printf 'FROM busybox\nENV FORGED=1\n' | typed_by job "docker build -qt $image -"
+	docker service update -q --force rights_web
+	has_not "$(in_service rights_web env)" FORGED
+	docker rmi "$image"
+
+	secret=$(docker secret ls --format '{{.Name}}')
+	printf 'version: "3.9"\nservices: {x: {image: busybox, secrets: [s]}}\nsecrets: {s: {name: %s, file: /etc/passwd}}\n' "$secret" >"$TMP/job/stack.yaml"
+	refused "a release, which never changes" typed_by job 'docker stack deploy -c stack.yaml rights'
+	is "$(typed_by viewer 'docker config ls -q')" ""
+	image=$(docker images --format '{{.Repository}}:{{.Tag}}' triton-files | grep rights)
+	refused "may not bindfiles" typed_by viewer "docker save -o saved $image"
+	refused "may not bindfiles" typed_by viewer "docker save -o saved triton-files"
+
+	"$TRITON" service run rights_web -- sleep 30 &
+	wait_for 20 eval 'docker ps | grep -q rights_web.run'
+	refused "may not execmachine" typed_by job "docker exec $(docker ps -qf name=rights_web.run) true"
+	docker rm -f "$(docker ps -qf name=rights_web.run)"
+	wait $! || true
+	is "$(typed_by job 'triton service run rights_web -- echo own')" own
 }
 
 test_a_refused_user_leaves_nothing_behind() {
@@ -132,4 +189,17 @@ test_a_refused_user_leaves_nothing_behind() {
 	refused "name another with --account" "$TRITON" user add new --role admin "${key[@]}" --run-dir "$RUN"
 	refused "user new does not exist" user remove new
 	is "$(records) $(users)" "$before ci:ci"
+}
+
+test_a_key_that_a_user_has_added_to_the_account_goes_with_the_user() {
+	local added
+	users_begin
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f "$TMP/boss"
+	user add boss --role admin --key "$TMP/boss.pub"
+	key_make spare
+	added=$(ssh-keygen -lf "$TMP/spare/key.pub" | cut -d' ' -f2)
+	SIGNER=boss signed_request POST /keys "$(jq -R '{key: .}' "$TMP/spare/key.pub")"
+	has "$("$TRITON" key list me --json --run-dir "$RUN")" "$added"
+	has "$(user remove boss)" "$added, which it had added to the account, is removed too"
+	has_not "$("$TRITON" key list me --json --run-dir "$RUN")" "$added"
 }

@@ -32,7 +32,7 @@ test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
 	echo seed >state/app.db
 	refused "add --yes" setsid -w "$TRITON" deploy
 	exits 0 deploy
-	has "$out" "./app.conf becomes read-only"
+	has "$out" "../shared is sent from outside the folder: $TMP/shared*./app.conf is writable"
 	is "$(in_service web "$look" | xargs)" "1 1 key1 1 seed 1 1 old 1 word1"
 	in_service web 'echo live | tee /state/counter /state/upload /db/row'
 	refused "no earlier deploy" deploy --rollback
@@ -46,9 +46,11 @@ test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
 	version_write 2
 	rm state/removed
 	echo development | tee state/app.db state/app.db-wal
-	exits 0 deploy
-	has "$out" "other  unchanged*web    update   new image, files, WORD, *pauses, since it writes to /state"
-	has "$out" "Keeping /deploy/site/files/state/counter"
+	refused "both this folder and a container have changed ./state/counter*.tritonignore" deploy
+	echo state/counter >.tritonignore
+	exits 0 deploy --prune
+	has "$out" "other  unchanged*web    update   new image, files, WORD, *pauses, since it writes to /"
+	has "$out" "deletes 1 file in ./state: ./state/removed"
 	has_not "$out" word2
 	is "$(in_service web "$look; cat /db/row" | xargs)" "2 2 key2 2 seed live 2 live 2 word2 live"
 	has "$("$TRITON" volume snapshots)" "site_web_*before-deploy."
@@ -58,8 +60,7 @@ test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
 
 	version_write 3
 	deploy --no-snapshot
-	is "$(docker secret ls -q | wc -l) $(docker images -q site-web | wc -l)" "2 2"
-	is "$("$TRITON" bind list --json /deploy/site/versions | jq '[.[].files] | add')" 9
+	is "$(docker secret ls -q | wc -l) $(docker images -q site-web | wc -l)" "3 3"
 	docker stack rm site
 	is "$(docker secret ls -q; docker config ls -q)" ""
 }
@@ -326,7 +327,8 @@ test_changes_by_hand_and_renamed_services() {
 	docker service update -d --env-add DEBUG=1 names_old
 	has "$(deploy --dry-run)" "old  update   DEBUG; no pause"
 	sed -i s/old:/new:/ compose.yaml
-	has "$(deploy)" "new  create*old  remove"
+	refused "none of the services that names has (old)*-p*--prune" deploy
+	has "$(deploy --prune)" "new  create*old  remove"
 	is "$(docker service ls --format '{{.Name}}')" names_new
 	deploy --rollback
 	is "$(docker service ls --format '{{.Name}} {{.Replicas}}')" "names_old 2/2"

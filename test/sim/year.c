@@ -427,6 +427,7 @@ static void run(const void *argument)
 	if (r->without_sleep)
 		return;
 	check_compose_project();
+	check_projects();
 	check_promises();
 	if (self.seed % 4 == 0)
 		check_rebalancing();

@@ -17,6 +17,7 @@
  *   year_check.c      limits always hold, services spread, and removed ones leave nothing
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
  *   year_losses.c     the removal of a node loses no more than it has announced
+ *   year_projects.c   releases never change, and the kept ones can be run again
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
  *   year_scale.c      a service follows its load, and does not oscillate
@@ -316,6 +317,10 @@ void check_same_data(struct outcome with_sleep, struct outcome without);
 bool removal_keeps_its_word(struct host *h, bool force); /* returns whether it was accepted */
 void lose_home_for_good(void);
 void check_compose_project(void); /* in a copy */
+
+/* --- year_projects.c --- */
+
+void check_projects(void); /* in a copy */
 
 /* --- year_promises.c --- */
 

@@ -2,9 +2,11 @@
 
 #include "api/auth/revocation.h"
 #include "api/firewall.h"
+#include "api/project/projects.h"
 #include "api/service/services.h"
 #include "codec/crypto/sha256.h"
 #include "codec/uuid.h"
+#include "store/gate/project.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -53,7 +55,7 @@ static int find_machine(struct lookup *l, struct err *e)
 	l->out->policy.tags = c.config.labels;
 	l->out->policy.ip = container_resolver(&c) ? container_resolver(&c)->ip : STR_NONE;
 	l->public_id = uuid_of_id(&l->r->arena, c.id);
-	l->name = c.name;
+	l->name = container_name_for_rules(&l->r->arena, &c, p->user_id);
 	return 0;
 }
 
@@ -97,6 +99,7 @@ static int find_volume(struct lookup *l, struct err *e)
 	if (api_volume_find(l->r, l->ref, &v, e))
 		return -1;
 	l->out->id = l->public_id = v.name;
+	l->out->project = volume_project(&v);
 	return 0;
 }
 
@@ -207,7 +210,21 @@ int resource_find(struct req *r, struct view_txn *t, struct str collection, stru
 		return -1;
 	out->policy.path = path_of(r, collection, l.public_id);
 	out->policy.alias = l.name.n ? path_of(r, collection, l.name) : STR_NONE;
+	if (out->policy.tags.n)
+		out->project = labels_project(&out->policy.tags);
 	return tags_add(&l, out->id, e);
+}
+
+static int project_check(struct req *r, struct view_txn *t, const char *action,
+                         const struct resource *o, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct judge j = api_judge(r, t, &a);
+	struct policy_request q = j.request;
+
+	q.action = str_of(action);
+	q.resource = o->policy;
+	return judge_project_within(&j, &q, o->project, e);
 }
 
 static int authorize(struct req *r, const char *action, struct str collection, struct str ref,
@@ -226,7 +243,8 @@ static int authorize(struct req *r, const char *action, struct str collection, s
 	if (api_view(r, &t, e))
 		return -1;
 	if (resource_find(r, &t, collection, ref, o, &missing) == 0)
-		return api_authorize(r, action, &o->policy, e);
+		return api_authorize(r, action, &o->policy, e)
+		               ?: project_check(r, &t, action, o, e);
 	if (missing.code == ENOENT && api_authorize(r, action, &o->policy, NULL) == 0)
 		return 0;
 	/* Clients rely on "not found". The handler must not look again: it might find one now. */

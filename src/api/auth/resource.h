@@ -7,7 +7,8 @@
 #include "api/auth/access.h"
 
 struct resource {
-	struct str id; /* empty if it cannot have role tags of its own */
+	struct str id;      /* empty if it cannot have role tags of its own */
+	struct str project; /* to which it belongs, if any */
 	struct strs own_tags;
 	struct strs collection_tags; /* if they count for it */
 	struct policy_resource policy;

@@ -9,6 +9,7 @@
 #include "codec/rec.h"
 #include "model/author.h"
 #include "model/binds.h"
+#include "model/project.h"
 
 /* The author counts only where it matters to a running task, as in earlier releases. */
 struct str template_digest_of(struct arena *a, const struct container *c)
@@ -119,6 +120,8 @@ int service_plan_as_author(struct req *r, const struct service *old, template_pl
 	struct str sender = author_of(who(r)->user_id), author;
 	struct task_template was = { 0 };
 
+	if (q->released && q->released->author.n)
+		return plan_as(r, q->released->author, plan, q, out, e);
 	if (old && api_get(r, task_template_key(&r->arena, old, old->spec.template),
 	                   task_template_fields, &was, e) < 0)
 		return -1;

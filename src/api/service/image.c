@@ -4,7 +4,9 @@
 
 #include "api/auth/resource.h"
 #include "image/reference.h"
+#include "model/deploy.h"
 #include "model/keys.h"
+#include "model/project.h"
 #include "sched/copies.h"
 
 #include <errno.h>
@@ -180,14 +182,42 @@ static int image_replicate(struct req *r, struct str id, struct service_request 
 	return 0;
 }
 
+int service_mounts_replicate(struct req *r, const struct container *c, struct service_request *q,
+                             struct err *e)
+{
+	for (size_t i = 0; i < c->mounts.n; i++)
+		if (c->mounts.v[i].image_id.n && image_replicate(r, c->mounts.v[i].image_id, q, e))
+			return -1;
+	return 0;
+}
+
+/* Whoever may build can move a tag. A second image with these digits would make them ambiguous. */
+struct str service_image_reference(struct arena *a, const struct service_request *q)
+{
+	struct str name = q->create.config.image, project = service_project(&q->spec);
+	struct str start = arena_lower(
+		a, arena_printf(a, "%.*s-%.*s:" PINNED_TAG, STR_ARG(project),
+	                        STR_ARG(pairs_value(&q->spec.labels, LABEL_DEPLOY_SERVICE))));
+	struct str digits = str_drop(name, start.n);
+
+	if (q->released)
+		return q->released->image_id;
+	if (!project.n || !str_starts(name, start) || !str_is_hex(digits, PINNED_DIGITS))
+		return name;
+	return arena_printf(a, "sha256:%.*s", STR_ARG(digits));
+}
+
 int service_image_resolve(struct req *r, const struct service *old, struct service_request *q,
                           bool from_file, struct pull_call *pull, struct str *id, struct err *e)
 {
 	struct str name = q->create.config.image;
 	struct arena *a = &r->arena;
 	struct known k = { 0 };
+	struct str pinned = service_image_reference(a, q);
 	bool may_have_moved;
 
+	if (!str_eq(pinned, name))
+		return id_of(r, pinned, id, e) ?: image_replicate(r, *id, q, e);
 	if (known_read(r, old, q, &k, e))
 		return -1;
 	if (k.unchanged && !from_file) {

@@ -237,7 +237,7 @@ static int source_check(struct arena *a, struct str source, struct err *e)
 {
 	struct str glob = placeholders_as(a, source, STR("*"));
 
-	if (str_eq(glob, source) || !str_glob(glob, STR(BIND_TREE)))
+	if (str_eq(glob, source) || !(str_glob(glob, STR(BIND_TREE)) || volume_holds_binds(glob)))
 		return 0;
 	return err_set(e, EINVAL, "the volume name %.*s could mean " BIND_TREE "; give it a prefix",
 	               SHOWN(source));
@@ -369,7 +369,7 @@ static struct str template_hash(struct arena *a, const struct container *c, int6
 }
 
 /* Stack files often ask for workers, and a small data center has only managers. */
-static int role_constraint_relax(struct req *r, struct service_request *q, struct err *e)
+int service_roles_relax(struct req *r, struct service_request *q, struct err *e)
 {
 	struct strs *env = &q->create.config.env, kept = { 0 };
 	struct nodes all = { 0 };
@@ -467,8 +467,9 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	if (records_need(r, RECORDS_SERVICES, "a service", e) || service_schedule_read(r, q, e) ||
 	    (q->novelty && records_need(r, RECORDS_STACKS, q->novelty, e)) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
-	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))
+	    networks_resolve(r, old, q, &by_name, e) || service_roles_relax(r, q, e))
 		return -1;
+	by_name |= q->released != NULL;
 	if (service_image_resolve(r, old, q, by_name, pull, &image_id, e))
 		return -1;
 	q->image_name = q->create.config.image;
@@ -477,8 +478,30 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	if (scale_read(r, old, by_name, q, e) || grants_keep(r, old, q, e) ||
 	    service_plan_as_author(r, old, template_plan, q, c, e) || older_leader_check(r, c, e))
 		return -1;
+	if (service_mounts_replicate(r, c, q, e))
+		return -1;
 	put->id = old ? old->id : STR_NONE;
 	put->keep_revisions = old && !by_name;
+	return 0;
+}
+
+int api_service_prepare(struct req *r, const struct service *old, struct service_request *q,
+                        struct pull_call *pull, struct service_put *put, struct err *e)
+{
+	struct container *c = &put->template.container;
+	struct arena *a = &r->arena;
+
+	if (api_service_plan(r, old, q, pull, put, e))
+		return -1;
+	q->spec.route_timeout_s = route_labels_timeout_s(&c->config);
+	shared_volumes_warn(r, q, c);
+	for (size_t i = 0; i < c->mounts.n; i++)
+		volume_size_warn(r, &c->mounts.v[i], api_of(r)->node_id, &q->create.warnings);
+	pinned_failover_warn(r, q, c);
+	put->template.json = service_encode(a, q);
+	put->template.hash = q->spec.template = template_hash(a, c, q->force);
+	put->spec = q->spec;
+	put->keep_schedules = older_leader_keeps_schedules(r, &c->mounts);
 	return 0;
 }
 
@@ -488,21 +511,10 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 {
 	struct arena *a = &r->arena;
 	struct service_put put = { .version = version };
-	struct container *c = &put.template.container;
 	struct service_stored done = { 0 };
 
-	if (api_service_plan(r, old, q, pull, &put, e))
-		return -1;
-	q->spec.route_timeout_s = route_labels_timeout_s(&c->config);
-	shared_volumes_warn(r, q, c);
-	for (size_t i = 0; i < c->mounts.n; i++)
-		volume_size_warn(r, &c->mounts.v[i], api_of(r)->node_id, &q->create.warnings);
-	pinned_failover_warn(r, q, c);
-	put.template.json = service_encode(a, q);
-	put.template.hash = q->spec.template = template_hash(a, c, q->force);
-	put.spec = q->spec;
-	put.keep_schedules = older_leader_keeps_schedules(r, &c->mounts);
-	if (api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, service_stored_fields, &done,
+	if (api_service_prepare(r, old, q, pull, &put, e) ||
+	    api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, service_stored_fields, &done,
 	                e))
 		return -1;
 	for (size_t i = 0; i < done.warnings.n; i++)

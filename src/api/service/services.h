@@ -45,6 +45,10 @@ int service_progress_read(struct view_txn *t, struct arena *a, const struct serv
 int api_service_put(struct req *r, const struct service *old, int64_t version,
                     struct service_request *q, struct pull_call *pull, struct str *id,
                     struct err *e);
+/* All of that but the command. */
+int api_service_prepare(struct req *r, const struct service *old, struct service_request *q,
+                        struct pull_call *pull, struct service_put *put, struct err *e);
+int service_roles_relax(struct req *r, struct service_request *q, struct err *e);
 /* Its first half: all checks, the image, and put->template.container. Stores no service. */
 int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
                      struct pull_call *pull, struct service_put *put, struct err *e);
@@ -62,6 +66,12 @@ struct str service_image_tag(struct arena *a, struct str name);
  * has moved; one `from_file` does not. */
 int service_image_resolve(struct req *r, const struct service *old, struct service_request *q,
                           bool from_file, struct pull_call *pull, struct str *id, struct err *e);
+
+/* Waits for the second copies of the images that it mounts. */
+int service_mounts_replicate(struct req *r, const struct container *c, struct service_request *q,
+                             struct err *e);
+/* What to look up for the spec's image: its name, or the id to which a deploy has pinned that. */
+struct str service_image_reference(struct arena *a, const struct service_request *q);
 
 /* --- secrets.c --- */
 

@@ -34,6 +34,7 @@ struct service_request {
 	const char *novelty;                         /* a part that needs RECORDS_STACKS, or NULL */
 	struct str image_name;                       /* as it was given, once `create` has the id */
 	bool one_off;                                /* it is planned for `triton service run` */
+	const struct release_service *released;      /* if set, that has its image and its author */
 };
 
 /* EINVAL, ENOTSUP; EFBIG beyond SERVICE_SPEC_MAX. An empty name stays empty. */

@@ -3,6 +3,7 @@
 #include "api/transfer/restores.h"
 
 #include "api/background.h"
+#include "api/project/tree.h"
 #include "api/sizes.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
@@ -10,6 +11,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
+#include "model/binds.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -86,6 +88,11 @@ static int unpack(struct driver *d, struct err *e)
 	d->transfer.tick = report;
 	if (it->removed.n) /* the target has the files */
 		return 0;
+	if (it->from_tree) {
+		d->transfer.source = it->target;
+		return transfer_open(&d->transfer, it->target, e)
+		               ?: transfer_converge(&d->transfer, &(int64_t){ 0 }, e);
+	}
 	if (it->from_backup && api_volume_snapshot_find(d->r, it->snapshot, &s, e) &&
 	    backup_fetch(d->r, &d->restore, e))
 		return -1;
@@ -139,6 +146,9 @@ static int finish(struct driver *d, struct err *e)
 	struct err why;
 	int rc = 0;
 
+	if (it->from_tree && tree_remove_project(d->r, volume_name_project(it->volume), &why))
+		log_failed("the tree keeps an unused copy of a project's files", &why,
+		           L("volume", it->volume));
 	for (size_t i = 0; !rc && i < it->containers.n; i++)
 		if (!api_node_is_lost(d->r, it->containers.v[i].val))
 			rc = transfer_await_start(d->r, it->containers.v[i].key, "was stopped",
@@ -150,9 +160,11 @@ static int finish(struct driver *d, struct err *e)
 
 static int attempt(struct driver *d, struct err *e)
 {
-	int rc = !d->restore.installed && (unpack(d, e) || switch_over(d, e) || await_stops(d, e) ||
-	                                   transfer_install(&d->transfer, d->restore.target, e) ||
-	                                   step(d, "release", NULL, e));
+	int rc = !d->restore.installed &&
+	         (unpack(d, e) || switch_over(d, e) || await_stops(d, e) ||
+	          (d->restore.from_tree && transfer_pass(&d->transfer, COPY_ORDER_LAST, e)) ||
+	          transfer_install(&d->transfer, d->restore.target, e) ||
+	          step(d, "release", NULL, e));
 
 	transfer_close(&d->transfer);
 	return rc ? -1 : finish(d, e);

@@ -213,3 +213,20 @@ int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, stru
 			STR_ARG(s.volume), STR_ARG(s.name), shown.p);
 	return tar_write_end(&x.tar, e) ?: reply_end(r, e);
 }
+
+int api_volume_snapshot_has(struct req *r, const struct volume_snapshot *s, struct str path,
+                            struct err *e)
+{
+	struct str wanted = arena_printf(&r->arena, ".%.*s", STR_ARG(path));
+	struct copy_frame f = { 0 };
+	auto_archive *from = NULL;
+	struct object object;
+
+	if (object_stat(OBJECTS_OF(r), s->path, &object, e) ||
+	    !(from = archive_open(OBJECTS_OF(r), who(r)->login, &object, STR_NONE, e)))
+		return -1;
+	while (archive_next(from, &f, e) == 0 && f.type != COPY_END)
+		if (str_eq(f.path, wanted))
+			return 1;
+	return f.type == COPY_END ? 0 : -1;
+}

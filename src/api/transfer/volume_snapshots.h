@@ -24,6 +24,9 @@ struct str volume_snapshot_timestamp(struct arena *a, int64_t ns); /* 20261227-1
 
 /* Replies with `path` of a snapshot, under its last name (volume_snapshot_tar.c). */
 int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct err *e);
+/* Whether it has this clean, absolute path: 1, 0, -1. */
+int api_volume_snapshot_has(struct req *r, const struct volume_snapshot *s, struct str path,
+                            struct err *e);
 
 /* Creates a volume that has the option `from` (volume_restore.c). */
 int api_volume_restore(struct req *r, struct volume *in, struct volume *out, struct err *e);

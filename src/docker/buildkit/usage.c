@@ -85,7 +85,8 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	auto_map unused = { 0 };
 	struct pairs needed = { 0 };
 
-	if (service_images_view(t, all->a, who(r)->login, &needed, e))
+	if (service_images_view(t, all->a, who(r)->login, &needed, e) ||
+	    release_images_view(t, all->a, who(r)->login, &needed, e))
 		return -1;
 	if (view_list(t, all->a, key_prefix(all->a, KEY_IMAGE, who(r)->login), image_fields,
 	              sizeof(*images.v), &images, e) ||

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
+#include "model/binds.h"
 #include "model/volume_restore.h"
 #include "model/volume_standby.h"
 #include "node/volume/removed.h"
@@ -131,6 +132,30 @@ static int trash(struct node_role *n, struct arena *a, const char *dir, struct s
 	const char *to = arena_printf(a, "fs/trash/%016llx", (unsigned long long)rand_u64()).p;
 
 	return renameat(n->rt.data, from, n->rt.data, to) ? err_sys(e, "remove %s", from) : 0;
+}
+
+/* A project's own volume has no directory "deploy", so staged files that have one are a tree. */
+int staging_narrow(struct node_role *n, const struct tree_paths *p, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str project = arena_str(&a, volume_name_project(str_of(p->name)));
+	const char *path = arena_printf(&a, "%s/%s", p->staging, p->name).p;
+	auto_fd dir = -1, projects = -1, own = -1, rest = -1;
+
+	if (!project.n)
+		return 0;
+	dir = path_open(n->rt.data, path, O_PATH | O_DIRECTORY, 0, e);
+	projects = dir < 0 ? -1 : path_open(dir, "_data" PROJECTS_PATH, O_PATH | O_DIRECTORY, 0, e);
+	if (projects < 0)
+		return path_is_absent(e->code) ? 0 : -1;
+	path = arena_printf(&a, "%s/.rest-%s", p->staging, rand_hex(&a, 16).p).p;
+	if ((own = path_mkdirs(projects, project.p, 0755, e)) < 0 ||
+	    (rest = path_mkdirs(n->rt.data, path, 0700, e)) < 0)
+		return -1;
+	if (renameat(projects, project.p, dir, "own") || renameat(dir, "_data", rest, "tree") ||
+	    renameat(dir, "own", dir, "_data"))
+		return err_sys(e, "take the files of %.*s out of the tree", STR_ARG(project));
+	return 0;
 }
 
 /* Tree by tree, so that their project quotas are released. */

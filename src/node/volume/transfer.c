@@ -2,6 +2,7 @@
  */
 #include "node/volume/transfer.h"
 
+#include "model/binds.h"
 #include "model/volume_restore.h"
 #include "model/volume_standby.h"
 #include "node/child.h"
@@ -215,8 +216,8 @@ static struct copy_worker worker_of(struct local_transfer *t, bool staged, int s
 		.copy.trees = arena_new_n(t->a, struct copy_tree, t->count),
 		.copy.count = t->count,
 		.copy.stream = copy_stream_of(stream),
-		.copy.archive =
-			t->call->kind != TRANSFER_MIGRATION && t->call->kind != TRANSFER_CLONE,
+		.copy.archive = t->call->kind != TRANSFER_MIGRATION &&
+		                t->call->kind != TRANSFER_CLONE && !t->restore.from_tree,
 		.copy.temporary = t->call->kind == TRANSFER_CLONE,
 		.dir = t->n->rt.data,
 		.control = -1,
@@ -248,6 +249,21 @@ static int home_ensure(struct local_transfer *t, const struct member *m, struct 
 	return m->kind == TREE_CONTAINER ? runtime_create(&t->n->rt, m->name, m->quota, e) : 0;
 }
 
+/* Its sender reads the project's directory in the account's tree. */
+static int tree_source_set(struct local_transfer *t, struct copy_worker *w, struct err *e)
+{
+	struct str project = volume_name_project(t->restore.volume);
+	struct volume tree = { 0 };
+
+	if (load(t, KEY_VOLUME, STR(BIND_TREE), volume_fields, &tree, e))
+		return -1;
+	if (!str_eq(tree.node, t->n->id) || tree.hold.n)
+		return outdated(e);
+	w->paths.v[0] = arena_printf(t->a, "%s/" BIND_TREE "/_data" PROJECTS_PATH "/%.*s",
+	                             t->members->paths.home, STR_ARG(project));
+	return drbd_volumes_check(t->n, &t->txn, tree.account, tree.name, e);
+}
+
 int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 {
 	auto_fd stream = ipc_msg_take(r->msg, 0), control = -1, theirs = -1;
@@ -260,7 +276,9 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 	    (t.call->kind == TRANSFER_MIGRATION && !str_eq(t.migration.source, t.n->id)))
 		return outdated(e);
 	w = worker_of(&t, t.call->kind == TRANSFER_ARCHIVE, stream);
-	for (size_t i = 0; i < t.count; i++) {
+	if (t.restore.from_tree && tree_source_set(&t, &w, e))
+		return -1;
+	for (size_t i = 0; i < t.count && !t.restore.from_tree; i++) {
 		if (home_ensure(&t, &t.members[i], e) == 0)
 			continue;
 		if (t.members[i].kind != TREE_CHECKPOINTS || e->code != ENOSPC)
@@ -429,7 +447,7 @@ static int install(struct local_transfer *t, const struct member *m, struct err 
 		return err_set(e, EAGAIN, "the target is still removing an earlier copy");
 	if (m->kind == TREE_VOLUME)
 		unlinkat(t->n->rt.data, note_path(t, m), 0);
-	if (staging_install(t->n, &m->paths, e))
+	if (staging_narrow(t->n, &m->paths, e) || staging_install(t->n, &m->paths, e))
 		return -1;
 	return m->kind == TREE_VOLUME ? home_ensure(t, m, e) : 0;
 }

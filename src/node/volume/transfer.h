@@ -25,6 +25,7 @@ bool transfer_holds(struct node_role *n, struct str account, struct str id);
 /* --- sync.c --- */
 
 int op_sync(struct ipc_req *r, void *in, struct err *e);
+int op_sync_image(struct ipc_req *r, void *in, struct err *e);
 /* The files of a volume for a worker that writes to them. EAGAIN: it is elsewhere, or held. */
 int node_volume_open(struct node_role *n, struct arena *a, const struct volume_call *q,
                      struct err *e);
@@ -52,6 +53,9 @@ int staging_lock(struct node_role *n, struct str id, struct err *e);
 void staging_note_holder(int lock, pid_t pid);
 /* Kills it: when its sender's machine has died, it would wait for ever. False: there is none. */
 bool staging_kill_holder(struct node_role *n, struct str id);
+/* If a project's volume is restored from a snapshot of the whole tree, leaves only its own files.
+ */
+int staging_narrow(struct node_role *n, const struct tree_paths *p, struct err *e);
 int staging_install(struct node_role *n, const struct tree_paths *p, struct err *e);
 /* The other way. Does nothing if the staging directory has that tree already. */
 int staging_retire(struct node_role *n, const struct tree_paths *p, struct err *e);

@@ -6,6 +6,7 @@
 #include "model/rbac.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
+#include "store/gate/gate.h"
 #include "store/removed.h"
 #include "store/cmd/object.h"
 #include "store/service/task.h"
@@ -309,6 +310,7 @@ COMMAND(cmd_key_add)
 	if (!k->name.n)
 		k->name = k->fingerprint;
 	k->created.ns = c->now_ns;
+	k->added_by = gate_sender(c);
 	if (k->self_service)
 		return self_service_key_add(c, k, e);
 	return txn_put(c->t, key_make(c->a, "k", k->account, k->fingerprint, STR_NONE), account_key_fields, k, e) ||

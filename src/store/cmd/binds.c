@@ -5,12 +5,16 @@
 #include "model/sizing.h"
 #include "store/booking.h"
 
-/* A sync comes before any container, so the tree gets the node and disk of a default one. */
+/* A sync comes before any container, so the tree gets the node and disk of a default one. The name
+ * may be that of a project's volume which has been removed. */
 COMMAND(cmd_bind_tree_ensure)
 {
+	struct str name = ((struct by_name *)in)->name;
 	struct container typical = { .account = c->account };
 	struct volume tree = { .account = c->account, .name = STR(BIND_TREE) };
 
+	if (volume_holds_binds(name))
+		tree.name = name;
 	if (container_resources(c, &typical, &typical.resources, e) ||
 	    booking_place(c, &typical, e))
 		return -1;

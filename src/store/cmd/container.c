@@ -4,6 +4,7 @@
 #include "model/share.h"
 #include "model/sizing.h"
 #include "store/booking.h"
+#include "store/project/project.h"
 #include "store/service/backend.h"
 #include "store/cmd.h"
 #include "store/deployed.h"
@@ -265,7 +266,7 @@ COMMAND(cmd_container_create)
 	struct container_create *q = in;
 	struct container *ct = &q->c;
 
-	if (failover_check_label(c, ct, e) || deployed_refuse_copy(c, ct, e))
+	if (failover_check_label(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
 		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);

@@ -217,7 +217,7 @@ struct kept {                                         /* an image, and what keep
 	struct strs       alternates;
 	size_t            alternate_of;               /* so many images */
 	char              user[13];                   /* the short id of a container that has it, a running one rather than another; or "" */
-	struct str        service;                    /* the name of one that needs it; or "" */
+	struct str        service;                    /* why a service or a release needs it; or "" */
 	bool              user_runs, there;
 	struct pairs     *labels;                     /* NULL: not read yet */
 };
@@ -459,8 +459,8 @@ static int remove_ref(struct family *f, struct image_remove *q, struct err *e)
 		               "using its referenced image %.12s", SHOWN(q->given.n ? q->given : q->ref), k->user,
 		               str_drop(q->image_id, 7).p);
 	if (others == 0 && k->service.n && !q->force)
-		return err_set(e, EBUSY, "conflict: unable to remove repository reference \"%.*s\" (must force) - it is the present or "
-		               "previous image of service %.*s", SHOWN(q->given.n ? q->given : q->ref), STR_ARG(k->service));
+		return err_set(e, EBUSY, "conflict: unable to remove repository reference \"%.*s\" (must force) - it is %.*s",
+		               SHOWN(q->given.n ? q->given : q->ref), STR_ARG(k->service));
 	if (untag(f, q->ref, q->image_id, e))
 		return -1;
 	for (const struct ref *r = k->refs; tags_left == 0 && r && !is_full(f); r = r->next)
@@ -483,8 +483,8 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - image is being used by running "
 		               "container %.12s", id, k->user);
 	if (k->service.n)
-		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - it is the present or previous image of "
-		               "service %.*s; update or remove the service first", id, STR_ARG(k->service));
+		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - it is %.*s; update or remove that first",
+		               id, STR_ARG(k->service));
 	if (k->user[0] && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (must be forced) - image is being used by stopped "
 		               "container %.12s", id, k->user);

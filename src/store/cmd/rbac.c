@@ -7,6 +7,7 @@
 #include "model/instance.h"
 #include "model/rbac.h"
 #include "policy/policy.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 
@@ -187,6 +188,21 @@ static int keys_remove(struct command_env *c, struct str user, struct str finger
 	return all.rc;
 }
 
+/* A user who may add a key to the account itself would otherwise stay in with that. */
+static int added_keys_remove(struct command_env *c, const struct rbac_entry *user, struct err *e)
+{
+	auto_scan all = scan_copies(c, key_prefix(c->a, KEY_ACCOUNT_KEY, c->account),
+	                            account_key_fields, e);
+	struct account_key k;
+
+	while (SCAN_NEXT(&all, &k))
+		if (str_eq(k.added_by, user->id) &&
+		    command_nest(c, CMD_KEY_RM, account_key_fields, &k, NULL, e))
+			return err_wrap(e, "user %.*s has added the key %.*s, which goes with it",
+			                STR_ARG(user->name), STR_ARG(k.sha256));
+	return all.rc;
+}
+
 COMMAND(cmd_rbac_remove)
 {
 	static const struct rbac_change nobody = { .members.given = true };
@@ -196,7 +212,8 @@ COMMAND(cmd_rbac_remove)
 
 	if (!kind || entry_load(c, kind, q->id, &x, e) ||
 	    (str_is(q->kind, KEY_USER) &&
-	     (keys_remove(c, x.id, STR_NONE, e) || accesskeys_forget_user(c, x.id, e))) ||
+	     (keys_remove(c, x.id, STR_NONE, e) || added_keys_remove(c, &x, e) ||
+	      accesskeys_forget_user(c, x.id, e))) ||
 	    (str_is(q->kind, KEY_ROLE) && members_set(c, x.id, &nobody, e)))
 		return -1;
 	return txn_del(c->t, key_of(c, kind, x.id), e) ?: announce(c, kind, "destroy", &x, e);

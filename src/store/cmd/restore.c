@@ -11,6 +11,7 @@
 #include "store/migration.h"
 #include "store/node_rescue.h"
 #include "store/node_volume.h"
+#include "store/project/project.h"
 #include "store/removed.h"
 #include "store/restored.h"
 #include "store/shutdown.h"
@@ -103,6 +104,7 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		.failover = q->failover,
 		.from_backup = q->from_backup,
 		.backup = q->backup,
+		.from_tree = q->from_tree,
 		.disk = q->disk,
 		.removed = q->removed,
 		.switched = q->switched,
@@ -148,7 +150,7 @@ COMMAND(cmd_restore_begin)
 	struct volume_restore *r = in;
 
 	r->removed = STR_NONE;
-	r->switched = false;
+	r->switched = r->from_tree = false;
 	if (restore_begin(c, r, e))
 		return -1;
 	*result = rec_encode_arena(c->a, volume_restore_fields, r);
@@ -171,7 +173,8 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 		               STR_ARG(r->source_name));
 	if (shutdown_check_failover(c, r, e))
 		return -1;
-	if (str_eq(v.node, r->target) && removed_keep(c, &v, REASON_REPLACED, e))
+	if (r->from_tree ? project_leave_tree(c, r, e)
+	                 : str_eq(v.node, r->target) && removed_keep(c, &v, REASON_REPLACED, e))
 		return -1;
 	v.hold = STR(HOLD_REPLACE);
 	r->switched = true;
@@ -224,7 +227,7 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 	r->installed = true;
 	r->origin = r->snapshot;
 	r->origin_installed.ns = c->now_ns;
-	if (volume_save(c, &v, e) ||
+	if (volume_save(c, &v, e) || (r->from_tree && snapshot_plan_hasten(c, &v, e)) ||
 	    (r->removed.n ? take_over(c, r, &v, e) : drbd_volume_renew(c, &v, e)))
 		return -1;
 	return restore_release_users(c, r, e);

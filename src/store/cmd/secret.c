@@ -1,5 +1,6 @@
 /* Commands on secrets and configs. What follows for services is in store/secret_use.c. */
 #include "codec/rec.h"
+#include "store/project/project.h"
 #include "store/record.h"
 #include "store/secret_use.h"
 #include "store/service/backend.h"
@@ -97,6 +98,20 @@ static int held_bytes(struct command_env *c, size_t *bytes, struct err *e)
 	                           weigh, bytes, e);
 }
 
+/* Its name has the hash of its bytes, and its labels say which project's rules protect it. */
+static int content_check(const struct secret *was, const struct secret_put *q, bool new_bytes,
+                         struct err *e)
+{
+	if (!pairs_get(&was->labels, STR(LABEL_DEPLOY_CONTENT)) ||
+	    (!new_bytes && pairs_get(&q->labels, STR(LABEL_DEPLOY_CONTENT)) &&
+	     str_eq(labels_project(&was->labels), labels_project(&q->labels))))
+		return 0;
+	return err_set(e, EINVAL,
+	               "%s %.*s is a part of a release, which never changes; change the project's "
+	               "file, and run `triton deploy`",
+	               secret_noun(was->is_config), STR_ARG(was->name));
+}
+
 COMMAND(cmd_secret_put)
 {
 	const struct secret_put *q = in;
@@ -111,6 +126,8 @@ COMMAND(cmd_secret_put)
 		return -1;
 	/* The stored fingerprint may lack the key's id. */
 	new_bytes = q->bytes.n && !(s.fingerprint.n && str_ends(q->fingerprint, s.fingerprint));
+	if (content_check(&s, q, new_bytes, e) || older_client_follow_lock(c, &s, q, e))
+		return -1;
 	s.labels = q->labels;
 	s.version++;
 	s.updated.ns = c->now_ns;
@@ -135,6 +152,7 @@ COMMAND(cmd_secret_remove)
 	struct secret s = { 0 };
 
 	if (secret_load(c, ((struct by_id *)in)->id, &s, e) || secret_check_unused(c, &s, e) ||
+	    releases_check_secret(c, &s, e) ||
 	    (!s.is_config && door_secret_check_unused(c, s.name, e)) ||
 	    (!s.is_config && txn_del(c->t, htpasswd_problem_key(c->a, s.account, s.name), e)) ||
 	    txn_del_all(c->t, key_prefix(c->a, KEY_SECRET_DATA, s.account, s.id), e) ||

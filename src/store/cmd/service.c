@@ -7,6 +7,8 @@
 #include "store/account_limits.h"
 #include "store/books.h"
 #include "store/gate/gate.h"
+#include "store/project/claims.h"
+#include "store/project/project.h"
 #include "store/record.h"
 #include "store/secret_use.h"
 #include "store/service/endpoint.h"
@@ -265,7 +267,9 @@ COMMAND(cmd_service_put)
 
 	if (records_require(c, RECORDS_SERVICES, "a service", e))
 		return -1;
-	if (secrets_pin(c, in, e))
+	if (secrets_pin(c, q, e) || project_binds_route(c, &q->template.container.mounts, e) < 0 ||
+	    project_claims_check(command_state(c), c->account, &q->spec, &q->template.container,
+	                         &change.warnings, e))
 		return -1;
 	q->spec.compose = has_compose_rules(c, &q->spec);
 	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);
@@ -299,7 +303,9 @@ COMMAND(cmd_service_remove)
 		return 0;
 	s.removed = true;
 	s.status = (struct update_status){ 0 };
-	return service_event(c, &s, "remove", e) ?: service_advance(c, &s, e);
+	if (service_event(c, &s, "remove", e) || service_advance(c, &s, e))
+		return -1;
+	return project_follow_removal(c, &s, e);
 }
 
 COMMAND(cmd_service_step)

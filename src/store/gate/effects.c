@@ -9,12 +9,22 @@
 
 static enum effect_kind volume_kind(const struct container *ct, const struct mount_point *m)
 {
-	if (str_is(m->name, BIND_TREE))
+	if (volume_holds_binds(m->name))
 		return EFFECT_TREE;
 	if (str_starts(m->name, STR(BUILD_CACHE_PREFIX)) &&
 	    pairs_get(&ct->config.labels, STR(LABEL_BUILD)))
 		return EFFECT_BUILD_CACHE;
 	return EFFECT_VOLUME;
+}
+
+/* A volume of the tree that is mounted by its name gives all that is in it. */
+static struct str tree_path_of(struct arena *a, const struct mount_point *m)
+{
+	struct str project = volume_name_project(m->name);
+
+	if (m->source.n)
+		return m->source;
+	return project.n ? arena_printf(a, PROJECTS_PATH "/%.*s", STR_ARG(project)) : STR("/");
 }
 
 static void mount_add(struct arena *a, const struct container *ct, const struct mount_point *m,
@@ -31,7 +41,7 @@ static void mount_add(struct arena *a, const struct container *ct, const struct 
 		it.object = m->source;
 	} else if (str_is(m->type, "volume") && m->name.n) {
 		it.kind = volume_kind(ct, m);
-		it.object = it.kind == EFFECT_TREE ? m->source : mount_volume_name(m);
+		it.object = it.kind == EFFECT_TREE ? tree_path_of(a, m) : mount_volume_name(m);
 	} else {
 		return;
 	}

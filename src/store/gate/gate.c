@@ -4,7 +4,6 @@
 #include "model/author.h"
 #include "model/binds.h"
 #include "model/build.h"
-#include "model/deploy.h"
 #include "model/migration.h"
 #include "model/rbac.h"
 #include "model/route_labels.h"
@@ -17,17 +16,26 @@
 #include "store/gate/changes.h"
 #include "store/gate/judge.h"
 #include "store/gate/names.h"
+#include "store/gate/project.h"
+#include "store/project/read.h"
+#include "store/service/service.h"
 #include "store/sites.h"
 
 #include <errno.h>
 
 /* The kinds of records that are judged, and those whose former values the judge reads. */
 static const char *const watched[] = {
-	KEY_CONTAINER "/", KEY_SERVICE "/",
-	KEY_VOLUME "/",    KEY_TASK_TEMPLATE "/",
-	KEY_ROLE_TAGS "/", KEY_SECRET "/",
-	KEY_REMOVED "/",   KEY_RESTORE "/",
-	KEY_MIGRATION "/", NULL,
+	KEY_CONTAINER "/",
+	KEY_SERVICE "/",
+	KEY_VOLUME "/",
+	KEY_TASK_TEMPLATE "/",
+	KEY_ROLE_TAGS "/",
+	KEY_SECRET "/",
+	KEY_REMOVED "/",
+	KEY_RESTORE "/",
+	KEY_MIGRATION "/",
+	KEY_PROJECT "/",
+	NULL,
 };
 
 struct gate {
@@ -35,6 +43,7 @@ struct gate {
 	struct changes *all;
 	struct judge judge; /* without roles until judge_of() */
 	bool made_container, removed_volume;
+	int cmd;
 };
 
 struct str gate_sender(const struct command_env *c)
@@ -50,12 +59,58 @@ static const struct judge *judge_of(struct gate *g, struct err *e)
 	return &g->judge;
 }
 
+/* --- projects --- */
+
+static int project_check(struct gate *g, struct str name, struct err *e)
+{
+	const struct judge *j;
+
+	if (!name.n)
+		return 0;
+	return (j = judge_of(g, e)) ? judge_project(j, name, e) : -1;
+}
+
+/* A deploy takes what has its project's labels for its own, and reads its settings from there. */
+static int labels_check(struct gate *g, const struct pairs *labels, struct err *e)
+{
+	return project_check(g, pairs_value(labels, LABEL_STACK), e)
+	               ?: project_check(g, pairs_value(labels, LABEL_COMPOSE_PROJECT), e);
+}
+
+static int record_check(struct gate *g, const struct change *change, struct err *e)
+{
+	const struct judge *j;
+	struct str account, name;
+
+	if (g->cmd == CMD_SERVICE_REMOVE) /* the record only follows it */
+		return 0;
+	str_cut(change_of(change, KEY_PROJECT), '/', &account, &name);
+	return (j = judge_of(g, e)) ? judge_deploy(j, name, e) : -1;
+}
+
+/* The client of 0.6.0 finds its history and its lock by their names. */
+static int secret_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct secret before = { 0 }, after = { 0 };
+
+	if (change_before(g->all, change, secret_fields, &before, e) < 0 ||
+	    change_after(g->all, change, secret_fields, &after, e) < 0)
+		return -1;
+	if ((str_ends(after.name, STR(CONFIG_OF_HISTORY)) ||
+	     str_ends(after.name, STR(CONFIG_OF_LOCK))) &&
+	    project_check(g, str_head(after.name, (size_t)str_rfind(after.name, '.')), e))
+		return -1;
+	return labels_check(g, &before.labels, e) ?: labels_check(g, &after.labels, e);
+}
+
 /* --- containers and services --- */
 
 static int written_check(struct gate *g, const struct container *ct, struct err *e)
 {
 	const struct judge *j;
 
+	if (labels_check(g, &ct->config.labels, e))
+		return -1;
 	if (!effects_of(&g->all->a, ct).n)
 		return 0;
 	return (j = judge_of(g, e)) ? judge_written(j, ct, e) : -1;
@@ -171,52 +226,6 @@ static int site_check(struct gate *g, const char *action, const struct service *
 	return (j = judge_of(g, e)) ? judge_site_change(j, action, before, &all, e) : -1;
 }
 
-static int template_read(struct object_tree state, const struct service *s, struct container *out,
-                         struct err *e)
-{
-	struct str key = task_template_key(state.a, s, s->spec.template);
-	struct task_template t = { 0 };
-	int found = state.get(state.txn, state.a, key, task_template_fields, &t, e);
-
-	*out = t.container;
-	return found < 0 ? -1 : 0;
-}
-
-/* Empty unless `triton deploy` has made the service. */
-static struct str project_of(const struct service *s)
-{
-	if (!pairs_value(&s->spec.labels, LABEL_DEPLOY_SERVICE).n)
-		return STR_NONE;
-	return pairs_value(&s->spec.labels, LABEL_STACK);
-}
-
-/* A project is one site, so its database is guarded by the host names of its web service. */
-static int project_check(struct gate *g, const char *action, const struct service *s, struct err *e)
-{
-	struct object_tree state = g->judge.state;
-	struct str prefix = key_prefix(state.a, KEY_SERVICE, s->account), from = prefix;
-	struct pair next;
-	int found;
-
-	if (!project_of(s).n)
-		return 0;
-	while ((found = state.first(state.txn, prefix, from, &next, e)) > 0) {
-		auto_arena scratch = ARENA_INIT;
-		struct service other = { 0 };
-		struct container its;
-
-		from = key_join(state.a, next.key, KEY_JUST_AFTER);
-		if (rec_decode(&scratch, next.val, service_fields, &other, e))
-			return -1;
-		if (other.removed || str_eq(other.id, s->id) ||
-		    !str_eq(project_of(&other), project_of(s)))
-			continue;
-		if (template_read(state, &other, &its, e) || site_check(g, action, s, &its, e))
-			return -1;
-	}
-	return found;
-}
-
 struct service_change {
 	struct service before, after;
 	struct container had, has; /* their templates; only `had` for a removal */
@@ -239,16 +248,20 @@ static int service_change_read(struct gate *g, const struct change *change,
 	else
 		s->is_update = s->after.version != s->before.version;
 	if ((s->is_update || s->is_removal) && s->before.id.n &&
-	    template_read(g->judge.state, &s->before, &s->had, e))
+	    template_container_get(g->judge.state, &s->before, s->before.spec.template, &s->had, e))
 		return -1;
-	return s->is_update ? template_read(present, &s->after, &s->has, e) : 0;
+	return s->is_update ? template_container_get(present, &s->after, s->after.spec.template,
+	                                             &s->has, e)
+	                    : 0;
 }
 
-/* A template that the service has had was judged when its author wrote it. */
-static bool has_new_template(const struct service_change *s)
+/* A template that the service or a release has had was judged when its author wrote it. */
+static bool has_new_template(const struct gate *g, const struct service_change *s)
 {
 	struct str code = template_digest(s->after.spec.template);
 
+	if (g->cmd == CMD_RELEASE_APPLY)
+		return false;
 	return !s->before.id.n || (!str_eq(code, template_digest(s->before.spec.template)) &&
 	                           !str_eq(code, template_digest(s->before.previous.template)));
 }
@@ -262,11 +275,10 @@ static int service_check(struct gate *g, const struct change *change, struct err
 		return -1;
 	if (s.is_removal)
 		return site_check(g, "deleteservice", &s.before, &s.had, e)
-		               ?: project_check(g, "deleteservice", &s.before, e);
+		               ?: labels_check(g, &s.before.spec.labels, e);
 	if (!s.is_update)
 		return 0;
-	if (!str_eq(project_of(&s.before), project_of(&s.after)) &&
-	    project_check(g, "createservice", &s.after, e))
+	if (labels_check(g, &s.before.spec.labels, e) || labels_check(g, &s.after.spec.labels, e))
 		return -1;
 	if (names_of_service(g->judge.state, &s.before, &s.had, &had_names, e) ||
 	    names_of_service(g->judge.state, &s.after, &s.has, &has_names, e) ||
@@ -275,10 +287,9 @@ static int service_check(struct gate *g, const struct change *change, struct err
 	if (!s.before.id.n)
 		return written_check(g, &s.has, e);
 	if (!only_secrets_differ(&s.before, &s.after) &&
-	    (site_check(g, "updateservice", &s.before, &s.had, e) ||
-	     project_check(g, "updateservice", &s.before, e)))
+	    site_check(g, "updateservice", &s.before, &s.had, e))
 		return -1;
-	if (has_new_template(&s) && written_check(g, &s.has, e))
+	if (has_new_template(g, &s) && written_check(g, &s.has, e))
 		return -1;
 	if (asks_for_tasks(&s.before, &s.after) && volumes_check_again(g, &s.has, e))
 		return -1;
@@ -303,7 +314,7 @@ static int template_author_check(struct gate *g, const struct change *change, st
 		return -1;
 	if (!s.is_update || only_secrets_differ(&s.before, &s.after))
 		return 0;
-	if (has_new_template(&s) && author_check_named(g->c, &s.has, e))
+	if (has_new_template(g, &s) && author_check_named(g->c, &s.has, e))
 		return -1;
 	if (!other_author(g, &s.has).n)
 		return 0;
@@ -337,9 +348,9 @@ static int container_author_check(struct gate *g, const struct change *change, s
 /* --- volumes --- */
 
 /* These come and go with containers, builds and `triton sync`, whose actions cover them. */
-static bool is_incidental(const struct volume *v)
+static bool is_incidental(const struct gate *g, const struct volume *v)
 {
-	return v->anonymous || str_is(v->name, BIND_TREE) ||
+	return v->anonymous || g->cmd == CMD_PROJECT_VOLUME_ENSURE || str_is(v->name, BIND_TREE) ||
 	       (str_starts(v->name, STR(BUILD_CACHE_PREFIX)) &&
 	        pairs_get(&v->labels, STR(LABEL_BUILD_CACHE)));
 }
@@ -355,8 +366,10 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 		return -1;
 	g->removed_volume |= was && !is;
 	if (was == is ? pairs_eq(&before.options, &after.options)
-	              : is_incidental(is ? &after : &before))
+	              : is_incidental(g, is ? &after : &before))
 		return 0;
+	if (project_check(g, volume_project(is ? &after : &before), e))
+		return -1;
 	if (!was && g->made_container) /* it was judged as a mount */
 		return 0;
 	if (!(j = judge_of(g, e)))
@@ -422,6 +435,8 @@ struct check {
 };
 
 static const struct check sender_checks[] = {
+	{ KEY_PROJECT, record_check },
+	{ KEY_SECRET, secret_check },
 	{ KEY_SERVICE, service_check },
 	{ KEY_CONTAINER, container_check },
 	{ KEY_VOLUME, volume_check }, /* after the containers, which may have made some */
@@ -449,7 +464,7 @@ int gate_check_rights(struct command_env *c, const struct command_def *d, struct
                       struct err *e)
 {
 	auto_changes all = { 0 };
-	struct gate g = { .c = c, .all = &all };
+	struct gate g = { .c = c, .all = &all, .cmd = d->cmd };
 
 	if (!gate_sender(c).n && !(d->flags & MAKES))
 		return 0;

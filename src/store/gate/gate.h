@@ -6,6 +6,7 @@
  *     effects.c       says what a container or a service's template reaches: its effects
  *     judge.c         says whether a user's roles allow an effect
  *     names.c         does both for the names that they take on a network
+ *     project.c       keeps a user who is limited to host names within their projects
  *     author.c        judges an author who is not the sender
  *     route_book.c    counts routes against the limits of the door
  *

@@ -1,13 +1,16 @@
 #include "store/gate/judge.h"
 
 #include "codec/uuid.h"
+#include "model/author.h"
 #include "model/binds.h"
 #include "model/keys.h"
 #include "model/node_volume.h"
 #include "model/placeholder.h"
+#include "model/project.h"
 #include "model/rbac.h"
 #include "model/secret.h"
 #include "model/service.h"
+#include "store/gate/project.h"
 #include "store/secret.h"
 
 #include <errno.h>
@@ -93,7 +96,8 @@ static int need(const struct judge *j, const char *action, struct policy_resourc
 {
 	struct policy_request q = request_of(j, action, o);
 
-	return policy_authorize(&j->roles, &q, e);
+	return policy_authorize(&j->roles, &q, e)
+	               ?: judge_project_within(j, &q, labels_project(&o.tags), e);
 }
 
 static int need_named(const struct judge *j, const char *action, const char *collection,
@@ -148,12 +152,26 @@ static int container_read(const struct judge *j, struct str ref, struct containe
 	return found < 0 ? -1 : 0;
 }
 
+struct str container_name_for_rules(struct arena *a, const struct container *ct, struct str user_id)
+{
+	const struct str mark = STR(".run.");
+	char *name;
+
+	if (!user_id.n || !ct->author.n || str_eq(ct->author, user_id))
+		return ct->name;
+	name = arena_cstr(a, ct->name);
+	for (char *at = name; (at = strstr(at, mark.p)); at += mark.n - 1)
+		*at = '-';
+	return str_of(name);
+}
+
 static int container_resource(const struct judge *j, const struct container *ct,
                               struct policy_resource *out, struct err *e)
 {
 	*out = (struct policy_resource){
 		.path = path_of(j, "machines", uuid_of_id(j->state.a, ct->id)),
-		.alias = path_of(j, "machines", ct->name),
+		.alias = path_of(j, "machines",
+		                 container_name_for_rules(j->state.a, ct, j->user_id)),
 		.tags = ct->config.labels,
 		.ip = container_resolver(ct) ? container_resolver(ct)->ip : STR_NONE,
 	};
@@ -220,7 +238,10 @@ static int need_volume(const struct judge *j, struct str name, bool anonymous, b
 	if (is_host_path(&v) && !is_removal)
 		return refuse_host_path(j, arena_printf(j->state.a, "volume %.*s", STR_ARG(name)),
 		                        e);
-	return need_named(j, "getvolume", "volumes", name, e);
+	if (volume_holds_binds(name) && need_tree(j, e))
+		return -1;
+	return need_named(j, "getvolume", "volumes", name, e)
+	               ?: judge_project(j, volume_project(&v), e);
 }
 
 /* A name with placeholders needs the right to every volume that it can come to mean. */
@@ -265,7 +286,8 @@ int judge_removed_volume(const struct judge *j, const char *action, const struct
 	struct policy_resource was = { .path = path_of(j, "volumes", name),
 		                       .role_tags = it->roles };
 
-	if (str_is(name, BIND_TREE) && need_tree(j, e))
+	if ((volume_holds_binds(name) && need_tree(j, e)) ||
+	    judge_project(j, volume_project(&it->volume), e))
 		return -1;
 	return need(j, action, was, e);
 }
@@ -302,7 +324,7 @@ static int need_route_secret(const struct judge *j, struct str name, bool is_rem
 /* --- routes --- */
 
 /* A role that says nothing about host names has them all, if it may create containers. */
-static int need_host_name(const struct judge *j, struct str name, struct err *e)
+int judge_host_name(const struct judge *j, struct str name, struct err *e)
 {
 	struct policy_resource machines = { .path = path_of(j, "machines", STR("")) };
 	struct policy_request create;
@@ -318,7 +340,7 @@ static int need_host_name(const struct judge *j, struct str name, struct err *e)
 }
 
 /* A role that allows the request, and says nothing about host names, lifts the others' limit. */
-static bool is_limited_to_hosts(const struct judge *j, const struct policy_request *q)
+bool judge_is_limited_to_hosts(const struct judge *j, const struct policy_request *q)
 {
 	bool is_limited = false;
 
@@ -336,10 +358,10 @@ static int need_site(const struct judge *j, const char *action, struct policy_re
 {
 	struct policy_request q = request_of(j, action, site);
 
-	if (!is_limited_to_hosts(j, &q))
+	if (!judge_is_limited_to_hosts(j, &q))
 		return 0;
 	for (const struct effect *it = has->v; it < has->v + has->n; it++)
-		if (it->kind == EFFECT_ROUTE && need_host_name(j, it->object, e))
+		if (it->kind == EFFECT_ROUTE && judge_host_name(j, it->object, e))
 			return -1;
 	return 0;
 }
@@ -382,7 +404,7 @@ static int need_effect(const struct judge *j, const struct effect *it, bool is_r
 	case EFFECT_BUILD_CACHE:
 		return judge_collection(j, "createimage", "images", e);
 	case EFFECT_TREE:
-		return need_tree(j, e);
+		return need_tree(j, e) ?: judge_tree_path(j, it->object, e);
 	case EFFECT_HOST_PATH:
 		return is_removal ? 0 : refuse_host_path(j, it->object, e);
 	case EFFECT_SOCKET:
@@ -393,7 +415,7 @@ static int need_effect(const struct judge *j, const struct effect *it, bool is_r
 	case EFFECT_CONFIG:
 		return need_secret(j, it->object, e);
 	case EFFECT_ROUTE:
-		return need_host_name(j, it->object, e);
+		return judge_host_name(j, it->object, e);
 	case EFFECT_ROUTE_SECRET:
 		return need_route_secret(j, it->object, is_removal, e);
 	case EFFECT_NAMESPACE:

@@ -51,6 +51,14 @@ int judge_site_change(const struct judge *j, const char *action, const struct se
 /* The same for the removal of a plain container. */
 int judge_site_removal(const struct judge *j, const struct container *ct, struct err *e);
 
+int judge_host_name(const struct judge *j, struct str name, struct err *e);
+bool judge_is_limited_to_hosts(const struct judge *j, const struct policy_request *q);
+
+/* Stored roles give a user the containers *.run.*, meaning that user's own `triton service run`. So
+ * rules see those of another author as *-run.*. */
+struct str container_name_for_rules(struct arena *a, const struct container *ct,
+                                    struct str user_id);
+
 /* An action on one of the account's collections, such as "volumes". */
 int judge_collection(const struct judge *j, const char *action, const char *collection,
                      struct err *e);

@@ -1,6 +1,7 @@
 #include "store/service/backend.h"
 
 #include "codec/rec.h"
+#include "model/messages.h"
 #include "model/route_labels.h"
 #include "sched/rollout.h"
 #include "store/cmd.h"
@@ -39,11 +40,10 @@ int door_port_check(struct command_env *c, struct str proto, int64_t port, struc
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, NULL) != 1 || !door.enabled ||
 	    door.address.n)
 		return 0;
-	return err_set(
-		e, EBUSY,
-		"port %d is already allocated: the door has it; use the label " LABEL_HTTP_HOST
-		"=NAME instead",
-		(int)port);
+	return err_set(e, EBUSY,
+	               "port %d is already allocated: " MSG_DOOR_HAS_PORT
+	               "; use the label " LABEL_HTTP_HOST "=NAME instead",
+	               (int)port);
 }
 
 /* In turn, so that a door that lags behind never takes a new backend for an old one. */

@@ -2,6 +2,7 @@
 
 #include "codec/rec.h"
 #include "model/keys.h"
+#include "model/project.h"
 #include "model/service.h"
 #include "store/view_records.h"
 
@@ -23,7 +24,8 @@ static void add_image(struct scan *scan, const struct service *s, struct str id)
 {
 	if (id.n)
 		pairs_add(scan->a, scan->out, arena_str(scan->a, id),
-		          arena_str(scan->a, s->spec.name));
+		          arena_printf(scan->a, "the present or previous image of service %.*s",
+		                       STR_ARG(s->spec.name)));
 }
 
 static int add_template(struct scan *scan, const struct service *s, struct str hash)
@@ -55,11 +57,29 @@ static int add_service(void *ctx, struct str key, struct str val)
 	               ?: add_template(scan, &s, s.previous.template);
 }
 
+static int add_release(void *ctx, struct str key, struct str val)
+{
+	struct scan *scan = ctx;
+	auto_arena a = ARENA_INIT;
+	struct release_record r = { 0 };
+
+	(void)key;
+	if (rec_decode(&a, val, release_needs_fields, &r, scan->e))
+		return -1;
+	for (size_t i = 0; i < r.images.n; i++)
+		pairs_add(scan->a, scan->out, arena_str(scan->a, r.images.v[i]),
+		          arena_printf(scan->a, "kept for release %lld of project %.*s",
+		                       (long long)r.number, STR_ARG(r.project)));
+	return 0;
+}
+
 int service_images_txn(struct txn *t, struct arena *a, struct str account, struct pairs *out,
                        struct err *e)
 {
 	struct scan scan = { .txn = t, .a = a, .out = out, .e = e };
 
+	if (txn_scan(t, key_prefix(a, KEY_RELEASE, account), STR_NONE, add_release, &scan, e))
+		return -1;
 	return txn_scan(t, key_prefix(a, KEY_SERVICE, account), STR_NONE, add_service, &scan, e);
 }
 
@@ -71,6 +91,18 @@ int service_images_view(struct view_txn *t, struct arena *a, struct str account,
 
 	while (view_keys_next(&all))
 		if (add_service(&scan, all.key, all.val))
+			return -1;
+	return all.failed ? -1 : 0;
+}
+
+int release_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
+                        struct err *e)
+{
+	struct scan scan = { .view = t, .a = a, .out = out, .e = e };
+	auto_records all = view_keys(t, key_prefix(a, KEY_RELEASE, account), e);
+
+	while (view_keys_next(&all))
+		if (add_release(&scan, all.key, all.val))
 			return -1;
 	return all.failed ? -1 : 0;
 }

@@ -6,10 +6,13 @@
 #include "store/txn.h"
 #include "store/view.h"
 
-/* Both add pairs of image id and service name to `out`. */
+/* Both add pairs of an image's id and the reason to `out`. */
 int service_images_txn(struct txn *t, struct arena *a, struct str account, struct pairs *out,
                        struct err *e);
 int service_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
+                        struct err *e);
+/* The first also gives the images of kept releases (model/project.h), as this does for a view. */
+int release_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
                         struct err *e);
 
 #endif

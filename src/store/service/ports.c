@@ -4,6 +4,7 @@
 
 #include "base/version.h"
 #include "model/listeners.h"
+#include "model/project.h"
 #include "store/drbd_volume.h"
 #include "store/pool.h"
 #include "store/service/backend.h"
@@ -318,6 +319,30 @@ static int64_t former_target(const struct service *s, const struct service_port 
 	return p->target;
 }
 
+/* Names only a service of the same account. */
+static const char *holder_describe(struct command_env *c, const struct service *s,
+                                   const struct service_port *p)
+{
+	struct err unknown;
+	auto_scan all = scan_readable(c, key_prefix(c->a, KEY_SERVICE, s->account), service_fields,
+	                              &unknown);
+	struct service other;
+
+	while (SCAN_NEXT(&all, &other)) {
+		struct str project = service_project(&other.spec);
+
+		for (size_t i = 0; i < other.spec.ports.n && !str_eq(other.id, s->id); i++)
+			if (other.spec.ports.v[i].published == p->published &&
+			    str_eq(other.spec.ports.v[i].protocol, p->protocol))
+				return arena_printf(c->a, " by service %.*s%s%.*s",
+				                    STR_ARG(other.spec.name),
+				                    project.n ? " of project " : "",
+				                    STR_ARG(project))
+				        .p;
+	}
+	return "";
+}
+
 static int numbers_give(struct command_env *c, const struct service *s,
                         const struct service_endpoint *was, struct service_endpoint *now,
                         struct err *e)
@@ -339,9 +364,10 @@ static int numbers_give(struct command_env *c, const struct service *s,
 		if (is_taken(c, was, now, p))
 			return err_set(
 				e, EBUSY,
-				"port %lld/%.*s is already in use; choose another, or ask for an "
+				"port %lld/%.*s is already in use%s; choose another, or ask for an "
 				"address pool (triton network add)",
-				(long long)p->number, STR_ARG(p->asked.protocol));
+				(long long)p->number, STR_ARG(p->asked.protocol),
+				holder_describe(c, s, &p->asked));
 		if (!port_is_ingress(&p->asked) && !has_in_host_mode(was, p) &&
 		    sharing_check(c, s, now, p, e))
 			return -1;

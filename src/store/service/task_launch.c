@@ -36,7 +36,8 @@ static void volume_description_expand(struct arena *a, const struct placeholder_
 	for (struct pair *option = m->options.v; option < m->options.v + m->options.n; option++)
 		if (str_is(option->key, "device"))
 			option->val = placeholders_expand(a, option->val, v);
-	if (mount_in_tree(m)) /* what an ordinary account's `device` has become */
+	/* This is what an ordinary account's `device` has become. */
+	if (mount_in_tree(m) && str_is(m->name, BIND_TREE))
 		m->source = m->subpath = placeholders_expand(a, m->source, v);
 }
 

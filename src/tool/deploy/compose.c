@@ -48,17 +48,10 @@ static struct str dollars_halve(struct arena *a, struct str text)
 	return str_make(out, n);
 }
 
-/* Only the first run shows Compose's warnings. */
-static struct json *config(struct deploy *d, struct strs flags, const char *option,
-                           struct str input, struct err *e)
+static struct strs command_line(struct deploy *d, struct strs flags, const char *option)
 {
-	auto_fd errors = unnamed_file(STR(""), e);
 	struct strs argv = { 0 };
-	struct str output = STR(""), said = STR("");
-	int status;
 
-	if (errors < 0)
-		return NULL;
 	strs_add(d->a, &argv, STR("docker"));
 	strs_add(d->a, &argv, STR("compose"));
 	for (size_t i = 0; i < flags.n; i++)
@@ -68,6 +61,20 @@ static struct json *config(struct deploy *d, struct strs flags, const char *opti
 	strs_add(d->a, &argv, STR("--format=json"));
 	if (option)
 		strs_add(d->a, &argv, str_of(option));
+	return argv;
+}
+
+/* Only the first run keeps Compose's warnings. */
+static struct json *config(struct deploy *d, struct strs flags, const char *option,
+                           struct str input, struct err *e)
+{
+	auto_fd errors = unnamed_file(STR(""), e);
+	struct strs argv = command_line(d, flags, option);
+	struct str output = STR(""), said;
+	int status;
+
+	if (errors < 0)
+		return NULL;
 	status = docker_command_read(
 		d->a, (struct subprocess){ .argv = subprocess_argv(d->a, argv), .errors = errors },
 		input, &output, e);
@@ -77,13 +84,13 @@ static struct json *config(struct deploy *d, struct strs flags, const char *opti
 		return NULL;
 	if ((status || !d->project.compose) && lseek(errors, 0, SEEK_SET) == 0 &&
 	    read_to_end(d->a, errors, 1 << 20, &said, e) == 0)
-		fputs(said.p, stderr);
+		d->compose_said = said;
 	if (status)
 		return model_failure(said, e);
 	return model_parse(dollars_halve(d->a, output), &d->findings, e);
 }
 
-static struct json *project_config(struct deploy *d, const char *option, struct err *e)
+static struct strs project_flags(struct deploy *d)
 {
 	struct strs flags = { 0 };
 
@@ -91,12 +98,59 @@ static struct json *project_config(struct deploy *d, const char *option, struct 
 	flag_add(d->a, &flags, "--profile", d->profiles);
 	if (d->name)
 		strs_add(d->a, &flags, arena_printf(d->a, "--project-name=%s", d->name));
-	return config(d, flags, option, STR(""), e);
+	return flags;
+}
+
+static struct json *project_config(struct deploy *d, const char *option, struct err *e)
+{
+	return config(d, project_flags(d), option, STR(""), e);
 }
 
 struct json *compose_read_unresolved(struct deploy *d, struct err *e)
 {
 	return project_config(d, "--no-path-resolution", e);
+}
+
+struct json *compose_read_all_profiles(struct deploy *d, struct err *e)
+{
+	struct strs named = d->profiles;
+	struct findings kept = d->findings;
+	struct json *all;
+
+	d->profiles = (struct strs){ &STR("*"), 1 };
+	d->findings = (struct findings){ .a = d->a };
+	all = project_config(d, NULL, e);
+	d->profiles = named;
+	d->findings = kept;
+	return all;
+}
+
+const char *compose_read_as_written(struct deploy *d)
+{
+	struct strs argv = command_line(d, project_flags(d), "--no-interpolate");
+	const struct subprocess p = { .argv = subprocess_argv(d->a, argv), .errors = DEV_NULL };
+	struct str text;
+	struct err ignored;
+
+	return docker_command_read(d->a, p, STR(""), &text, &ignored) || !text.n ? NULL : text.p;
+}
+
+const char *compose_default_name(struct deploy *d)
+{
+	struct str directory = STR("/");
+	struct err ignored;
+	char *name, *end;
+
+	if (d->name || getenv("COMPOSE_PROJECT_NAME"))
+		return d->name ?: getenv("COMPOSE_PROJECT_NAME");
+	sync_absolute(d->a, d->files.n ? dirname(arena_cstr(d->a, d->files.v[0])) : ".", &directory,
+	              &ignored);
+	end = name = strrchr(arena_cstr(d->a, arena_lower(d->a, directory)), '/') + 1;
+	for (const char *c = name; *c; c++)
+		if (str_name_char(*c, end == name) && *c != '.')
+			*end++ = *c;
+	*end = 0;
+	return name;
 }
 
 /* `config --environment` is too new, and its output is ambiguous for a value with line breaks. */
@@ -191,6 +245,7 @@ int compose_read(struct deploy *d, struct err *e)
 {
 	if (strs_has(&d->files, STR("-")))
 		return err_set(e, EINVAL, "-f takes a file, not the standard input");
+	d->project.compose = NULL;
 	d->project.compose = project_config(d, NULL, e);
 	if (!d->project.compose)
 		return -1;

@@ -5,28 +5,46 @@
 #define TOOL_DEPLOY_DEPLOY_H
 
 #include "tool/deploy/plan.h"
+#include "tool/profile.h"
 #include "tool/request.h"
 #include "volume/sync/client.h"
 
 struct deploy {
 	struct admin admin;
 	struct arena *a; /* that of `admin` */
-	struct strs files, profiles, env_files;
-	const char *name, *timeout, *repeated;
-	bool dry_run, yes, rollback, no_snapshot;
+	struct strs files, profiles, env_files, overwrites;
+	const char *name, *timeout, *to, *repeated;
+	bool dry_run, yes, rollback, no_snapshot, prune;
 	int64_t timeout_ms;
 
 	const char *directory;  /* the project's */
+	const char *top;        /* to which remembered paths are relative */
 	struct strs files_read; /* by Compose */
 	struct project project;
 	struct stack stack;
 	struct findings findings;
 	struct strs snapshots; /* that were taken, as VOLUME@NAME */
 	bool connected;
+	bool has_tree; /* an operator's account has none */
 
-	/* Up to three releases. "previous" is that of --rollback. A deploy that has not ended is on
-	 * its way from "base" to "goal". */
-	struct json *history;
+	struct json *inputs; /* inputs.c */
+	const char *lacking_env_file;
+	struct str compose_said;
+	uint32_t folder_id;
+	struct strs
+		untouched; /* services whose profiles are not named; the deploy does not see them */
+	struct json *hosts; /* by service: the names that the door will serve, as it has said */
+
+	LIST_OF(struct folder *) checkouts; /* of the writable paths */
+	struct strs deletions, deleted;     /* sentences for the plan; the paths */
+	struct strs overwritten;            /* those of `overwrites` that name a file */
+
+	struct json *history; /* history.c */
+	bool has_record;      /* otherwise the history and the lock are configs */
+	bool uses_configs;    /* although the data center knows projects */
+	bool resumes;         /* it takes the place of a deploy that has not ended */
+	bool returning;       /* the plan at hand goes back, and with a record to `release` */
+	int64_t release;
 	struct {
 		const char *token;
 		pid_t keeper;
@@ -35,17 +53,34 @@ struct deploy {
 	struct {
 		struct sync_stream stream;
 		const char *origin; /* the project's directory there, if Compose has used it */
+		bool is_known, has_project;
 	} tree;
 };
 
 /* --- compose.c --- */
 
-/* Fills the project's name and file, and d->directory. */
+/* Fills the project's name and file, and d->directory. Its warnings go to d->compose_said. */
 int compose_read(struct deploy *d, struct err *e);
 /* The file again, with its paths as they are written. */
 struct json *compose_read_unresolved(struct deploy *d, struct err *e);
+struct json *compose_read_all_profiles(struct deploy *d, struct err *e);
+/* As text, with its variables' names in place of their values; NULL if Compose cannot give that. */
+const char *compose_read_as_written(struct deploy *d);
+/* The name that Compose would give a project in this directory whose file has none. */
+const char *compose_default_name(struct deploy *d);
 /* As Compose finds it in the environment or in .env. `*value` is NULL if it is not set. */
 int compose_variable(struct deploy *d, const char *name, const char **value, struct err *e);
+
+/* --- inputs.c --- */
+
+/* Takes the flags that were not given from the last deploy. Returns 1 if there were any, 0, or -1.
+ */
+int inputs_recall(struct deploy *d, struct err *e);
+/* Fills d->inputs, and refuses a folder that lacks variables or services. */
+int inputs_check(struct deploy *d, struct err *e);
+void env_file_names(struct arena *a, struct str text, struct strs *names);
+
+const char *git_commit(struct deploy *d); /* "" without one */
 
 /* --- stack.c --- */
 
@@ -57,13 +92,38 @@ struct str target_filtered(struct arena *a, const char *path, struct str filters
 
 int stack_read(struct deploy *d, struct err *e);
 struct json *stack_read_services(struct deploy *d, struct arena *a, struct err *e);
+void spec_networks_name(struct arena *a, const struct json *networks, struct json *spec);
+void untouched_hide(const struct deploy *d, struct arena *a, struct json *by_name);
+/* Without the mounts that the deploy has yet to make, and the ports that it will free. */
+struct json *spec_checkable(struct deploy *d, const struct json *spec);
 /* Adds what the data center would refuse or warn of. */
 int release_check(struct deploy *d, const struct json *release, struct err *e);
 
 /* --- history.c --- */
 
 struct json *history_read(struct deploy *d, struct err *e);
-int history_write(struct deploy *d, struct err *e);
+bool history_is_same(const struct deploy *d, const struct json *now);
+struct str project_target(struct deploy *d, const char *below);
+/* The specs to which --rollback returns, which may be none. Sets d->release. */
+const struct json *history_release_before(struct deploy *d, struct err *e);
+/* Has the data center give the service what it has in d->release. */
+int history_service_return(struct deploy *d, const struct step *step, bool restart, struct err *e);
+int history_begin(struct deploy *d, const struct json *goal, struct err *e);
+int history_end(struct deploy *d, bool succeeded, struct err *e);
+/* The text of all specs that may run again, or NULL if some are not known. */
+const char *history_in_use(struct deploy *d);
+
+/* --- history_config.c; `kind` is CONFIG_OF_HISTORY or CONFIG_OF_LOCK --- */
+
+struct json *config_find(struct deploy *d, const char *kind, struct err *e); /* null if absent */
+int config_put(struct deploy *d, const char *kind, const struct json *was, const char *holder,
+               struct str data, struct err *e);
+struct json *config_history_read(struct deploy *d, struct err *e);
+int config_history_write(struct deploy *d, struct err *e);
+/* Removes what neither the stack nor its history refers to, as far as the caller may. */
+void deploy_tidy(struct deploy *d);
+
+/* --- lock.c --- */
 
 int stack_lock_take(struct deploy *d, struct err *e);  /* EBUSY */
 int stack_lock_check(struct deploy *d, struct err *e); /* EBUSY: another deploy has taken over */
@@ -78,34 +138,45 @@ void images_tidy(struct deploy *d, const char *in_use);
 
 /* --- files.c --- */
 
-/* A file or directory of this machine that goes to the account's tree. */
-struct folder {
-	struct str path;
-	LIST_OF(struct sync_message) versioned; /* parents first, with digests */
-	LIST_OF(struct sync_message)
-	databases; /* they only seed a path that nothing has written to */
-};
-
+/* "./conf", "../shared" or ".", which is the same on every laptop. */
+const char *path_relative(struct deploy *d, const char *path);
 int files_survey(struct deploy *d, struct err *e); /* fills the project's sources */
+/* Compares them with the data center, once the images are known. */
+void files_compare(struct deploy *d);
+/* The same for the versions of a release that has run before. */
+void files_compare_release(struct deploy *d, const struct json *release);
+
+/* --- owners.c, upload.c and checkout.c (folder.h) --- */
+
+void owners_choose(struct deploy *d);
+
+bool project_wants_volume(const struct deploy *d);
+/* Gives the sources their final versions. Writable paths get theirs when their services change. */
+int files_upload(struct deploy *d, const struct json *release, struct err *e);
+
+/* Puts the version's files at the live path. Returns 1 if that has changed any, 0, or -1. */
+int checkout_apply(struct deploy *d, const char *version, const char *live, struct err *e);
+int checkouts_finish(struct deploy *d, struct err *e); /* those that no service has needed */
+void checkouts_plan(struct deploy *d, struct plan *plan);
 
 /* --- tree.c --- */
 
+bool tree_exists(const struct deploy *d);
 int tree_open(struct deploy *d, struct err *e); /* to look; it creates nothing */
 const char *tree_live_path(struct deploy *d, const char *relative);
-const char *tree_version_path(struct deploy *d, const char *relative, const char *hash);
-int tree_is_written(struct deploy *d, const char *path, struct err *e); /* 1, 0, -1 */
+const char *tree_shown_path(struct deploy *d, const char *live); /* the reverse, if there is one */
+int tree_has(struct deploy *d, const char *path, struct err *e); /* 1, 0, -1 */
+/* Returns a bit for each sync_writer of the files at and below it, or -1. */
+int tree_writers(struct deploy *d, const char *path, struct err *e);
+void tree_versions_tidy(struct deploy *d);
 
-int tree_upload(struct deploy *d, struct err *e);
-/* Puts the version's files at the live path. Returns 1 if that has changed any, 0, or -1. */
-int tree_check_out(struct deploy *d, const char *version, const char *live, struct err *e);
-void tree_tidy(struct deploy *d, const char *in_use);
+/* --- prepare.c; no service changes --- */
 
-/* --- prepare.c --- */
-
-/* Creates what the release refers to, and takes the snapshots. No service changes. */
-int deploy_prepare(struct deploy *d, const struct plan *plan, struct err *e);
-/* Removes what neither the stack nor its history refers to, as far as the caller may. */
-void deploy_tidy(struct deploy *d);
+/* Whether its code may get rights that other users lack, so that it must not trust their files. */
+bool deploy_needs_proof(struct deploy *d);
+/* Creates what the release refers to. */
+int deploy_prepare(struct deploy *d, const struct json *release, struct err *e);
+int snapshots_take(struct deploy *d, struct strs volumes, struct err *e);
 
 /* --- rollout.c --- */
 
@@ -135,7 +206,7 @@ void show_log(struct deploy *d, const char *key, const struct json *task, const 
               size_t *shown);
 /* The last result of the health check of a task, if that was a failure. */
 void show_failed_check(struct deploy *d, const char *key, const struct json *task);
-void show_snapshots(struct deploy *d);
+void show_snapshots(struct deploy *d, const struct plan *plan);
 struct strs show_addresses(struct deploy *d);
 void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
                struct strs addresses, const char *error);

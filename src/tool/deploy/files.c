@@ -1,14 +1,14 @@
 /* Decides what each bind, secret and config becomes, and reads it from this machine. */
-#include "tool/deploy/deploy.h"
+#include "tool/deploy/folder.h"
 
 #include "base/find.h"
-#include "base/pattern.h"
 #include "codec/crypto/sha256.h"
+#include "image/change.h"
+#include "model/binds.h"
 #include "model/secret.h"
 #include "os/path.h"
 #include "tool/docker_command.h"
 #include "tool/sync.h"
-#include "volume/sync/walk.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,33 +19,19 @@
 #define BOUND_FILES_MAX (SECRET_FILES_MAX / 2)
 #define BOUND_BYTES_MAX (SECRET_FILES_BYTES_MAX / 2)
 
-/* The files of a database belong together, so none is ever mixed with those of another copy. */
-#define DATABASE_FILES \
-	"*.db *.sqlite *.sqlite3 *.db3 *.duckdb *.mdb *.rdb *.aof *-wal *-shm *-journal"
-#define DATABASE_MARKERS \
-	"PG_VERSION ibdata1 aria_log_control WiredTiger CURRENT appendonlydir node.lock"
-
 struct survey {
 	struct deploy *d;
-	struct str ignored;
+	const char *key; /* of the service at hand */
 	struct json *unresolved;
-	int64_t bound_files, bound_bytes; /* of the service at hand */
+	int64_t bound_files, bound_bytes; /* likewise */
 };
 
-static bool is_within(const char *path, const char *top)
-{
-	size_t n = strlen(top);
-
-	return strncmp(path, top, n) == 0 && (n == 1 || !path[n] || path[n] == '/');
-}
-
-/* "./conf", "../shared" or ".", which is the same on every laptop. */
-static const char *relative_path(struct deploy *d, const char *path)
+const char *path_relative(struct deploy *d, const char *path)
 {
 	char *top = arena_cstr(d->a, str_of(d->directory[1] ? d->directory : ""));
 	const char *up = ".";
 
-	while (!is_within(path, top)) {
+	while (!path_is_within(path, top)) {
 		*strrchr(top, '/') = 0;
 		up = up[1] ? arena_printf(d->a, "../%s", up).p : "..";
 	}
@@ -84,113 +70,44 @@ static int content_read(struct deploy *d, struct source_file *s, const char *pat
 	return read_to_end(d->a, fd, CONFIG_BYTES_MAX, &s->bytes, e) ? err_wrap(e, "%s", path) : 0;
 }
 
-/* --- directories --- */
+/* --- what the services have now --- */
 
-struct listing {
-	struct deploy *d;
-	struct source_file *source;
-	struct sha256 sum;
-	const char *database; /* the last one found */
-	size_t files;
-};
-
-static bool is_database(const char *path, uint32_t mode)
+/* The mount, secret or config that the service has at this path, or NULL. */
+static const struct json *present_at(const struct survey *v, const char *target)
 {
-	struct str rest = S_ISDIR(mode) ? STR(DATABASE_MARKERS) : STR(DATABASE_FILES), word;
-	auto_arena a = ARENA_INIT;
+	const struct json *service = json_find(v->d->stack.services, "Spec/" SPEC_KEY, v->key);
+	bool above;
 
-	while (str_next(&rest, ' ', &word))
-		if (S_ISDIR(mode)
-		            ? access(arena_printf(&a, "%s/%.*s", path, STR_ARG(word)).p, F_OK) == 0
-		            : str_glob(word, str_of(strrchr(path, '/') + 1)))
-			return true;
-	return false;
+	target = arena_cstr(v->d->a,
+	                    path_clean(v->d->a, arena_printf(v->d->a, "/%s", target), &above));
+	return json_find(json_at(service, "Spec/" CONTAINER "Mounts"), "Target", target)
+	       ?: json_find(json_at(service, "Spec/" CONTAINER "Secrets"), "File/Name", target)
+	       ?: json_find(json_at(service, "Spec/" CONTAINER "Configs"), "File/Name", target);
 }
 
-static struct str sum_hex(struct arena *a, const struct sha256 *sum)
+/* The version that it is, or NULL. */
+static const char *version_of(struct deploy *d, const struct json *mount)
 {
-	char digest[DIGEST_TEXT + 1];
+	struct str source = str_of(json_text(mount, "Source"));
 
-	sha256_digest(sum, digest);
-	return arena_str(a, digest_hex(str_of(digest)));
+	if (json_is(mount, "ImageOptions/Subpath", VERSION_TOP) && digest_is(source))
+		return version_path(d, digest_hex(source));
+	return path_is_within(source.p, tree_path(d, "/versions").p) ? source.p : NULL;
 }
 
-static int digest_take(struct arena *a, struct sync_message *file, struct err *e)
+/* A link or ".." may lead anywhere, so the plan says where. Returns whether it may be sent. */
+static bool outside_note(struct deploy *d, const struct source_file *s, const char *path)
 {
-	auto_fd fd = open(file->path.p, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	char chunk[64 << 10];
-	struct sha256 sum;
-	ssize_t n = -1;
+	char top[PATH_MAX], real[PATH_MAX];
 
-	sha256_init(&sum);
-	while (fd >= 0 && (n = fd_read_full(fd, chunk, sizeof chunk)) > 0)
-		sha256_add(&sum, chunk, (size_t)n);
-	if (n < 0)
-		return err_sys(e, "cannot read %.*s", STR_ARG(file->path));
-	file->digest = sum_hex(a, &sum);
-	return 0;
-}
-
-/* The hash leaves out what differs between two checkouts: times, owners and the umask. */
-static int entry_add(void *ctx, const struct sync_message *found, struct err *e)
-{
-	struct listing *l = ctx;
-	struct folder *folder = l->source->folder;
-	struct sync_message entry = *found;
-	struct arena *a = l->d->a;
-	struct str line;
-
-	entry.path = arena_str(a, entry.path);
-	entry.data = arena_str(a, entry.data);
-	if (l->source->kind == SOURCE_LIVE &&
-	    !(l->database && is_within(entry.path.p, l->database)))
-		l->database = is_database(entry.path.p, entry.mode) ? entry.path.p : NULL;
-	if (l->database == entry.path.p)
-		note(&l->d->findings,
-		     "%s looks like a database, so it is sent only if the data center has no data "
-		     "there yet",
-		     relative_path(l->d, l->database));
-	if (l->database) {
-		ARENA_APPEND(a, &folder->databases, entry);
-		return 0;
-	}
-	if (S_ISREG(entry.mode) && digest_take(a, &entry, e))
-		return -1;
-	line = arena_printf(a, "%o %.*s %zu %.*s%s", entry.mode & (S_IFMT | 0755),
-	                    STR_ARG(entry.digest), entry.data.n, STR_ARG(entry.data),
-	                    entry.path.p + folder->path.n);
-	sha256_add(&l->sum, line.p, line.n + 1);
-	l->files += !S_ISDIR(entry.mode) || folder->versioned.n;
-	ARENA_APPEND(a, &folder->versioned, entry);
-	return 0;
-}
-
-static int folder_read(struct survey *v, struct source_file *s, const char *path, struct err *e)
-{
-	struct listing l = { .d = v->d, .source = s };
-	struct sync_walk walk = {
-		.root = str_of(path), .excludes = STR("**/.git"), .each = entry_add, .ctx = &l
-	};
-	char real[PATH_MAX];
-
-	if (is_within(path, v->d->directory)) {
-		walk.base = str_of(v->d->directory);
-		walk.excludes = v->ignored;
-	}
-	s->folder = arena_new(v->d->a, struct folder);
-	s->folder->path = walk.root;
-	sha256_init(&l.sum);
-	if (!realpath(path, real))
-		return err_sys(e, "cannot read %s", path);
-	if (sync_walk(&walk, AT_FDCWD, real, e))
-		return -1;
-	if (!s->folder->versioned.n && !s->folder->databases.n)
-		return err_set(e, EINVAL, "%s is neither a file nor a directory", path);
-	if (l.files || s->kind == SOURCE_VERSION)
-		s->version = tree_version_path(v->d, s->shown, sum_hex(v->d->a, &l.sum).p);
-	if (s->kind == SOURCE_VERSION)
-		s->name = s->version;
-	return 0;
+	if (!realpath(d->directory, top) || !realpath(path, real))
+		return true;
+	if (str_lists(str_of(real + (path_is_within(real, top) ? strlen(top) : 0)), '/',
+	              STR(".git")))
+		return false;
+	if (!path_is_within(real, top))
+		note(&d->findings, "%s is sent from outside the folder: %s", s->shown, real);
+	return true;
 }
 
 /* --- binds --- */
@@ -201,7 +118,7 @@ static int is_of_project(struct survey *v, const char *key, const struct json *b
 {
 	const struct json *volumes;
 
-	if (is_within(json_text(bind, "source"), v->d->directory))
+	if (path_is_within(json_text(bind, "source"), v->d->directory))
 		return 1;
 	if (!v->unresolved && !(v->unresolved = compose_read_unresolved(v->d, e)))
 		return -1;
@@ -218,7 +135,8 @@ static bool is_writable(struct deploy *d, const char *path, bool through_parent)
 			const char *other = json_text(bind, "source");
 
 			if (json_is(bind, "type", "bind") && !json_has(bind, "read_only") &&
-			    (is_within(other, path) ? !through_parent : is_within(path, other)))
+			    (path_is_within(other, path) ? !through_parent
+			                                 : path_is_within(path, other)))
 				return true;
 		}
 	}
@@ -228,56 +146,92 @@ static bool is_writable(struct deploy *d, const char *path, bool through_parent)
 static bool is_data(struct deploy *d, const char *path, const struct stat *st)
 {
 	return is_writable(d, path,
-	                   S_ISREG(st->st_mode) && st->st_size && !is_database(path, st->st_mode));
+	                   S_ISREG(st->st_mode) && st->st_size &&
+	                           !path_is_database(path, st->st_mode));
 }
 
 /* A file that everybody may read belongs to root, so that it is the same from every laptop. */
+static void mode_take(struct source_file *s, const struct stat *st)
+{
+	s->mode = st->st_mode & 0755;
+	if (!(st->st_mode & S_IROTH) && st->st_uid <= UINT16_MAX) {
+		s->uid = st->st_uid;
+		s->gid = st->st_gid <= UINT16_MAX ? st->st_gid : 0;
+	}
+}
+
+/* It becomes a secret, since every user who may look at the account can read a config. */
 static int bound_file_read(struct survey *v, struct source_file *s, const struct stat *st,
                            struct err *e)
 {
-	s->kind = st->st_mode & S_IROTH ? SOURCE_CONFIG : SOURCE_SECRET;
-	s->mode = st->st_mode & 0755;
-	if (s->kind == SOURCE_SECRET) {
-		s->uid = st->st_uid;
-		s->gid = st->st_gid;
-	}
+	s->kind = SOURCE_SECRET;
+	s->version = NULL;
+	mode_take(s, st);
 	v->bound_files++;
 	v->bound_bytes += st->st_size;
 	return content_read(v->d, s, s->key.p, e)
 	               ?: content_name(v->d, s, strrchr(s->key.p, '/') + 1, e);
 }
 
-static int bind_read(struct survey *v, struct source_file *s, struct err *e)
+static int bind_miss(struct deploy *d, const struct source_file *s, const struct json *present,
+                     struct err *e)
 {
-	const char *path = s->key.p;
-	struct deploy *d = v->d;
-	struct stat st;
-	int live;
-
-	if (tree_open(d, e))
-		return -1;
-	s->kind = SOURCE_LIVE;
-	s->shown = relative_path(d, path);
-	s->name = tree_live_path(d, s->shown);
-	if (s->shown[1] == '/' && pattern_ignored(v->ignored, str_of(s->shown + 2)))
-		return 0;
-	if (stat(path, &st)) {
-		if (errno != ENOENT)
-			return err_sys(e, "cannot read %s", path);
+	if ((json_at(present, "File") || version_of(d, present)) && !d->prune)
+		return err_set(
+			e, ENOENT,
+			"%s is not on this machine, but the last deploy had it; bring it, or "
+			"add --prune to have an empty directory in its place",
+			s->shown);
+	if (json_is(present, "Source", s->name))
+		note(&d->findings, "%s is not on this machine, and stays as it is on the server",
+		     s->shown);
+	else
 		note(&d->findings,
 		     "%s is not on this machine, so it is a directory of the data center alone",
 		     s->shown);
-		return 0;
-	}
-	live = is_data(d, path, &st) ? 1 : tree_is_written(d, s->name, e);
-	if (live < 0)
+	return 0;
+}
+
+static bool fits_a_secret(const struct survey *v, const struct stat *st)
+{
+	return S_ISREG(st->st_mode) && st->st_size && st->st_size <= SECRET_BYTES_MAX &&
+	       v->bound_files < BOUND_FILES_MAX && v->bound_bytes + st->st_size <= BOUND_BYTES_MAX;
+}
+
+/* What a container has written stays data, also once its bind is read-only. */
+static int bind_read(struct survey *v, struct source_file *s, const struct json *present,
+                     struct err *e)
+{
+	const char *path = s->key.p;
+	struct deploy *d = v->d;
+	struct str excludes, base;
+	struct stat st;
+	int writers;
+
+	if (tree_open(d, e) || ignored_read(d, path, &excludes, &base, e))
 		return -1;
-	if (!live && S_ISREG(st.st_mode) && st.st_size && st.st_size <= SECRET_BYTES_MAX &&
-	    v->bound_files < BOUND_FILES_MAX && v->bound_bytes + st.st_size <= BOUND_BYTES_MAX)
+	s->kind = SOURCE_LIVE;
+	s->shown = path_relative(d, path);
+	s->name = tree_live_path(d, s->shown);
+	s->version = stack_version_at(d->a, &d->stack, s->name);
+	if (is_ignored(excludes, base, s->key) || !outside_note(d, s, path))
+		return 0;
+	if (stat(path, &st))
+		return errno == ENOENT ? bind_miss(d, s, present, e)
+		                       : err_sys(e, "cannot read %s", path);
+	writers = is_data(d, path, &st) ? 1 << WRITER_CONTAINER : tree_writers(d, s->name, e);
+	if (writers < 0)
+		return -1;
+	if (writers & 1 << WRITER_CONTAINER)
+		return folder_list(d, s, path, e);
+	s->is_pristine = d->has_record && d->has_tree && is_writable(d, path, false);
+	if (!s->is_pristine && fits_a_secret(v, &st))
 		return bound_file_read(v, s, &st, e);
-	if (!live && !is_writable(d, path, false))
+	if (!is_writable(d, path, false)) {
 		s->kind = SOURCE_VERSION;
-	return folder_read(v, s, path, e);
+		s->version = version_of(d, present);
+	}
+	return folder_list(d, s, path, e);
 }
 
 /* A volume with `o: bind` is another way to write a bind. */
@@ -296,10 +250,16 @@ static void bound_volume_convert(struct deploy *d, struct json *mount)
 	    sync_absolute(d->a,
 	                  arena_printf(d->a, "%s/%s", device, json_text(mount, "volume/subpath")).p,
 	                  &path, &ignored) ||
-	    !is_within(arena_cstr(d->a, path), d->directory))
+	    !path_is_within(arena_cstr(d->a, path), d->directory))
 		return;
 	json_set(d->a, mount, "type", json_string(d->a, "bind"));
 	json_set(d->a, mount, "source", json_string(d->a, arena_cstr(d->a, path)));
+}
+
+static void failure_refuse(struct deploy *d, const char *subject, const struct err *why)
+{
+	refuse(&d->findings, "%s: %s%s", subject, why->msg,
+	       why->code == EACCES ? "; to leave it out, list it in .tritonignore" : "");
 }
 
 static int bind_survey(struct survey *v, const char *key, const struct json *bind, struct err *e)
@@ -313,9 +273,16 @@ static int bind_survey(struct survey *v, const char *key, const struct json *bin
 		return 0;
 	if ((ours = is_of_project(v, key, bind, e)) < 0)
 		return -1;
-	if (ours && bind_read(v, &s, &why))
-		refuse(&v->d->findings, "%s: %s%s", key, why.msg,
-		       why.code == EACCES ? "; to leave it out, list it in .tritonignore" : "");
+	if (ours && bind_read(v, &s, present_at(v, json_text(bind, "target")), &why)) {
+		failure_refuse(v->d, key, &why);
+		s.kind = SOURCE_LIVE;
+	} else if (s.kind == SOURCE_LIVE && !v->d->has_tree) {
+		refuse(&v->d->findings,
+		       "%s: an operator's account has no place for the data of %s; add :ro, or use "
+		       "an "
+		       "ordinary account (`triton account add`)",
+		       key, s.shown);
+	}
 	ARENA_APPEND(v->d->a, &v->d->project.sources, s);
 	return 0;
 }
@@ -324,7 +291,7 @@ static int bind_survey(struct survey *v, const char *key, const struct json *bin
 
 /* A file that cannot be a secret or config, such as an empty one, is bound as Compose binds it. */
 static int definition_read(struct survey *v, struct source_file *s, const struct json *it,
-                           struct err *e)
+                           const struct json *present, struct err *e)
 {
 	const char *file = json_text(it, "file"), *text = json_text(it, "content");
 	const char *variable = json_text(it, "environment");
@@ -332,10 +299,17 @@ static int definition_read(struct survey *v, struct source_file *s, const struct
 	struct stat st;
 
 	if (*file && stat(file, &st) == 0) {
-		s->mode |= st.st_mode & 0111;
+		if (!outside_note(v->d, s, file))
+			return err_set(e, EINVAL, "%s is in .git, which is never sent", file);
+		/* A deploy of 0.6.0 has let everybody read it, and the program may rely on that. */
+		if ((json_int(present, "File/Mode") & 0666) == 0444)
+			s->mode |= st.st_mode & 0111;
+		else
+			mode_take(s, &st);
 		if (!S_ISREG(st.st_mode) || !st.st_size || st.st_size > most) {
 			s->kind = SOURCE_VERSION;
-			return tree_open(v->d, e) ?: folder_read(v, s, file, e);
+			s->version = version_of(v->d, present);
+			return folder_list(v->d, s, file, e);
 		}
 	}
 	if (*variable && compose_variable(v->d, variable, &text, e))
@@ -370,6 +344,7 @@ static void reference_survey(struct survey *v, enum source_kind kind, const stru
 	struct deploy *d = v->d;
 	struct str key = arena_printf(d->a, "%ss/%s", noun, json_text(ref, "source"));
 	const struct json *it = json_at(d->project.compose, key.p);
+	const char *target = json_text(ref, json_has(ref, "target") ? "target" : "source");
 	struct source_file s = { .key = key,
 		                 .kind = kind,
 		                 .shown = key.p,
@@ -380,8 +355,10 @@ static void reference_survey(struct survey *v, enum source_kind kind, const stru
 
 	if (FIND_BY(&d->project.sources, key, key))
 		return;
+	if (kind == SOURCE_SECRET && *target != '/')
+		target = arena_printf(d->a, "/run/secrets/%s", target).p;
 	if (json_has(it, "external") ? external_find(d, noun, s.name, &why)
-	                             : definition_read(v, &s, it, &why))
+	                             : definition_read(v, &s, it, present_at(v, target), &why))
 		refuse(&d->findings, "%s %s: %s", noun, json_text(ref, "source"), why.msg);
 	else
 		ARENA_APPEND(d->a, &d->project.sources, s);
@@ -391,13 +368,11 @@ int files_survey(struct deploy *d, struct err *e)
 {
 	struct survey v = { .d = d };
 
-	if (sync_read_ignored(d->a, d->directory, &v.ignored, e))
-		return -1;
-	v.ignored = arena_printf(d->a, "**/.git\n%.*s", STR_ARG(v.ignored));
 	JSON_EACH (service, json_at(d->project.compose, "services"))
 		JSON_EACH (mount, json_at(service, "volumes"))
 			bound_volume_convert(d, mount);
 	JSON_EACH (service, json_at(d->project.compose, "services")) {
+		v.key = service->name;
 		v.bound_files = v.bound_bytes = 0;
 		JSON_EACH (bind, json_at(service, "volumes"))
 			if (json_is(bind, "type", "bind") &&
@@ -410,4 +385,60 @@ int files_survey(struct deploy *d, struct err *e)
 	}
 	sync_disconnect(&d->tree.stream);
 	return 0;
+}
+
+/* --- comparing --- */
+
+static void comparison_end(struct deploy *d)
+{
+	sync_disconnect(&d->tree.stream);
+	for (size_t i = 0; i < d->overwrites.n; i++)
+		if (!strs_has(&d->overwritten, d->overwrites.v[i]))
+			refuse(&d->findings,
+			       "--overwrite %s names no file of a writable bind that is sent",
+			       shell_quote(d->a, d->overwrites.v[i]).p);
+}
+
+void files_compare(struct deploy *d)
+{
+	struct err why;
+
+	owners_choose(d);
+	for (size_t i = 0; i < d->project.sources.n; i++) {
+		struct source_file *s = &d->project.sources.v[i];
+
+		if (!s->folder)
+			continue;
+		if (folder_compare(d, s, &why)) {
+			failure_refuse(d, s->shown, &why);
+			continue;
+		}
+		folder_report(d, s->folder);
+		if (s->kind == SOURCE_LIVE)
+			checkout_add(d, s->folder);
+	}
+	if (project_wants_volume(d))
+		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
+	comparison_end(d);
+}
+
+void files_compare_release(struct deploy *d, const struct json *release)
+{
+	struct strs seen = { 0 };
+	const struct folder *f;
+	struct err why;
+
+	JSON_EACH (spec, release) {
+		JSON_EACH (version, json_parse(d->a, str_of(json_text(spec, SPEC_FILES)), NULL)) {
+			if (strs_has(&seen, str_of(version->name)))
+				continue;
+			strs_add(d->a, &seen, str_of(version->name));
+			if (tree_open(d, &why) ||
+			    !(f = checkout_of_version(d, version->text, version->name, &why)))
+				failure_refuse(d, spec_key(spec), &why);
+			else
+				folder_report(d, f);
+		}
+	}
+	comparison_end(d);
 }

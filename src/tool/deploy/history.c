@@ -1,197 +1,239 @@
-/* A stack's history and its lock. Both are configs of the stack, so every laptop sees them, and
- * `docker stack rm` removes them. An update of a config names the version that it has read, which
- * makes it a compare-and-swap. */
+/* The project's record (model/project.h), as d->history. That is the data center's answer, and:
+ *
+ *     previous    the specs to which --rollback returns; read only for that
+ *     base, goal  of a deploy that has not ended: the specs with which it began, and those it wants
+ *     inputs      of the last deploy (inputs.c)
+ *
+ * A data center that knows no projects has the first three in a config (history_config.c). */
 #include "tool/deploy/deploy.h"
 
-#include "base/clock.h"
-#include "base/rand.h"
-#include "codec/base64.h"
-#include "os/fd.h"
-#include "os/subprocess.h"
+#include "model/messages.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
-#include <unistd.h>
 
-#define HOLDER "deploy.triton.holder"
-
-#define HEARTBEAT_MS 2000
-#define SILENCE_MS   20000 /* after which the holder counts as gone; no two clocks are compared */
-#define WATCH_MS     250
-
-static const char *config_name(struct deploy *d, const char *kind)
+struct str project_target(struct deploy *d, const char *below)
 {
-	return arena_printf(d->a, "%s.deploy-%s", d->project.name, kind).p;
+	return admin_path(&d->admin, "/triton/v1/projects/", d->project.name, below);
 }
 
-/* Returns null if there is none. */
-static struct json *config_find(struct deploy *d, const char *kind, struct err *e)
+static struct str release_target(struct deploy *d, int64_t number, const char *below)
 {
-	struct str filters = json_format(d->a, "{'names':['%s']}", config_name(d, kind));
-	struct json *list = deploy_get(d, d->a, target_filtered(d->a, "/configs", filters), e);
-
-	return list ? list->first ?: json_make(d->a, "null") : NULL;
+	return project_target(d,
+	                      arena_printf(d->a, "/releases/%lld%s", (long long)number, below).p);
 }
 
-static int config_put(struct deploy *d, const char *kind, const struct json *was,
-                      const char *holder, struct str data, struct err *e)
+/* Has "inputs", and "specs" by name. Release 0 has no services. */
+static struct json *release_read(struct deploy *d, int64_t number, struct err *e)
 {
-	struct json *spec = json_make(
-		d->a, "{'Name':'%s','Labels':{'" STACK_LABEL "':'%s'},'Data':'%.*s'}",
-		config_name(d, kind), d->project.name, STR_ARG(base64_encode(d->a, data)));
-	struct str target = STR("/configs/create");
+	struct json *release = number ? deploy_get(d, d->a, release_target(d, number, ""), e)
+	                              : json_make(d->a, "{}");
+	struct json *specs =
+		release ? json_set(d->a, release, "specs", json_make(d->a, "{}")) : NULL;
 
-	if (holder)
-		json_put(d->a, spec, "Labels/" HOLDER, json_string(d->a, holder));
-	if (json_has(was, "ID"))
-		target = arena_printf(d->a, "/configs/%s/update?version=%s", json_text(was, "ID"),
-		                      json_text(was, "Version/Index"));
-	return deploy_send(d, "POST", target, spec, e) ? 0 : -1;
+	JSON_EACH (spec, json_at(release, "services"))
+		spec_networks_name(d->a, d->stack.networks,
+		                   json_set(d->a, specs, json_text(spec, "Name"), spec));
+	if (specs)
+		untouched_hide(d, d->a, specs);
+	return release;
 }
 
-/* --- history --- */
+static bool is_under_way(const struct json *history)
+{
+	return json_has(history, "deploying/holder");
+}
+
+static bool has_releases(const struct json *history)
+{
+	return json_first(json_at(history, "record/releases"));
+}
 
 struct json *history_read(struct deploy *d, struct err *e)
 {
-	struct json *config = config_find(d, "history", e), *history;
-	struct str text;
+	struct json *history = deploy_get(d, d->a, project_target(d, "/deploy"), e), *current;
 
-	if (!json_has(config, "ID"))
-		return config ? json_make(d->a, "{}") : NULL;
-	config = deploy_get(d, d->a,
-	                    admin_path(&d->admin, "/configs/", json_text(config, "ID"), ""), e);
-	if (!config)
+	if (!history && !strstr(e->msg, MSG_NO_SUCH_PAGE))
 		return NULL;
-	if (base64_decode(d->a, str_of(json_text(config, "Spec/Data")), &text) &&
-	    (history = json_parse(d->a, text, e)) && history->type == JSON_OBJECT)
-		return history;
-	return err_set_null(e, EINVAL, "the stack's history is damaged; run `docker config rm %s`",
-	                    config_name(d, "history"));
+	d->has_tree = !history || json_has(history, "has_tree");
+	d->has_record = json_has(history, "supported") && !d->uses_configs;
+	if (!d->has_record)
+		return config_history_read(d, e);
+	if (!(current = release_read(d, json_int(history, "record/current"), e)))
+		return NULL;
+	json_set(d->a, history, "inputs",
+	         json_at(history, "deploying/inputs") ?: json_at(current, "inputs"));
+	if (is_under_way(history)) {
+		json_set(d->a, history, "base", json_at(current, "specs"));
+		json_set(d->a, history, "goal", json_at(history, "deploying/goal"));
+	}
+	return history;
 }
 
-int history_write(struct deploy *d, struct err *e)
+bool history_is_same(const struct deploy *d, const struct json *now)
 {
-	const struct json *was = config_find(d, "history", e);
+	static const char *const compared[] = { "record/releases", "record/current",
+		                                "record/has_volume", "deploying" };
 
-	if (!was || stack_lock_check(d, e))
+	for (size_t i = 0; i < sizeof compared / sizeof *compared; i++)
+		if (!json_alike(json_at(now, compared[i]), json_at(d->history, compared[i])))
+			return false;
+	return d->has_record || json_alike(now, d->history);
+}
+
+/* --- the rollback of a project of 0.6.0 --- */
+
+static const struct json *config_release_before(const struct json *history)
+{
+	return json_at(history, json_has(history, "base") ? "base" : "previous");
+}
+
+/* Any deploy key can have written that history, so it only chooses among the specs that the
+ * services have, or have had before. Returns the members of a deploy_begin that say so, or NULL. */
+static struct json *choice_of(struct deploy *d, const struct json *wanted)
+{
+	struct json *choice = json_make(d->a, "{}");
+
+	JSON_EACH (spec, wanted) {
+		const struct json *service = json_member(d->stack.services, spec->name);
+		struct json *before = json_copy(d->a, json_at(service, "PreviousSpec"));
+		bool is_present = service && !specs_differ(d->a, json_at(service, "Spec"), spec);
+
+		spec_networks_name(d->a, d->stack.networks, before);
+		if (!is_present && (!before || specs_differ(d->a, before, spec)))
+			return NULL;
+		json_append(d->a, choice, is_present ? "as_now" : "as_before",
+		            json_string(d->a, spec->name));
+	}
+	return choice;
+}
+
+/* In an account without users, nobody else has written it, so it is followed as it stands. */
+static const struct json *older_release_before(struct deploy *d, struct err *e)
+{
+	struct json *history = config_history_read(d, e);
+	const struct json *release = config_release_before(history);
+
+	if (!history)
+		return NULL;
+	if (choice_of(d, release)) {
+		d->release = 1;
+	} else if (json_has(d->history, "has_users")) {
+		return err_set_null(
+			e, EPERM,
+			"the data center cannot tell who wrote the version that a client "
+			"of 0.6.0 has noted for %s; deploy that version from its folder",
+			d->project.name);
+	} else {
+		d->uses_configs = true;
+		d->has_record = false;
+		d->history = history;
+	}
+	return release ?: json_make(d->a, "{}");
+}
+
+/* --- going back --- */
+
+/* In the middle of a deploy, the one before is that with which it began. */
+const struct json *history_release_before(struct deploy *d, struct err *e)
+{
+	const struct json *release;
+
+	if (!d->has_record && d->release)
+		return err_set_null(e, ENOTSUP, "--to " MSG_UPGRADE_UNFINISHED);
+	if (!d->has_record)
+		return config_release_before(d->history) ?: json_make(d->a, "{}");
+	if (!d->release && !has_releases(d->history))
+		return older_release_before(d, e);
+	if (!d->release)
+		d->release = json_int(d->history, is_under_way(d->history) ? "record/current"
+		                                                           : "record/previous");
+	release = release_read(d, d->release, e);
+	d->folder_id = (uint32_t)json_int(release, "inputs/folder");
+	return json_at(release, "specs");
+}
+
+int history_service_return(struct deploy *d, const struct step *step, bool restart, struct err *e)
+{
+	const struct json *body = json_make(
+		d->a, "{'holder':'%s','service':'%s','restart':%s,'idle':%s}", d->lock.token,
+		step->name.p, JSON_BOOL_ARG(restart), JSON_BOOL_ARG(spec_runs_once(step->spec)));
+
+	return deploy_send(d, "POST", release_target(d, d->release, "/apply"), body, e) ? 0 : -1;
+}
+
+/* --- beginning and ending --- */
+
+static int record_change(struct deploy *d, const char *action, struct json *body, struct err *e)
+{
+	struct json *now;
+
+	json_set(d->a, body, "holder", json_string(d->a, d->lock.token));
+	if (!deploy_send(d, "POST", project_target(d, action), body, e) ||
+	    !(now = history_read(d, e)))
 		return -1;
-	return config_put(d, "history", was, NULL, json_print(d->a, d->history), e);
-}
-
-/* --- lock --- */
-
-static const char *holder_of(const struct json *lock)
-{
-	return json_text(lock, "Spec/Labels/" HOLDER);
-}
-
-static int lock_put(struct deploy *d, const struct json *was, const char *holder, struct err *e)
-{
-	return config_put(d, "lock", was, holder, STR("See the label " HOLDER ".\n"), e);
-}
-
-static struct json *lock_if_ours(struct deploy *d, struct err *e)
-{
-	struct json *lock = config_find(d, "lock", e);
-
-	if (!lock || strcmp(holder_of(lock), d->lock.token) == 0)
-		return lock;
-	return err_set_null(e, EBUSY, "another deploy has taken over %s, or the stack was removed",
-	                    d->project.name);
-}
-
-int stack_lock_check(struct deploy *d, struct err *e)
-{
-	return lock_if_ours(d, e) ? 0 : -1;
-}
-
-/* A process of its own renews the lock while the deploy blocks, and frees it however that ends. */
-static _Noreturn void lock_keep(struct deploy *d, int parent)
-{
-	bool ended = false;
-
-	setsid();
-	signal(SIGTERM, SIG_IGN);
-	while (!ended) {
-		auto_arena a = ARENA_INIT;
-		const struct json *lock;
-		struct err e;
-
-		d->a = &a;
-		d->connected = false; /* so each heartbeat is one attempt */
-		ended = fd_readable(parent, HEARTBEAT_MS);
-		lock = lock_if_ours(d, &e);
-		if (!lock || lock_put(d, lock, ended ? NULL : d->lock.token, &e))
-			http_client_release(&d->admin.http);
-	}
-	_exit(0);
-}
-
-static int keeper_start(struct deploy *d, struct err *e)
-{
-	int ends[2];
-
-	http_client_release(&d->admin.http); /* two processes cannot share a TLS session */
-	if (pipe(ends) || (d->lock.keeper = fork()) < 0)
-		return err_sys(e, "cannot start a process");
-	if (d->lock.keeper == 0) {
-		close(ends[1]);
-		lock_keep(d, ends[0]);
-	}
-	close(ends[0]);
-	d->lock.pipe = ends[1];
-	fcntl(ends[1], F_SETFD, FD_CLOEXEC);
+	d->history = now;
 	return 0;
 }
 
-static int busy(struct deploy *d, const struct json *lock, struct err *e)
+int history_begin(struct deploy *d, const struct json *goal, struct err *e)
 {
-	return err_set(e, EBUSY,
-	               "another deploy of %s is under way (%s); try again when it has ended",
-	               d->project.name, table_clean(d->a, str_of(holder_of(lock))).p);
-}
+	struct json *body = NULL;
+	struct err damaged;
 
-/* One heartbeat may still have been on its way when its deploy was killed; two show that it lives.
- */
-static struct json *lock_await(struct deploy *d, struct err *e)
-{
-	struct json *lock = config_find(d, "lock", e);
-	int64_t first = json_int(lock, "Version/Index"), until_ms = clock_mono_ms() + SILENCE_MS;
-
-	if (*holder_of(lock))
-		deploy_say(d, "Waiting to see whether another deploy is still under way");
-	while (*holder_of(lock) && clock_mono_ms() < until_ms) {
-		if (json_int(lock, "Version/Index") >= first + 2) {
-			busy(d, lock, e);
-			return NULL;
-		}
-		clock_sleep_ms(WATCH_MS);
-		lock = config_find(d, "lock", e);
+	d->resumes = json_at(d->history, "base");
+	if (!d->has_record) {
+		json_set(d->a, d->history, "goal", goal);
+		if (!d->resumes)
+			json_set(d->a, d->history, "base", release_of_stack(d->a, &d->stack));
+		return config_history_write(d, e);
 	}
-	return lock;
+	if (!has_releases(d->history) && json_first(d->stack.services))
+		body = choice_of(d, config_release_before(config_history_read(d, &damaged)));
+	body = body ?: json_make(d->a, "{}");
+	json_set(d->a, body, "goal", goal);
+	json_set(d->a, body, "inputs", d->inputs);
+	json_set(d->a, body, "release", json_number(d->a, d->release));
+	json_set(d->a, body, "commit", json_string(d->a, d->rollback ? "" : git_commit(d)));
+	return record_change(d, "/begin", body, e);
 }
 
-int stack_lock_take(struct deploy *d, struct err *e)
+/* Keeps the previous rollback target if this deploy has changed no spec. */
+int history_end(struct deploy *d, bool succeeded, struct err *e)
 {
-	const struct json *lock = lock_await(d, e);
-	struct err ignored;
-	char host[64] = "";
+	const struct json *base = json_at(d->history, "base");
+	bool changed = succeeded && release_plan(d->a, &d->stack, base, true).changes;
 
-	if (!lock)
-		return -1;
-	gethostname(host, sizeof host - 1);
-	d->lock.token = arena_printf(d->a, "%s on %s", rand_hex(d->a, 12).p, host).p;
-	if (lock_put(d, lock, d->lock.token, e) == 0)
-		return keeper_start(d, e);
-	lock = config_find(d, "lock", &ignored);
-	return *holder_of(lock) ? busy(d, lock, e) : -1;
+	if (d->has_record)
+		return record_change(d, "/end",
+		                     json_make(d->a, "{'succeeded':%s,'changed':%s}",
+		                               JSON_BOOL_ARG(succeeded), JSON_BOOL_ARG(changed)),
+		                     e);
+	if (changed)
+		json_set(d->a, d->history, "previous", base);
+	json_set(d->a, d->history, "base", NULL);
+	json_set(d->a, d->history, "goal", NULL);
+	return config_history_write(d, e);
 }
 
-void stack_lock_release(struct deploy *d)
+/* The services come with their previous specs, which `docker service rollback` needs. */
+const char *history_in_use(struct deploy *d)
 {
-	if (d->lock.keeper <= 0)
-		return;
-	close(d->lock.pipe);
-	subprocess_wait(d->lock.keeper);
+	struct json *all = json_make(d->a, "[]");
+	struct err unknown;
+
+	if (d->untouched.n && !d->has_record)
+		return NULL;
+	json_append(d->a, all, "", d->stack.services);
+	json_append(d->a, all, "", d->history);
+	JSON_EACH (entry, json_at(d->history, "record/releases")) {
+		const struct json *release =
+			json_has(entry, "kept")
+				? release_read(d, json_int(entry, "number"), &unknown)
+				: entry;
+
+		if (!release)
+			return NULL;
+		json_append(d->a, all, "", release);
+	}
+	return json_print(d->a, all).p;
 }

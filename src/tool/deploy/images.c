@@ -12,13 +12,16 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#define PIN_TAG   "deploy-"
+#define READ_BY_DOCKER                                                                           \
+	"docker_* buildx_* buildkit_* *_proxy ld_* dyld_* ssl_cert_* godebug xdg_* tmpdir home " \
+	"path"
 #define WORKS_MAX 4 /* at a time */
 
 /* One run of docker. Services with the same build, or the same image, share it. */
 struct work {
 	const struct json *service;
 	struct strs keys, argv;
+	struct strs env; /* before that of this process */
 	char *id_file;
 	pid_t pid;
 	int output; /* 0: the user sees it as it comes */
@@ -71,7 +74,7 @@ static struct str pinned_name(struct deploy *d, const struct json *service,
 		    str_glob(arena_printf(d->a, "docker.io*/%.*s", STR_ARG(repository)), untagged))
 			return arena_printf(d->a, "%s@%s", name.p, digest.p);
 	}
-	return arena_printf(d->a, "%s:" PIN_TAG "%.12s", own_repository(d, service->name),
+	return arena_printf(d->a, "%s:" PINNED_TAG "%.12s", own_repository(d, service->name),
 	                    str_drop(str_of(json_text(image, "Id")), strlen("sha256:")).p);
 }
 
@@ -111,7 +114,8 @@ void images_tidy(struct deploy *d, const char *in_use)
 
 	JSON_EACH (service, d->stack.services) {
 		const char *repository = own_repository(d, spec_key(json_at(service, "Spec")));
-		struct str pattern = arena_printf(d->a, "%s:" PIN_TAG "????????????", repository);
+		struct str pattern =
+			arena_printf(d->a, "%s:" PINNED_TAG "????????????", repository);
 		struct str target =
 			target_filtered(d->a, "/images/json",
 		                        json_format(d->a, "{'reference':['%s']}", repository));
@@ -183,7 +187,6 @@ int images_look(struct deploy *d, struct err *e)
 static const struct {
 	const char *key, *flag;
 } build_flags[] = {
-	{ "args", "build-arg" },
 	{ "cache_from", "cache-from" },
 	{ "extra_hosts", "add-host" },
 	{ "labels", "label" },
@@ -205,6 +208,25 @@ static void flags_add(struct deploy *d, struct work *w, const char *flag, const 
 		if (item->type != JSON_NULL)
 			ARGUMENT(d, w, "--%s=%s%s%s", flag, item->name, *item->name ? "=" : "",
 			         item->text);
+}
+
+/* A value in the environment does not show in the list of processes. But docker itself would heed
+ * some names there, and a proxy's address must not send its requests elsewhere. */
+static void build_argument_add(struct deploy *d, struct work *w, const struct json *argument)
+{
+	struct str rest = STR(READ_BY_DOCKER), pattern,
+		   name = arena_lower(d->a, str_of(argument->name));
+	const char *own = getenv(argument->name);
+	bool is_heeded = own && strcmp(own, argument->text) != 0;
+
+	while (!own && str_next(&rest, ' ', &pattern))
+		is_heeded |= str_glob(pattern, name);
+	if (is_heeded) {
+		ARGUMENT(d, w, "--build-arg=%s=%s", argument->name, argument->text);
+		return;
+	}
+	ARGUMENT(d, w, "--build-arg=%s", argument->name);
+	strs_add(d->a, &w->env, arena_printf(d->a, "%s=%s", argument->name, argument->text));
 }
 
 static int secret_add(struct deploy *d, struct work *w, const struct json *ref, struct err *e)
@@ -251,6 +273,9 @@ static int build_arguments(struct deploy *d, struct work *w, const struct json *
 		         image_name(d, json_member(services_of(d), w->keys.v[i].p)));
 	for (size_t i = 0; i < sizeof build_flags / sizeof *build_flags; i++)
 		flags_add(d, w, build_flags[i].flag, json_at(build, build_flags[i].key));
+	JSON_EACH (argument, json_at(build, "args"))
+		if (argument->type != JSON_NULL)
+			build_argument_add(d, w, argument);
 	JSON_EACH (context, json_at(build, "additional_contexts")) {
 		const struct json *base = context_service(d, context);
 
@@ -325,7 +350,10 @@ static int work_start(struct deploy *d, struct work *w, bool visible, struct err
 	ARGUMENT(d, w, "%s", json_text(w->service, build ? "build/context" : "image"));
 	deploy_say(d, "%s the image of %s", build ? "Building" : "Pulling",
 	           words_join(d->a, w->keys));
+	for (char **own = environ; *own; own++)
+		strs_add(d->a, &w->env, str_of(*own));
 	w->pid = subprocess_start(&(struct subprocess){ .argv = subprocess_argv(d->a, w->argv),
+	                                                .env = subprocess_argv(d->a, w->env),
 	                                                .in = in,
 	                                                .out = w->output ?: STDERR_FILENO,
 	                                                .errors = w->output },

@@ -5,6 +5,7 @@
 #include "model/binds.h"
 
 #define NEW_IMAGE "new image"
+#define NEW_FILES "files"
 
 const char *action_name(enum action action)
 {
@@ -50,7 +51,7 @@ static const struct part {
 	{ CONTAINER "Command", "entrypoint" },
 	{ CONTAINER "Args", "command" },
 	{ CONTAINER "Healthcheck", "health check" },
-	{ SPEC_FILES, "files" },
+	{ SPEC_FILES, NEW_FILES },
 	{ CONTAINER "Labels", "labels" },
 	{ "TaskTemplate/Networks", "networks" },
 	{ "TaskTemplate/Resources", "resources" },
@@ -127,6 +128,11 @@ static struct strs changes_of(struct arena *a, const struct json *present, const
 	for (size_t i = 0; i < items.n; i++)
 		add_once(a, &changes, items.v[i]);
 	return changes;
+}
+
+bool specs_differ(struct arena *a, const struct json *one, const struct json *other)
+{
+	return changes_of(a, one, other).n;
 }
 
 /* --- steps --- */
@@ -228,16 +234,22 @@ static void removal_add(struct arena *a, struct plan *plan, const struct json *s
 /* --- snapshots --- */
 
 /* The files of a volume with `o=bind` are in the tree, as those of a bind mount are. */
-static const char *volume_behind(const struct stack *s, const struct json *mount)
+const char *volume_behind(const struct stack *s, const struct json *mount)
 {
 	const char *source = json_text(mount, "Source");
+	struct str below;
 
 	JSON_EACH (v, s->volumes)
 		if (json_is(v, "Name", source) && strstr(json_text(v, "Options/o"), "bind"))
 			return BIND_TREE;
 	if (strstr(json_text(mount, "VolumeOptions/DriverConfig/Options/o"), "bind"))
 		return BIND_TREE;
-	return json_is(mount, "Type", "bind") ? BIND_TREE : source;
+	if (!json_is(mount, "Type", "bind"))
+		return source;
+	return s->bound_volume && str_eq(volume_name_project(str_of(s->bound_volume)),
+	                                 tree_path_project(str_of(source), &below))
+	               ? s->bound_volume
+	               : BIND_TREE;
 }
 
 /* A volume with a type or on each node has none, and `snapshot=off` asks for none. */
@@ -258,18 +270,42 @@ static void snapshots_add(struct arena *a, const struct stack *s, const struct j
 	}
 }
 
-/* A migration can reach the data of any service, whatever depends_on says. */
-static void snapshots_plan(struct arena *a, const struct stack *s, struct plan *plan)
+/* A read-only directory, which is mounted as an image, may be the application too. */
+static bool runs_new_code(const struct step *step)
+{
+	JSON_EACH (mount, json_at(step->spec, CONTAINER "Mounts"))
+		if (json_is(mount, "Type", "image") &&
+		    strs_has(&step->changes, str_of(json_text(mount, "Target"))))
+			return true;
+	return step->action == ACTION_RUN || strs_has(&step->changes, STR(NEW_IMAGE)) ||
+	       strs_has(&step->changes, STR(NEW_FILES));
+}
+
+/* New code can reach the data of any service, whatever depends_on says. */
+static void snapshots_plan(struct arena *a, const struct stack *s, struct plan *plan, bool wanted)
 {
 	const struct step *end = plan->steps.v + plan->steps.n;
-	bool migrates = false;
 
 	for (const struct step *step = plan->steps.v; step < end; step++)
-		migrates |= step->action == ACTION_RUN;
-	for (const struct step *step = plan->steps.v; step < end; step++)
-		if (migrates || strs_has(&step->changes, STR(NEW_IMAGE)) ||
-		    (!step->present && (json_first(s->services) || json_first(s->containers))))
-			snapshots_add(a, s, step->spec, &plan->snapshots);
+		wanted |=
+			runs_new_code(step) ||
+			(!step->present && (json_first(s->services) || json_first(s->containers)));
+	for (const struct step *step = plan->steps.v; step < end && wanted; step++)
+		snapshots_add(a, s, step->spec, &plan->snapshots);
+}
+
+void plan_add_files(struct arena *a, const struct stack *s, const char *live, struct plan *plan)
+{
+	for (struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n; step++) {
+		if (!step->present || step->action == ACTION_REMOVE || spec_is_job(step->spec) ||
+		    !json_find(json_at(step->spec, CONTAINER "Mounts"), "Source", live))
+			continue;
+		add_once(a, &step->changes, STR(NEW_FILES));
+		if (!step->replaces_tasks)
+			step->action = ACTION_RESTART;
+	}
+	plan->changes = true;
+	snapshots_plan(a, s, plan, true);
 }
 
 struct plan release_plan(struct arena *a, const struct stack *s, const struct json *release,
@@ -286,7 +322,7 @@ struct plan release_plan(struct arena *a, const struct stack *s, const struct js
 		ARENA_APPEND(a, &plan.steps, step);
 	}
 	if (plan.steps.n)
-		snapshots_plan(a, s, &plan);
+		snapshots_plan(a, s, &plan, false);
 	JSON_EACH (service, s->services)
 		if (!json_member(release, service->name))
 			removal_add(a, &plan, service);

@@ -10,6 +10,7 @@
 
 #include "codec/json_tree.h"
 #include "model/deploy.h"
+#include "model/project.h"
 
 #define STACK_LABEL     "com.docker.stack.namespace"
 #define COMPOSE_PROJECT "com.docker.compose.project"
@@ -22,7 +23,9 @@
 #define SPEC_HOSTS    "Labels/deploy.triton.hosts"   /* NAME:PORT of each --host */
 #define SPEC_PREPARES "Labels/deploy.triton.for"     /* a hash of those that wait for this job */
 /* JSON: for each writable path of the tree that it binds, the version that belongs there. */
-#define SPEC_FILES CONTAINER "Labels/deploy.triton.files"
+#define SPEC_FILES CONTAINER "Labels/" LABEL_DEPLOY_FILES
+
+#define VERSION_TOP "files" /* in the image of a version */
 
 /* What the data center has. The lists are those of the Docker API. */
 struct stack {
@@ -31,13 +34,14 @@ struct stack {
 	struct json *services;
 	struct json *containers; /* of `docker compose up` */
 	struct json *networks, *volumes, *secrets, *configs;
+	const char *bound_volume; /* of the project, if it has one or is about to */
 };
 
 enum source_kind {
 	SOURCE_FOREIGN, /* no part of the project: the path means what it does in any bind */
 	SOURCE_SECRET,
 	SOURCE_CONFIG,
-	SOURCE_VERSION, /* a read-only copy in the account's tree */
+	SOURCE_VERSION, /* a read-only copy */
 	SOURCE_LIVE,    /* a path in the tree to which containers write */
 };
 
@@ -46,20 +50,24 @@ struct source_file {
 	struct str key; /* a bind's path, "secrets/NAME" or "configs/NAME" */
 	enum source_kind kind;
 	const char *shown;
-	const char *name;    /* of the secret or config; or the path to bind */
+	const char *name;    /* of the secret or config; or a path to bind, but a version */
 	const char *version; /* the path of its copy, or NULL */
 	uint32_t mode, uid, gid;
 	struct str bytes; /* of the secret or config */
 	bool is_template;
-	struct folder *folder; /* for files.c and tree.c */
+	bool has_owner;        /* its files get `uid` and `gid` */
+	bool has_one_user;     /* so those that are there get them too */
+	bool is_pristine;      /* a writable file that is no data yet, so two tasks may have it */
+	struct folder *folder; /* folder.h; NULL if nothing is sent */
 };
 
 struct project {
 	const char *name;
 	struct json *compose;
 	struct json
-		*images;   /* by the file's service: the image, with its lasting name in "Pinned" */
-	struct strs hosts; /* as given to --host */
+		*images; /* by the file's service: the image, with its lasting name in "Pinned" */
+	struct json *users; /* by the file's service: "uid" and "gid", where files need them */
+	struct strs hosts;  /* as given to --host */
 	LIST_OF(struct source_file) sources;
 };
 
@@ -100,6 +108,11 @@ struct strs spec_hosts(struct arena *a, const struct json *spec); /* its names a
 const char *spec_writes(const struct json *spec);
 bool mount_holds_data(const struct json *mount);
 bool spec_publishes(const struct json *spec, const struct json *port);
+/* The id of the image that has a version, or NULL for one in the account's tree. */
+const char *version_image(struct arena *a, const char *version);
+/* The version that the services have at a writable path, or NULL. */
+const char *stack_version_at(struct arena *a, const struct stack *s, const char *live);
+bool path_is_within(const char *path, const char *top);
 
 /* --- plan.c --- */
 
@@ -131,6 +144,10 @@ struct plan {
 /* `returning`: the release has run before, so its jobs do not run again. */
 struct plan release_plan(struct arena *a, const struct stack *s, const struct json *release,
                          bool returning);
+/* Files change at this writable path, whether or not its version does. */
+void plan_add_files(struct arena *a, const struct stack *s, const char *live, struct plan *plan);
+const char *volume_behind(const struct stack *s, const struct json *mount);
+bool specs_differ(struct arena *a, const struct json *one, const struct json *other);
 const char *action_name(enum action action);
 
 const struct json *task_newest(const struct json *tasks);

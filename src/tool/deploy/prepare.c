@@ -1,4 +1,4 @@
-/* What comes before the services change, and the tidying after it. */
+/* What comes before the services change. */
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
@@ -8,11 +8,16 @@
 #include <errno.h>
 #include <time.h>
 
-#define MADE_LABEL                                                                     \
-	"deploy.triton.version" /* on the secrets and configs that a deploy may remove \
-	                         */
-#define POLL_MS     50
-#define PROGRESS_MS 5000
+#define DOCKER_SOCKET "docker.sock"
+#define NO_SNAPSHOT   "no snapshot of %s (--no-snapshot deploys without)"
+#define POLL_MS       50
+#define PROGRESS_MS   5000
+
+bool deploy_needs_proof(struct deploy *d)
+{
+	return json_has(d->history, "has_users") &&
+	       (!d->has_tree || str_contains(json_print(d->a, d->project.compose), DOCKER_SOCKET));
+}
 
 static struct json *request_for(struct deploy *d, const char *name, const struct json *definition)
 {
@@ -64,16 +69,38 @@ static int network_create(struct deploy *d, const char *name, struct err *e)
 	return 0;
 }
 
+/* Another user may have taken the name first. The data center refuses other bytes than it has. */
+static int content_confirm(struct deploy *d, const struct source_file *s, struct json *present,
+                           struct err *e)
+{
+	struct json *body = json_copy(d->a, json_at(present, "Spec"));
+	struct str target = arena_printf(
+		d->a, "/%s/%s/update?version=%s", s->kind == SOURCE_SECRET ? "secrets" : "configs",
+		json_text(present, "ID"), json_text(present, "Version/Index"));
+
+	if (!deploy_needs_proof(d) || !json_has(present, "ID"))
+		return 0;
+	json_set(d->a, present, "ID", NULL); /* two binds may have the same one */
+	json_put(d->a, body, "Labels/" LABEL_DEPLOY_CONTENT, json_string(d->a, s->shown));
+	json_set(d->a, body, "Data",
+	         json_string(d->a, arena_cstr(d->a, base64_encode(d->a, s->bytes))));
+	return deploy_send(d, "POST", target, body, e)
+	               ? 0
+	               : err_wrap(e, "cannot confirm the contents of %s", s->shown);
+}
+
 static int content_create(struct deploy *d, const struct source_file *s, struct err *e)
 {
 	const struct json *definition = json_at(d->project.compose, s->key.p);
 	bool secret = s->kind == SOURCE_SECRET;
 	struct json *present = secret ? d->stack.secrets : d->stack.configs, *body;
 
-	if (!s->bytes.n || json_find(present, "Spec/Name", s->name))
+	if (!s->bytes.n)
 		return 0;
+	if ((body = json_find(present, "Spec/Name", s->name)))
+		return content_confirm(d, s, body, e);
 	body = request_for(d, s->name, definition);
-	json_put(d->a, body, "Labels/" MADE_LABEL, json_string(d->a, s->shown));
+	json_put(d->a, body, "Labels/" LABEL_DEPLOY_CONTENT, json_string(d->a, s->shown));
 	json_put(d->a, body, "Templating/Name", json_at(definition, "template_driver"));
 	json_set(d->a, json_append(d->a, present, "", json_make(d->a, "{}")), "Spec", body);
 	json_set(d->a, body, "Data",
@@ -129,70 +156,51 @@ static int snapshot_await(struct deploy *d, const char *volume, const char *name
 	}
 }
 
-static int snapshot_take(struct deploy *d, const struct json *homes, const char *volume,
-                         const char *name, struct err *e)
+/* That of the account's tree leaves the other projects out. */
+static int snapshot_begin(struct deploy *d, const char *volume, const char *name, struct err *e)
 {
-	if (!json_has(json_find(homes, "name", volume), "node")) /* no container has used it */
-		return 0;
+	struct str target = admin_query(&d->admin, snapshot_target(d, volume), "name", name);
+
 	deploy_say(d, "Taking a snapshot of %s", volume);
-	if (snapshot_await(d, volume, NULL, e) ||
-	    !deploy_send(d, "POST",
-	                 admin_query(&d->admin, snapshot_target(d, volume), "name", name), NULL,
-	                 e) ||
-	    snapshot_await(d, volume, name, e))
-		return err_wrap(e, "no snapshot of %s (--no-snapshot deploys without)", volume);
-	strs_add(d->a, &d->snapshots, arena_printf(d->a, "%s@%s", volume, name));
+	if (d->has_record)
+		target = admin_query(&d->admin, target, "alone", "1");
+	return snapshot_await(d, volume, NULL, e) || !deploy_send(d, "POST", target, NULL, e) ? -1
+	                                                                                      : 0;
+}
+
+/* They are taken side by side, so that they show nearly the same moment. */
+int snapshots_take(struct deploy *d, struct strs volumes, struct err *e)
+{
+	const char *name = snapshot_name(d->a);
+	const struct json *homes = NULL;
+	struct strs begun = { 0 };
+
+	if (volumes.n && !(homes = deploy_get(d, d->a, STR("/triton/v1/volumes"), e)))
+		return -1;
+	for (size_t i = 0; i < volumes.n; i++) {
+		if (!json_has(json_find(homes, "name", volumes.v[i].p), "node"))
+			continue; /* no container has used it */
+		if (snapshot_begin(d, volumes.v[i].p, name, e))
+			return err_wrap(e, NO_SNAPSHOT, volumes.v[i].p);
+		strs_add(d->a, &begun, volumes.v[i]);
+	}
+	for (size_t i = 0; i < begun.n; i++) {
+		if (snapshot_await(d, begun.v[i].p, name, e))
+			return err_wrap(e, NO_SNAPSHOT, begun.v[i].p);
+		strs_add(d->a, &d->snapshots, arena_printf(d->a, "%s@%s", begun.v[i].p, name));
+	}
 	return 0;
 }
 
-int deploy_prepare(struct deploy *d, const struct plan *plan, struct err *e)
+int deploy_prepare(struct deploy *d, const struct json *release, struct err *e)
 {
-	const char *snapshot = snapshot_name(d->a);
-	const struct json *homes = NULL;
-
-	for (size_t i = 0; i < plan->steps.n; i++)
-		JSON_EACH (on, json_at(plan->steps.v[i].spec, "TaskTemplate/Networks"))
+	JSON_EACH (spec, release)
+		JSON_EACH (on, json_at(spec, "TaskTemplate/Networks"))
 			if (!json_find(d->stack.networks, "Name", json_text(on, "Target")) &&
 			    network_create(d, json_text(on, "Target"), e))
 				return -1;
 	for (size_t i = 0; i < d->project.sources.n; i++)
 		if (content_create(d, &d->project.sources.v[i], e))
 			return -1;
-	if (images_pin(d, e) || tree_upload(d, e))
-		return -1;
-	if (plan->snapshots.n && !(homes = deploy_get(d, d->a, STR("/triton/v1/volumes"), e)))
-		return -1;
-	for (size_t i = 0; i < plan->snapshots.n; i++)
-		if (snapshot_take(d, homes, plan->snapshots.v[i].p, snapshot, e))
-			return -1;
-	return 0;
-}
-
-/* --- tidying --- */
-
-static void contents_tidy(struct deploy *d, const char *path, const struct json *all,
-                          const char *in_use)
-{
-	struct err ignored;
-
-	JSON_EACH (it, all)
-		if (json_has(it, "Spec/Labels/" MADE_LABEL) &&
-		    !strstr(in_use, json_text(it, "Spec/Name")))
-			deploy_send(d, "DELETE",
-			            admin_path(&d->admin, path, json_text(it, "Spec/Name"), ""),
-			            NULL, &ignored);
-}
-
-/* Each of these names has a hash in it, so it is in use if its text occurs anywhere. The services
- * come with their previous specs, which `docker service rollback` needs. */
-void deploy_tidy(struct deploy *d)
-{
-	const char *in_use = arena_printf(d->a, "%s%s", json_print(d->a, d->stack.services).p,
-	                                  json_print(d->a, d->history).p)
-	                             .p;
-
-	contents_tidy(d, "/secrets/", d->stack.secrets, in_use);
-	contents_tidy(d, "/configs/", d->stack.configs, in_use);
-	images_tidy(d, in_use);
-	tree_tidy(d, in_use);
+	return images_pin(d, e) ?: files_upload(d, release, e);
 }

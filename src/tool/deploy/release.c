@@ -3,6 +3,7 @@
 
 #include "base/find.h"
 #include "codec/crypto/sha256.h"
+#include "model/binds.h"
 #include "model/service.h"
 
 static void finding_add(struct arena *a, struct strs *list, struct str text)
@@ -101,6 +102,39 @@ bool spec_publishes(const struct json *spec, const struct json *port)
 		    json_is(own, "Protocol", json_text(port, "Protocol")))
 			return true;
 	return false;
+}
+
+const char *version_image(struct arena *a, const char *version)
+{
+	struct str below, hex;
+
+	tree_path_project(str_of(version), &below);
+	hex = path_name_after(below, STR(PROJECT_IMAGES), &below);
+	return hex.n ? arena_printf(a, "sha256:%.*s", STR_ARG(hex)).p : NULL;
+}
+
+/* In the middle of a deploy they differ, and the service that was updated last has the newer. */
+const char *stack_version_at(struct arena *a, const struct stack *s, const char *live)
+{
+	const char *version = NULL, *updated = "";
+
+	JSON_EACH (service, s->services) {
+		const struct json *own = json_member(
+			json_parse(a, str_of(json_text(service, "Spec/" SPEC_FILES)), NULL), live);
+
+		if (own && strcmp(json_text(service, "UpdatedAt"), updated) >= 0) {
+			version = own->text;
+			updated = json_text(service, "UpdatedAt");
+		}
+	}
+	return version;
+}
+
+bool path_is_within(const char *path, const char *top)
+{
+	size_t n = strlen(top);
+
+	return strncmp(path, top, n) == 0 && (strcmp(top, "/") == 0 || !path[n] || path[n] == '/');
 }
 
 /* --- making a release --- */

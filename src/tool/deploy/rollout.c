@@ -126,6 +126,8 @@ static int spec_send(struct deploy *d, const struct run *run, bool restart, stru
 			return 0;
 		json_put(d->a, spec, "Mode/ReplicatedJob/TotalCompletions", json_number(d->a, 0));
 	}
+	if (d->returning && d->has_record)
+		return history_service_return(d, step, restart, e);
 	if (step->present && !step->in_the_way) {
 		if (!(now = deploy_get(d, d->a, target_of(d, step, ""), e)))
 			return -1;
@@ -154,7 +156,7 @@ static int files_check_out(struct rollout *r, const struct json *spec, struct er
 		struct str live = str_of(version->name);
 		int changed = strs_has(&r->checked_out, live)
 		                      ? 0
-		                      : tree_check_out(r->d, version->text, live.p, e);
+		                      : checkout_apply(r->d, version->text, live.p, e);
 
 		if (changed < 0)
 			return -1;

@@ -78,14 +78,26 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 	               : "pauses, since it stops first";
 }
 
-static struct strs public_of(struct arena *a, const struct plan *plan)
+/* An image's labels can give routes too, which only the data center's answer has. */
+static struct strs hosts_of(struct deploy *d, const struct json *spec)
 {
+	struct strs hosts = spec_hosts(d->a, spec);
+
+	JSON_EACH (host, json_member(d->hosts, json_text(spec, "Name")))
+		if (!strs_has(&hosts, str_of(host->text)))
+			strs_add(d->a, &hosts, str_of(host->text));
+	return hosts;
+}
+
+static struct strs public_of(struct deploy *d, const struct plan *plan)
+{
+	struct arena *a = d->a;
 	struct strs all = { 0 };
 
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct json *spec =
 			plan->steps.v[i].action == ACTION_REMOVE ? NULL : plan->steps.v[i].spec;
-		struct strs hosts = spec_hosts(a, spec);
+		struct strs hosts = hosts_of(d, spec);
 
 		for (size_t k = 0; k < hosts.n; k++)
 			strs_add(a, &all,
@@ -165,13 +177,49 @@ static struct str volume_shown(struct arena *a, const struct plan *plan, struct 
 	return name;
 }
 
+/* The paths in the account's tree to which its services write. */
+static struct strs shared_paths(struct deploy *d, const struct plan *plan)
+{
+	struct strs paths = { 0 };
+
+	for (size_t i = 0; i < plan->steps.n && d->has_tree; i++) {
+		JSON_EACH (mount, json_at(plan->steps.v[i].spec, CONTAINER "Mounts")) {
+			const char *source = json_text(mount, "Source");
+			const struct json *volume = json_find(d->stack.volumes, "Name", source);
+
+			if (*source != '/')
+				source = volume ? json_text(volume, "Options/device")
+				                : json_text(mount, "VolumeOptions/DriverConfig/"
+				                                   "Options/device");
+			if (mount_holds_data(mount) &&
+			    strcmp(volume_behind(&d->stack, mount), BIND_TREE) == 0 && *source &&
+			    !strs_has(&paths, str_of(source)))
+				strs_add(d->a, &paths, str_of(source));
+		}
+	}
+	return paths;
+}
+
+static void tree_note(struct deploy *d, const struct plan *plan)
+{
+	struct strs paths = shared_paths(d, plan);
+
+	if (paths.n && d->has_record && !d->tree.origin)
+		note(&d->findings,
+		     "the account's tree, which all projects share, holds %s; a restore of this "
+		     "project leaves that as it is",
+		     words_join(d->a, paths));
+}
+
 void show_plan(struct deploy *d, const struct plan *plan)
 {
-	struct strs reached = public_of(d->a, plan), volumes = { 0 };
+	struct strs reached = public_of(d, plan), volumes = { 0 };
 	int width = 0;
 
 	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name, d->admin.as,
-	           d->rollback ? "the deploy before" : words_join(d->a, d->files_read));
+	           d->to         ? arena_printf(d->a, "release %s", d->to).p
+	           : d->rollback ? "the deploy before"
+	                         : words_join(d->a, d->files_read));
 	for (size_t i = 0; i < plan->steps.n; i++)
 		width = MAX(width, (int)strlen(spec_key(plan->steps.v[i].spec)));
 	for (size_t i = 0; i < plan->steps.n; i++) {
@@ -184,6 +232,8 @@ void show_plan(struct deploy *d, const struct plan *plan)
 
 		deploy_say(d, "  %.*s", STR_ARG(str_trim(line)));
 	}
+	for (size_t i = 0; i < d->deletions.n; i++)
+		deploy_say(d, "It %s", d->deletions.v[i].p);
 	for (size_t i = 0; i < plan->snapshots.n; i++)
 		strs_add(d->a, &volumes, volume_shown(d->a, plan, plan->snapshots.v[i]));
 	if (volumes.n)
@@ -192,6 +242,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, reached));
 	pauses_note(d, plan);
 	guards_note(d, plan);
+	tree_note(d, plan);
 	for (size_t i = 0; i < d->findings.notes.n; i++)
 		deploy_say(d, "Note: %s", d->findings.notes.v[i].p);
 }
@@ -267,8 +318,9 @@ void show_failed_check(struct deploy *d, const char *key, const struct json *tas
 /* --- the end --- */
 
 /* The tree holds the files of the account's other projects too, so it is not to be restored. */
-void show_snapshots(struct deploy *d)
+void show_snapshots(struct deploy *d, const struct plan *plan)
 {
+	struct strs paths = shared_paths(d, plan);
 	struct str volume, name;
 
 	if (d->snapshots.n)
@@ -276,11 +328,13 @@ void show_snapshots(struct deploy *d)
 		              "without later writes:");
 	for (size_t i = 0; i < d->snapshots.n; i++) {
 		str_cut(d->snapshots.v[i], '@', &volume, &name);
-		if (str_is(volume, BIND_TREE))
-			deploy_say(d, "  triton volume get %s %s >files.tar", d->snapshots.v[i].p,
-			           tree_live_path(d, "."));
-		else
-			deploy_say(d, "  triton volume restore %.*s %s", STR_ARG(volume), name.p);
+		if (!str_is(volume, BIND_TREE))
+			deploy_say(d, "  triton volume restore %s %s", shell_quote(d->a, volume).p,
+			           name.p);
+		for (size_t k = 0; k < paths.n && str_is(volume, BIND_TREE); k++)
+			deploy_say(d, "  triton volume get %s %s >files%.0zu.tar",
+			           d->snapshots.v[i].p, shell_quote(d->a, paths.v[k]).p,
+			           k ? k + 1 : 0);
 	}
 }
 
@@ -329,7 +383,7 @@ struct strs show_addresses(struct deploy *d)
 	struct strs all = { 0 };
 
 	JSON_EACH (service, d->stack.services) {
-		struct strs hosts = spec_hosts(d->a, json_at(service, "Spec"));
+		struct strs hosts = hosts_of(d, json_at(service, "Spec"));
 
 		for (size_t i = 0; i < hosts.n; i++) {
 			struct str url = arena_printf(d->a, "https://%s", hosts.v[i].p);
@@ -363,10 +417,12 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 		"'public':%s,'snapshots':%s,'addresses':%s,'services':[]}",
 		d->project.name ?: "", outcome, error, json_strings(a, d->files_read).p,
 		json_strings(a, d->findings.refusals).p, json_strings(a, d->findings.notes).p,
-		json_strings(a, public_of(a, plan)).p,
+		json_strings(a, public_of(d, plan)).p,
 		json_strings(a, d->dry_run ? plan->snapshots : d->snapshots).p,
 		json_strings(a, addresses).p);
 
+	json_set(a, all, "deleted", json_parse(a, json_strings(a, d->deleted), NULL));
+	json_set(a, all, "release", json_number(a, json_int(d->history, "record/current")));
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];
 

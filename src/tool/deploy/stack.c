@@ -2,6 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
+#include "model/messages.h"
 #include "tool/deploy/sites.h"
 
 #include <errno.h>
@@ -68,7 +69,7 @@ static struct json *list_own(struct deploy *d, struct arena *a, const char *path
 	return deploy_get(d, a, target_filtered(a, path, filters), e);
 }
 
-static void networks_name(struct arena *a, const struct json *networks, struct json *spec)
+void spec_networks_name(struct arena *a, const struct json *networks, struct json *spec)
 {
 	JSON_EACH (on, json_at(spec, "TaskTemplate/Networks")) {
 		const struct json *network = json_find(networks, "Id", json_text(on, "Target"));
@@ -76,6 +77,12 @@ static void networks_name(struct arena *a, const struct json *networks, struct j
 		if (network)
 			json_set(a, on, "Target", json_at(network, "Name"));
 	}
+}
+
+void untouched_hide(const struct deploy *d, struct arena *a, struct json *by_name)
+{
+	for (size_t i = 0; i < d->untouched.n; i++)
+		json_set(a, by_name, d->untouched.v[i].p, NULL);
 }
 
 /* The progress is read first, so the tasks are never older than the verdict on them. */
@@ -91,7 +98,7 @@ struct json *stack_read_services(struct deploy *d, struct arena *a, struct err *
 		struct json *service =
 			json_set(a, services, json_text(listed, "Spec/Name"), listed);
 
-		networks_name(a, d->stack.networks, json_at(service, "Spec"));
+		spec_networks_name(a, d->stack.networks, json_at(service, "Spec"));
 		json_set(a, service, "Progress", json_find(progress, "name", service->name));
 		JSON_EACH (task, tasks)
 			if (json_is(task, "ServiceID", json_text(service, "ID")) &&
@@ -99,6 +106,7 @@ struct json *stack_read_services(struct deploy *d, struct arena *a, struct err *
 			               json_at(service, "JobStatus/JobIteration")))
 				json_append(a, service, "Tasks", task);
 	}
+	untouched_hide(d, a, services);
 	return services;
 }
 
@@ -137,16 +145,17 @@ static bool port_is_ours(const struct stack *s, const struct json *port)
 	return false;
 }
 
-/* Leaves out the mounts that the deploy has yet to make, and the ports that it will free. */
-static struct json *checkable(struct deploy *d, const struct json *spec)
+struct json *spec_checkable(struct deploy *d, const struct json *spec)
 {
 	struct json *copy = json_copy(d->a, spec);
 
 	json_put(d->a, copy, CONTAINER "Mounts", NULL);
 	json_put(d->a, copy, "EndpointSpec/Ports", NULL);
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
-		if (json_is(mount, "Type", "bind")
-		            ? d->rollback || json_has(mount, "BindOptions/CreateMountpoint")
+		if (json_is(mount, "Type", "bind") ||
+		                    json_is(mount, "ImageOptions/Subpath", VERSION_TOP)
+		            ? (d->rollback && !mount_holds_data(mount)) ||
+		                      json_has(mount, "BindOptions/CreateMountpoint")
 		            : !strchr(json_text(mount, "Source"), '{'))
 			json_append(d->a, copy, CONTAINER "Mounts", mount);
 	JSON_EACH (port, json_at(spec, "EndpointSpec/Ports"))
@@ -158,11 +167,11 @@ static struct json *checkable(struct deploy *d, const struct json *spec)
 /* The data center's remedies are for the docker command; for two refusals a deploy has its own. */
 static void refusal_add(struct deploy *d, const char *key, const char *why)
 {
-	if (strstr(why, "the door has it"))
+	if (strstr(why, MSG_DOOR_HAS_PORT))
 		refuse(&d->findings,
 		       "%s: the door has the ports 80 and 443; serve the site with %s", key,
 		       host_advice(d, key));
-	else if (strstr(why, "--network=host"))
+	else if (strstr(why, MSG_HOST_NETWORK))
 		refuse(&d->findings,
 		       "%s: network_mode host is only for an operator's account; use `ports` "
 		       "instead",
@@ -187,14 +196,21 @@ static int removal_check(struct deploy *d, const struct json *spec, struct err *
 
 int release_check(struct deploy *d, const struct json *release, struct err *e)
 {
+	d->hosts = json_make(d->a, "{}");
+	if (json_print(d->a, release).n > RELEASE_SPECS_MAX) {
+		refuse(&d->findings, "a project has at most %d KiB of specs; split it",
+		       RELEASE_SPECS_MAX >> 10);
+		return 0;
+	}
 	JSON_EACH (spec, release) {
 		const struct json *verdict =
-			deploy_send(d, "POST", CHECK_PATH, checkable(d, spec), e);
+			deploy_send(d, "POST", CHECK_PATH, spec_checkable(d, spec), e);
 
 		if (!verdict && e->code != EIO)
 			return -1;
 		if (!verdict)
 			refusal_add(d, spec_key(spec), e->msg);
+		json_set(d->a, d->hosts, spec->name, json_at(verdict, "hosts"));
 		JSON_EACH (why, json_at(verdict, "refusals"))
 			refusal_add(d, spec_key(spec), why->text);
 		JSON_EACH (warning, json_at(verdict, "warnings"))

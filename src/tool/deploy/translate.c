@@ -333,7 +333,7 @@ static void restart_translate(struct translation *t)
 static void update_translate(struct translation *t, const char *from, const char *to,
                              const char *on_failure)
 {
-	bool alone = spec_writes(t->spec) || json_is(t->from, "network_mode", "host");
+	bool alone = translation_writes_data(t) || json_is(t->from, "network_mode", "host");
 	struct json *policy = SPEC_PUT(t, to, "{'Parallelism':1,'FailureAction':'%s','Order':'%s'}",
 	                               on_failure, alone ? "stop-first" : "start-first");
 

@@ -27,6 +27,9 @@ void list_extend(struct translation *t, const char *path, const char *item);
 /* Whether another service depends on this one; with `condition` NULL, in any way. */
 bool is_depended_on(const struct translation *t, const char *condition);
 
+/* After translate_mounts(): whether two of its tasks must not run at once. */
+bool translation_writes_data(const struct translation *t);
+
 struct json *hosts_resolve(const struct project *p, const struct stack *s, struct findings *f);
 
 /* In this order. */

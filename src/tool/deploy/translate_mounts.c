@@ -6,6 +6,7 @@
 #include "model/binds.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #define MOUNTS CONTAINER "Mounts"
 
@@ -41,13 +42,26 @@ static struct json *mode_of(struct arena *a, const struct json *mode)
 /* Returns its "File". */
 static struct json *file_add(struct translation *t, const struct source_file *s, const char *target)
 {
-	bool secret = s->kind == SOURCE_SECRET;
+	const struct json *user = s->mode & S_IROTH ? NULL : json_member(t->project->users, t->key);
+	bool secret = s->kind == SOURCE_SECRET, has_user = json_has(user, "uid");
 
 	return json_at(SPEC_ADD(t, secret ? CONTAINER "Secrets" : CONTAINER "Configs",
 	                        "{'%s':'%s','File':{'Name':'%s','UID':'%d','GID':'%d','Mode':%d}}",
 	                        secret ? "SecretName" : "ConfigName", s->name,
-	                        target_clean(t->a, target), (int)s->uid, (int)s->gid, (int)s->mode),
+	                        target_clean(t->a, target),
+	                        (int)(has_user ? json_int(user, "uid") : s->uid),
+	                        (int)(has_user ? json_int(user, "gid") : s->gid), (int)s->mode),
 	               "File");
+}
+
+static void version_add(struct translation *t, const struct source_file *s, const char *target)
+{
+	const char *image = version_image(t->a, s->version);
+	struct json *mount =
+		mount_add(t, image ? "image" : "bind", image ?: s->version, target, true);
+
+	if (image)
+		json_put(t->a, mount, "ImageOptions/Subpath", json_string(t->a, VERSION_TOP));
 }
 
 static void reference_translate(struct translation *t, const char *kind, const char *directory,
@@ -63,7 +77,7 @@ static void reference_translate(struct translation *t, const char *kind, const c
 	if (*target != '/')
 		target = arena_printf(t->a, "%s/%s", directory, target).p;
 	if (s->kind == SOURCE_VERSION) {
-		mount_add(t, "bind", s->name, target, true);
+		version_add(t, s, target);
 		return;
 	}
 	file = file_add(t, s, target);
@@ -88,6 +102,10 @@ static void bind_translate(struct translation *t, const struct json *v, struct j
 			     t->key, s->shown);
 		return;
 	}
+	if (s && s->kind == SOURCE_VERSION) {
+		version_add(t, s, target);
+		return;
+	}
 	mount = mount_add(t, "bind", s ? s->name : path, target, json_has(v, "read_only"));
 	json_put(t->a, mount, "BindOptions/Propagation", json_at(v, "bind/propagation"));
 	if (strstr(json_text(mount, "Source"), "{{") || strstr(target, "{{"))
@@ -96,6 +114,26 @@ static void bind_translate(struct translation *t, const struct json *v, struct j
 		json_put(t->a, mount, "BindOptions/CreateMountpoint", json_make(t->a, "true"));
 	else if (s->kind == SOURCE_LIVE && s->version)
 		json_set(t->a, versions, s->name, json_string(t->a, s->version));
+	if (s && s->is_pristine && !json_has(v, "read_only") &&
+	    !json_find(json_at(t->present, MOUNTS), "Source", s->name))
+		note(t->findings,
+		     "%s: %s is writable, which keeps the service on one node; add :ro if "
+		     "the program only reads it",
+		     t->key, s->shown);
+}
+
+bool translation_writes_data(const struct translation *t)
+{
+	JSON_EACH (mount, json_at(t->spec, MOUNTS)) {
+		bool is_data = mount_holds_data(mount);
+
+		for (size_t i = 0; i < t->project->sources.n; i++)
+			is_data &= !t->project->sources.v[i].is_pristine ||
+			           !json_is(mount, "Source", t->project->sources.v[i].name);
+		if (is_data)
+			return true;
+	}
+	return false;
 }
 
 /* --- volumes --- */

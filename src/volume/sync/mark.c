@@ -7,32 +7,25 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
-#define MARK          "user.triton.synced"
 #define MARK_MAX      128
 #define UNFINISHED    "-"
 #define DIGEST_DIGITS 64
 
 bool sync_is_marked(int fd)
 {
-	return fgetxattr(fd, MARK, NULL, 0) >= 0;
+	return fgetxattr(fd, SYNC_MARK, NULL, 0) >= 0;
 }
 
 static int mark_set(int fd, struct str value, struct err *e)
 {
-	if (fsetxattr(fd, MARK, value.p, value.n, 0) && errno != ENOTSUP)
-		return err_sys(e, "set " MARK);
+	if (fsetxattr(fd, SYNC_MARK, value.p, value.n, 0) && errno != ENOTSUP)
+		return err_sys(e, "set " SYNC_MARK);
 	return 0;
 }
 
 int sync_mark(int fd, struct err *e)
 {
 	return mark_set(fd, STR(UNFINISHED), e);
-}
-
-static struct str mark_of(struct arena *a, const struct stat *st, struct str digest)
-{
-	return arena_printf(a, "%llx %llx.%lx %.*s", (long long)st->st_size,
-	                    (long long)st->st_mtim.tv_sec, st->st_mtim.tv_nsec, STR_ARG(digest));
 }
 
 int sync_mark_complete(int fd, struct str digest, struct err *e)
@@ -42,14 +35,15 @@ int sync_mark_complete(int fd, struct str digest, struct err *e)
 
 	if (fstat(fd, &st))
 		return err_sys(e, "stat");
-	return mark_set(fd, mark_of(&a, &st, str_head(digest, DIGEST_DIGITS)), e);
+	return mark_set(
+		fd, sync_mark_text(&a, st.st_size, st.st_mtim, str_head(digest, DIGEST_DIGITS)), e);
 }
 
 void sync_mark_read(struct arena *a, int dir, const char *name, struct sync_message *entry)
 {
 	auto_fd fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	char *value = arena_alloc(a, MARK_MAX);
-	ssize_t n = fd < 0 ? -1 : fgetxattr(fd, MARK, value, MARK_MAX);
+	ssize_t n = fd < 0 ? -1 : fgetxattr(fd, SYNC_MARK, value, MARK_MAX);
 	struct str found, untouched;
 	struct stat st;
 
@@ -58,7 +52,7 @@ void sync_mark_read(struct arena *a, int dir, const char *name, struct sync_mess
 		return;
 	}
 	found = str_make(value, (size_t)n);
-	untouched = mark_of(a, &st, STR(""));
+	untouched = sync_mark_text(a, st.st_size, st.st_mtim, STR(""));
 	entry->writer = str_is(found, UNFINISHED) ? WRITER_SYNC : WRITER_CONTAINER;
 	if (str_starts(found, untouched)) {
 		entry->writer = WRITER_SYNC;

@@ -6,6 +6,18 @@
 
 #include "volume/sync/protocol.h"
 
+#include <time.h>
+
+#define SYNC_MARK "user.triton.synced"
+
+/* The value for a complete file. */
+static inline struct str sync_mark_text(struct arena *a, int64_t size, struct timespec mtime,
+                                        struct str digest)
+{
+	return arena_printf(a, "%llx %llx.%lx %.*s", (long long)size, (long long)mtime.tv_sec,
+	                    mtime.tv_nsec, STR_ARG(digest));
+}
+
 bool sync_is_marked(int fd);
 
 /* Marks a directory, or a file that is about to be written. */

@@ -20,6 +20,8 @@ static const struct field message_fields[] = {
 	FIELD(9, sync_message, writer, "writer", 0),
 	FIELD(10, sync_message, digest, "digest", 0),
 	FIELD(11, sync_message, spare, "spare", 0),
+	FIELD(12, sync_message, sets_owner, "sets_owner", 0),
+	FIELD(13, sync_message, hashes, "hashes", 0),
 	FIELD_END,
 };
 
@@ -52,14 +54,14 @@ int sync_send(struct sync_stream *s, const struct sync_message *m, struct err *e
 		return err_set(e, EMSGSIZE, "a sync message is too long");
 	length = htonl((uint32_t)(s->queued.n - start - sizeof length));
 	memcpy(s->queued.p + start, &length, sizeof length);
-	if (m->kind > SYNC_FLUSH && m->kind != SYNC_END && s->queued.n < QUEUE_BYTES)
+	if (!sync_is_question(m->kind) && m->kind != SYNC_END && s->queued.n < QUEUE_BYTES)
 		return 0;
 	bytes = buf_as_str(&s->queued);
 	s->queued.n = 0;
 	return s->write(s->in.ctx, bytes, e);
 }
 
-static bool is_clean(struct str path)
+bool sync_path_is_clean(struct str path)
 {
 	struct str rest = str_drop(path, 1), name;
 
@@ -99,7 +101,7 @@ int sync_receive(struct sync_stream *s, struct sync_message *m, struct err *e)
 	if (rec_decode(&a, str_make(bytes, length), message_fields, m, e))
 		return -1;
 	if (m->kind == SYNC_FLUSH || m->kind == SYNC_DATA || m->kind == SYNC_END ||
-	    is_clean(m->path))
+	    sync_path_is_clean(m->path))
 		return 1;
 	return err_set(e, EBADMSG, "invalid path %s", path_printable(&a, m->path).p);
 }

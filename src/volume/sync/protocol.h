@@ -23,7 +23,15 @@ enum sync_kind {
 	SYNC_REMOVE, /* removes everything at and below the path */
 	SYNC_END,    /* `data`: the error, if any; `size`: the number of entries pruned */
 	SYNC_COPY,   /* a change: as SYNC_ENTRY, with the contents of the tree's file `data` */
+	SYNC_READ,   /* a question: as SYNC_STAT, after the SYNC_DATA of a regular file */
 };
+
+static inline bool sync_is_question(uint32_t kind)
+{
+	return kind <= SYNC_FLUSH || kind == SYNC_READ;
+}
+
+bool sync_path_is_clean(struct str path);
 
 /* Who wrote a file last. It is unknown if an earlier release synced it, or runs on the node. */
 enum sync_writer { WRITER_UNKNOWN, WRITER_SYNC, WRITER_CONTAINER };
@@ -36,6 +44,8 @@ struct sync_message {
 	uint32_t writer;   /* in a listing of the tree */
 	struct str digest; /* if the sender gives one, listings have it until the file changes */
 	bool spare;        /* a change leaves a file alone unless a sync wrote it last */
+	bool sets_owner;   /* also of what exists */
+	bool hashes;       /* a listing has the digest of every file, from its contents */
 };
 
 struct sync_stream {

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <sys/sendfile.h>
 
+#define READ_BYTES (64 << 10)
 #define OPEN_FLAGS (O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
 
 struct session {
@@ -59,7 +60,7 @@ static int set_attributes(int fd, const struct sync_message *m, bool is_new, str
 {
 	if (sync_mark(fd, e))
 		return -1;
-	if (is_new && fchown(fd, m->uid, m->gid) && errno != EINVAL)
+	if ((is_new || m->sets_owner) && fchown(fd, m->uid, m->gid) && errno != EINVAL)
 		return err_sys(e, "set the owner");
 	return fchmod(fd, m->mode & (S_ISVTX | 0777)) ? err_sys(e, "set the mode") : 0;
 }
@@ -127,8 +128,13 @@ static int put_directory(struct place *p, const struct sync_message *m, struct e
 {
 	auto_fd fd = -1;
 
-	if (S_ISDIR(p->st.st_mode))
+	if (S_ISDIR(p->st.st_mode)) {
+		if (m->sets_owner &&
+		    fchownat(p->dir, p->name, m->uid, m->gid, AT_SYMLINK_NOFOLLOW) &&
+		    errno != EINVAL)
+			return err_sys(e, "set the owner");
 		return 0;
+	}
 	if (place_clear(p, e))
 		return -1;
 	if (mkdirat(p->dir, p->name, 0700) == 0)
@@ -173,11 +179,21 @@ static bool is_spared(struct arena *a, const struct place *p, const struct sync_
 	return found.writer != WRITER_SYNC;
 }
 
+static void describe_by_contents(struct arena *a, int dir, const char *name,
+                                 struct sync_message *entry)
+{
+	auto_fd fd = openat(dir, name, O_RDONLY | OPEN_FLAGS);
+
+	sync_mark_read(a, dir, name, entry);
+	entry->digest = sync_digest(a, fd);
+}
+
 static int apply_at(struct session *s, struct arena *a, struct place *p,
                     const struct sync_message *m, struct err *e)
 {
 	const struct sync_walk walk = { m->path, m->data, send_entry, s->stream,
-		                        .describe = sync_mark_read };
+		                        .describe =
+		                                m->hashes ? describe_by_contents : sync_mark_read };
 
 	if (is_spared(a, p, m)) {
 		fd_close(&s->spool);
@@ -215,6 +231,28 @@ static int mode_of(int tree, const char *path, uint32_t *mode, struct err *e)
 	return 0;
 }
 
+static int contents_send(struct session *s, struct arena *a, const char *path, uint32_t *mode,
+                         struct err *e)
+{
+	char *chunk = arena_alloc(a, READ_BYTES);
+	auto_fd fd = -1;
+	ssize_t n;
+
+	if (mode_of(s->tree, path, mode, e))
+		return -1;
+	if (!S_ISREG(*mode))
+		return 0;
+	if ((fd = path_root_open(s->tree, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, e)) < 0)
+		return -1;
+	while ((n = fd_read_full(fd, chunk, READ_BYTES)) > 0)
+		if (sync_send(
+			    s->stream,
+			    &(struct sync_message){ SYNC_DATA, .data = str_make(chunk, (size_t)n) },
+			    e))
+			return -1;
+	return n ? err_sys(e, "read") : 0;
+}
+
 /* The source stands in for the data that a client would have sent. */
 static int copy(struct session *s, struct arena *a, struct place *p, struct sync_message m,
                 struct err *e)
@@ -242,6 +280,8 @@ static int apply(struct session *s, const struct sync_message *m, uint32_t *mode
 		rc = spool_add(s, m->data, e);
 	else if (m->kind == SYNC_STAT)
 		rc = mode_of(s->tree, arena_cstr(&a, m->path), mode, e);
+	else if (m->kind == SYNC_READ)
+		rc = contents_send(s, &a, arena_cstr(&a, m->path), mode, e);
 	else if (m->kind == SYNC_COPY)
 		rc = copy(s, &a, &p, *m, e);
 	else if (m->kind != SYNC_FLUSH)
@@ -261,7 +301,7 @@ static int handle(struct session *s, const struct sync_message *m, struct err *e
 		s->failure = why;
 		fd_close(&s->spool);
 	}
-	if (m->kind > SYNC_FLUSH)
+	if (!sync_is_question(m->kind))
 		return 0;
 	end.data = s->failure.code ? str_of(s->failure.msg) : STR_NONE;
 	end.size = s->pruned;

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/pattern.h"
+#include "codec/crypto/sha256.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -104,4 +105,19 @@ static int visit(const struct sync_walk *w, int dir, const char *name, struct st
 int sync_walk(const struct sync_walk *w, int dir, const char *name, struct err *e)
 {
 	return visit(w, dir, name, w->root, 0, e);
+}
+
+struct str sync_digest(struct arena *a, int fd)
+{
+	char chunk[16 << 10], digest[DIGEST_TEXT + 1];
+	struct sha256 sum;
+	ssize_t n = -1;
+
+	sha256_init(&sum);
+	while (fd >= 0 && (n = fd_read_full(fd, chunk, sizeof chunk)) > 0)
+		sha256_add(&sum, chunk, (size_t)n);
+	if (n < 0)
+		return STR("");
+	sha256_digest(&sum, digest);
+	return arena_str(a, digest_hex(str_of(digest)));
 }

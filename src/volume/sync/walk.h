@@ -20,4 +20,7 @@ struct sync_walk {
  * sockets, pipes, devices, and whatever is absent or vanishes meanwhile. */
 int sync_walk(const struct sync_walk *w, int dir, const char *name, struct err *e);
 
+/* The SHA-256 of the rest of a file, in hex. It is empty, with errno, if that cannot be read. */
+struct str sync_digest(struct arena *a, int fd);
+
 #endif

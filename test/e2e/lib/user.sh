@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # A user "ci" of the account "me". Its client needs $TMP/cert.pem and the key $TMP/ci.
 
-signed_request() { # METHOD PATH JSON: to CloudAPI, with the key $TMP/owner
-	local date signature id
+signed_request() { # METHOD PATH JSON: to CloudAPI, with the key $TMP/owner, or that of the user $SIGNER
+	local date signature id key=$TMP/${SIGNER:-owner}
 	date=$(LC_ALL=C date -u '+%a, %d %b %Y %T GMT')
-	signature=$(printf 'date: %s' "$date" | openssl dgst -sha256 -sign "$TMP/owner" | base64 -w0)
-	id=/me/keys/$(ssh-keygen -lE md5 -f "$TMP/owner.pub" | sed 's/.*MD5:\([^ ]*\).*/\1/')
+	signature=$(printf 'date: %s' "$date" | openssl dgst -sha256 -sign "$key" | base64 -w0)
+	id=/me${SIGNER:+/users/$SIGNER}/keys/$(ssh-keygen -lE md5 -f "$key.pub" | sed 's/.*MD5:\([^ ]*\).*/\1/')
 	curl_as me --fail-with-body -X "$1" "https://$CLOUD_ADDR/my$2" --json "$3" -H "Date: $date" \
 		-H "Authorization: Signature keyId=\"$id\",algorithm=\"ecdsa-sha256\",signature=\"$signature\""
 }

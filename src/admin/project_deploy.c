@@ -1,0 +1,183 @@
+#include "admin/projects.h"
+
+#include "admin/deploy.h"
+#include "api/create_steps.h"
+#include "api/handler.h"
+#include "api/object/blobs.h"
+#include "api/project/projects.h"
+#include "api/project/tree.h"
+#include "api/service/services.h"
+#include "base/version.h"
+#include "codec/json_format.h"
+#include "model/binds.h"
+#include "model/rbac.h"
+#include "model/volume_restore.h"
+
+#include <errno.h>
+
+int admin_project_named(struct req *r, struct str *name, struct err *e)
+{
+	auto_view t = { 0 };
+
+	*name = req_var(r, "project");
+	if (!project_name_is_valid(*name))
+		return err_set(e, EINVAL,
+		               "a project's name has up to %d letters, digits, '-' and '_'",
+		               PROJECT_NAME_MAX);
+	return api_view(r, &t, e) ?: project_authorize(r, &t, *name, e);
+}
+
+/* --- reading --- */
+
+struct deploy_state {
+	bool supported, has_tree, has_users;
+	struct project_record record;
+	struct deploy_begin deploying;
+};
+static const struct field deploy_state_fields[] = {
+	FIELD(0, deploy_state, supported, "supported", 0),
+	FIELD(0, deploy_state, has_tree, "has_tree", 0),
+	FIELD(0, deploy_state, has_users, "has_users", 0),
+	FIELD_OBJ(0, deploy_state, record, "record", 0, project_record_fields),
+	FIELD_OBJ(0, deploy_state, deploying, "deploying", 0, deploy_begin_fields),
+	FIELD_END,
+};
+
+int admin_deploy_state(struct req *r, struct err *e)
+{
+	struct deploy_state out = { .has_tree = !who(r)->operator_ };
+	auto_view t = { 0 };
+	struct object_tree state = object_tree_of(&t, &r->arena);
+	struct err older;
+	struct str name;
+
+	out.supported = records_need(r, RECORDS_PROJECTS, "a project", &older) == 0;
+	if (admin_project_named(r, &name, e) || api_view(r, &t, e) ||
+	    project_get(state, who(r)->login, name, &out.record, e) < 0 ||
+	    (!req_query_bool(r, "brief") &&
+	     deploying_get(state, who(r)->login, name, &out.deploying, e) < 0))
+		return -1;
+	out.has_users = view_count(&t, key_prefix(&r->arena, KEY_USER, who(r)->login)) > 0;
+	view_end(&t);
+	return reply(r, 200, deploy_state_fields, &out, e);
+}
+
+static int release_number(struct req *r, int64_t *number, struct err *e)
+{
+	if (str_to_i64(req_var(r, "release"), number) && *number > 0)
+		return 0;
+	return err_set(e, EINVAL, "releases have numbers, which count from 1");
+}
+
+int admin_release_show(struct req *r, struct err *e)
+{
+	auto_buf b = BUF_INIT(8 * RELEASE_SPECS_MAX);
+	struct release_record release;
+	auto_view t = { 0 };
+	struct str name;
+	int64_t number;
+
+	if (admin_project_named(r, &name, e) || release_number(r, &number, e) ||
+	    api_view(r, &t, e) ||
+	    release_get(object_tree_of(&t, &r->arena), who(r)->login, name, number, &release, e))
+		return -1;
+	view_end(&t);
+	json_printf(&b, "{'inputs':");
+	buf_str(&b, release.inputs.json.n ? release.inputs.json : STR("null"));
+	json_printf(&b, ",'services':[");
+	for (const struct release_service *s = release.services.v;
+	     s < release.services.v + release.services.n; s++) {
+		buf_puts(&b, s == release.services.v ? "" : ",");
+		buf_str(&b, service_read_back(&r->arena, &s->spec, false).json);
+	}
+	buf_puts(&b, "]}");
+	return reply_json(r, 200, &b, e);
+}
+
+/* --- changing --- */
+
+/* `project` is a member of `payload`. */
+static int command_pass(struct req *r, int cmd, const struct field *f, void *payload,
+                        struct str *project, struct err *e)
+{
+	struct str body;
+
+	if (req_body(r, 2 * RELEASE_SPECS_MAX, &body, e) ||
+	    json_decode(&r->arena, body, f, payload, e) || admin_project_named(r, project, e) ||
+	    records_need(r, RECORDS_PROJECTS, "a project", e) ||
+	    api_command(r, cmd, f, payload, NULL, NULL, e))
+		return -1;
+	return reply_empty(r, 204, e);
+}
+
+int admin_project_lock(struct req *r, struct err *e)
+{
+	struct project_lock q = { 0 };
+
+	return command_pass(r, CMD_PROJECT_LOCK, project_lock_fields, &q, &q.project, e);
+}
+
+int admin_deploy_begin(struct req *r, struct err *e)
+{
+	struct deploy_begin q = { 0 };
+
+	return command_pass(r, CMD_DEPLOY_BEGIN, deploy_begin_fields, &q, &q.project, e);
+}
+
+int admin_deploy_end(struct req *r, struct err *e)
+{
+	struct deploy_end q = { 0 };
+
+	return command_pass(r, CMD_DEPLOY_END, deploy_end_fields, &q, &q.project, e);
+}
+
+int admin_release_apply(struct req *r, struct err *e)
+{
+	static const struct field fields[] = {
+		FIELD(0, release_return, holder, "holder", FIELD_REQUIRED),
+		FIELD(0, release_return, service, "service", FIELD_REQUIRED),
+		FIELD(0, release_return, restart, "restart", 0),
+		FIELD(0, release_return, idle, "idle", 0),
+		FIELD_END,
+	};
+	struct service_stored done = { 0 };
+	struct release_return q = { 0 };
+
+	if (req_json(r, fields, &q, e) || admin_project_named(r, &q.project, e) ||
+	    release_number(r, &q.release, e) || api_release_apply(r, &q, &done.warnings, e))
+		return -1;
+	return reply(r, 200, service_stored_fields, &done, e);
+}
+
+static int is_in_tree(struct req *r, struct str project, bool *found, struct err *e)
+{
+	auto_tree_session s = { .r = r };
+	struct project_record p;
+	uint32_t mode = 0;
+
+	if (api_project_get(r, project, &p, e) < 0 ||
+	    (!p.has_volume &&
+	     tree_mode_read(&s, arena_printf(&r->arena, PROJECTS_PATH "/%.*s", STR_ARG(project)),
+	                    &mode, e)))
+		return -1;
+	*found = mode != 0;
+	return 0;
+}
+
+int admin_project_volume_ensure(struct req *r, struct err *e)
+{
+	struct project_volume_ensure q = { .holder = req_query(r, "holder") };
+	struct volume_restore move = { 0 };
+	struct service_request writer;
+	struct str body;
+
+	if (admin_project_named(r, &q.project, e) ||
+	    records_need(r, RECORDS_PROJECTS, "a project", e) || tree_check_account(r, e) ||
+	    bind_tree_authorize(r, "syncfiles", e) || req_body(r, REQ_JSON_MAX, &body, e) ||
+	    service_decode(&r->arena, body, &writer, e) || service_roles_relax(r, &writer, e) ||
+	    admin_spec_plan(r, &writer, &q.writer, e) || is_in_tree(r, q.project, &q.in_tree, e) ||
+	    api_command(r, CMD_PROJECT_VOLUME_ENSURE, project_volume_ensure_fields, &q,
+	                volume_restore_fields, &move, e))
+		return -1;
+	return reply(r, 200, volume_restore_fields, &move, e);
+}

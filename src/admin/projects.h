@@ -1,0 +1,25 @@
+/* The routes below /triton/v1/projects (model/project.h). Their bodies are the payloads of the
+ * commands. */
+#ifndef ADMIN_PROJECTS_H
+#define ADMIN_PROJECTS_H
+
+#include "api/api.h"
+
+/* Reads the name in the path, and checks that the caller may touch that project. */
+int admin_project_named(struct req *r, struct str *name, struct err *e);
+
+/* --- project_deploy.c: for `triton deploy` --- */
+
+/* Answers with the "record", empty for a new project, and with the deploy that has not ended.
+ * "supported" is false until every node knows projects. */
+int admin_deploy_state(struct req *r, struct err *e);
+int admin_release_show(struct req *r, struct err *e);
+int admin_project_lock(struct req *r, struct err *e);
+int admin_deploy_begin(struct req *r, struct err *e);
+int admin_deploy_end(struct req *r, struct err *e);
+int admin_release_apply(struct req *r, struct err *e);
+/* Takes the ServiceSpec of a service that writes there. Answers with the restore that moves files
+ * from the tree, whose id is empty if there are none. */
+int admin_project_volume_ensure(struct req *r, struct err *e);
+
+#endif

@@ -1,0 +1,35 @@
+/* The caller's projects (model/project.h), for every API. */
+#ifndef API_PROJECT_PROJECTS_H
+#define API_PROJECT_PROJECTS_H
+
+#include "api/api.h"
+#include "store/gate/judge.h"
+#include "store/project/read.h"
+
+/* The rights of the calling user, as the gate will judge them. */
+struct judge api_judge(struct req *r, struct view_txn *t, struct arena *a);
+
+/* EPERM for a user who is limited to other host names. */
+int project_authorize(struct req *r, struct view_txn *t, struct str name, struct err *e);
+/* An image that holds a project's files needs the right to those. */
+int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,
+                            struct err *e);
+
+int api_project_get(struct req *r, struct str name, struct project_record *out,
+                    struct err *e); /* 1, 0, -1 */
+/* The volumes of bound data that are parts of the tree, and have files. */
+int project_volumes_read(struct req *r, struct volumes *out, struct err *e);
+/* True also if that cannot be read. */
+bool releases_need_network(struct req *r, struct str id);
+
+struct release_return {
+	struct str project, holder, service;
+	int64_t release;
+	bool restart; /* even if its tasks are those of the release */
+	bool idle;    /* a job is given nothing to complete, since any update would run it */
+};
+/* Gives a service the spec, the image and the author that it has in a release. */
+int api_release_apply(struct req *r, const struct release_return *q, struct strs *warnings,
+                      struct err *e);
+
+#endif

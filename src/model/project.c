@@ -1,0 +1,142 @@
+#include "model/project.h"
+
+#include "model/binds.h"
+#include "model/deploy.h"
+#include "model/image.h"
+#include "model/keys.h"
+
+const struct field release_entry_fields[] = {
+	FIELD(1, release_entry, number, "number", 0),
+	FIELD(2, release_entry, author, "author", 0),
+	FIELD(3, release_entry, created, "created", 0),
+	FIELD(4, release_entry, commit, "commit", 0),
+	FIELD(5, release_entry, kept, "kept", 0),
+	FIELD_END,
+};
+
+const struct field project_record_fields[] = {
+	FIELD(1, project_record, account, "account", 0),
+	FIELD(2, project_record, name, "name", 0),
+	FIELD(3, project_record, creator, "creator", 0),
+	FIELD(4, project_record, hosts, "hosts", 0),
+	FIELD(5, project_record, lock_holder, "lock_holder", 0),
+	FIELD(6, project_record, lock_version, "lock_version", 0),
+	FIELD(7, project_record, lock_renewed, "lock_renewed", FIELD_OMIT_EMPTY),
+	FIELD_LIST(8, project_record, releases, "releases", 0, release_entry_fields,
+	           struct release_entry),
+	FIELD(9, project_record, current, "current", 0),
+	FIELD(10, project_record, previous, "previous", 0),
+	FIELD(11, project_record, specs_digest, "specs_digest", FIELD_NO_JSON),
+	FIELD(12, project_record, code_digest, "code_digest", FIELD_NO_JSON),
+	FIELD(13, project_record, has_volume, "has_volume", 0),
+	FIELD(14, project_record, left_tree, "left_tree", FIELD_OMIT_EMPTY),
+	FIELD_KEEP_UNKNOWN(project_record, unknown),
+	FIELD_END,
+};
+
+static const struct field release_service_fields[] = {
+	FIELD(1, release_service, name, "name", 0),
+	FIELD(2, release_service, author, "author", 0),
+	FIELD(3, release_service, image_id, "image_id", 0),
+	FIELD_OBJ(4, release_service, spec, "spec", 0, service_spec_fields),
+	FIELD_END,
+};
+
+#define RELEASE_NEEDS                                            \
+	FIELD(1, release_record, project, "project", 0),         \
+		FIELD(2, release_record, number, "number", 0),   \
+		FIELD(3, release_record, images, "images", 0),   \
+		FIELD(4, release_record, secrets, "secrets", 0), \
+		FIELD(5, release_record, networks, "networks", 0)
+
+const struct field release_needs_fields[] = { RELEASE_NEEDS, FIELD_END };
+
+const struct field release_record_fields[] = {
+	RELEASE_NEEDS,
+	FIELD_LIST(6, release_record, services, "services", 0, release_service_fields,
+	           struct release_service),
+	FIELD(7, release_record, inputs, "inputs", 0),
+	FIELD_KEEP_UNKNOWN(release_record, unknown),
+	FIELD_END,
+};
+
+const struct field project_lock_fields[] = {
+	FIELD(1, project_lock, project, "project", FIELD_NO_JSON),
+	FIELD(2, project_lock, holder, "holder", 0),
+	FIELD(3, project_lock, version, "version", 0),
+	FIELD_END,
+};
+
+const struct field deploy_begin_fields[] = {
+	FIELD(1, deploy_begin, project, "project", FIELD_NO_JSON),
+	FIELD(2, deploy_begin, holder, "holder", 0),
+	FIELD(3, deploy_begin, goal, "goal", 0),
+	FIELD(4, deploy_begin, inputs, "inputs", 0),
+	FIELD(5, deploy_begin, commit, "commit", 0),
+	FIELD(6, deploy_begin, release, "release", 0),
+	FIELD(7, deploy_begin, as_before, "as_before", FIELD_OMIT_EMPTY),
+	FIELD(8, deploy_begin, as_now, "as_now", FIELD_OMIT_EMPTY),
+	FIELD(9, deploy_begin, author, "author", 0),
+	FIELD_END,
+};
+
+const struct field deploy_end_fields[] = {
+	FIELD(1, deploy_end, project, "project", FIELD_NO_JSON),
+	FIELD(2, deploy_end, holder, "holder", 0),
+	FIELD(3, deploy_end, succeeded, "succeeded", 0),
+	FIELD(4, deploy_end, changed, "changed", 0),
+	FIELD_END,
+};
+
+const struct field release_apply_fields[] = {
+	FIELD(1, release_apply, project, "project", 0),
+	FIELD(2, release_apply, holder, "holder", 0),
+	FIELD(3, release_apply, release, "release", 0),
+	FIELD_OBJ(4, release_apply, put, "put", 0, service_put_fields),
+	FIELD_END,
+};
+
+const struct field project_volume_ensure_fields[] = {
+	FIELD(1, project_volume_ensure, project, "project", 0),
+	FIELD(2, project_volume_ensure, holder, "holder", 0),
+	FIELD(3, project_volume_ensure, in_tree, "in_tree", 0),
+	FIELD_OBJ(4, project_volume_ensure, writer, "writer", 0, container_fields),
+	FIELD_END,
+};
+
+bool project_name_is_valid(struct str name)
+{
+	return str_is_name(name, 1, PROJECT_NAME_MAX);
+}
+
+struct str project_key(struct arena *a, struct str account, struct str name)
+{
+	return key_make(a, KEY_PROJECT, account, name);
+}
+
+struct str release_key(struct arena *a, struct str account, struct str project, int64_t number)
+{
+	return key_make(a, KEY_RELEASE, account, project,
+	                arena_printf(a, "%lld", (long long)number));
+}
+
+struct str service_project(const struct service_spec *spec)
+{
+	if (!pairs_value(&spec->labels, LABEL_DEPLOY_SERVICE).n)
+		return STR("");
+	return pairs_value(&spec->labels, LABEL_STACK);
+}
+
+struct str labels_project(const struct pairs *labels)
+{
+	struct str stack = pairs_value(labels, LABEL_STACK);
+
+	return stack.n ? stack : pairs_value(labels, "com.docker.compose.project");
+}
+
+struct str volume_project(const struct volume *v)
+{
+	struct str named = volume_name_project(v->name);
+
+	return named.n ? named : labels_project(&v->labels);
+}

@@ -1,0 +1,151 @@
+/* A project is an application that `triton deploy` has made. Plain data; nothing blocks.
+ *
+ *     project/<account>/<name>             struct project_record
+ *     release/<account>/<name>/<number>    struct release_record, while it can be run again
+ *     deploying/<account>/<name>           struct deploy_begin, until that deploy has ended
+ *
+ * Invariants. The file behind each one upholds it, and test/projects checks them all.
+ *
+ * 1. What a deploy makes belongs to one project. No project comes to write another's volume, unless
+ *    it declares that as external, or takes its host name (store/project/claims.c).
+ * 2. A release never changes. The leader makes it from the services as they are, so it has only
+ *    what the gate has admitted. Going back names a release, whose services get the rights of their
+ *    authors. What the kept releases need cannot be removed (store/project/releases.c).
+ * 3. The writable binds of paths in the folder are in the project's own volume, to which
+ *    /deploy/NAME in the account's tree leads (store/project/bound_data.c).
+ * 4. What is missing on the laptop is no order to delete (tool/deploy/merge.c and inputs.c).
+ * 5. The plan compares with the files, routes and ports that are there (tool/deploy/checkout.c).
+ * 6. A key that is limited to host names touches only the projects of those names
+ *    (store/gate/project.c). */
+#ifndef MODEL_PROJECT_H
+#define MODEL_PROJECT_H
+
+#include "model/service.h"
+
+#define KEY_PROJECT   "project"
+#define KEY_RELEASE   "release"
+#define KEY_DEPLOYING "deploying"
+
+#define PROJECT_NAME_MAX     48 /* leaves room in the names of its secrets */
+#define PROJECTS_PER_ACCOUNT 1000
+#define RELEASES_KEPT        5
+#define RELEASES_LISTED      100
+#define RELEASE_SPECS_MAX    (1000 << 10) /* bytes of JSON */
+#define RELEASE_INPUTS_MAX   (64 << 10)
+#define DEPLOY_LEASE_SECONDS 15 /* for which a lock holds without a renewal */
+
+/* On the secrets and configs that a deploy has made. Their bytes never change. */
+#define LABEL_DEPLOY_CONTENT "deploy.triton.version"
+/* On a container: JSON with the version that belongs at each writable path that it binds. */
+#define LABEL_DEPLOY_FILES "deploy.triton.files"
+/* On an image that holds a version of a bound path: the project's name. */
+#define LABEL_FILES_OF "deploy.triton.files-of"
+
+/* A release names its images as PROJECT-SERVICE:deploy-ID and triton-files:PROJECT.ID. */
+#define PINNED_TAG       "deploy-"
+#define PINNED_DIGITS    12
+#define FILES_REPOSITORY "triton-files"
+
+/* The client of 0.6.0 keeps these two in configs, whose names begin with the project's. */
+#define CONFIG_OF_LOCK    ".deploy-lock"
+#define CONFIG_OF_HISTORY ".deploy-history"
+#define LABEL_LOCK_HOLDER "deploy.triton.holder"
+
+struct release_entry {
+	int64_t number;    /* from 1 */
+	struct str author; /* a login; empty if the services were changed outside a deploy */
+	struct field_time created;
+	struct str commit;
+	bool kept; /* it has a record */
+};
+extern const struct field release_entry_fields[];
+
+struct project_record {
+	struct str account, name;
+	struct str creator; /* as in model/author.h */
+	struct strs hosts;  /* of its newest release */
+
+	struct str lock_holder;
+	int64_t lock_version; /* grows with each renewal */
+	struct field_time lock_renewed;
+
+	LIST_OF(struct release_entry) releases; /* oldest first */
+	int64_t current, previous;              /* 0: none. A rollback goes to `previous` */
+	struct str specs_digest, code_digest;   /* of the services, as the last deploy left them */
+
+	bool has_volume;
+	struct field_time left_tree; /* when its bound data moved there, if it was in the tree */
+	struct str unknown;
+};
+extern const struct field project_record_fields[];
+DEFINE_LIST(project_records, struct project_record);
+
+struct release_service {
+	struct str name, author, image_id;
+	struct service_spec spec;
+};
+
+struct release_record {
+	struct str project;
+	int64_t number;
+	struct strs images, secrets, networks; /* ids of what it needs */
+	LIST_OF(struct release_service) services;
+	struct raw inputs; /* how the client has read its folder (tool/deploy/inputs.c) */
+	struct str unknown;
+};
+extern const struct field release_record_fields[];
+extern const struct field release_needs_fields[]; /* without the services and inputs */
+
+bool project_name_is_valid(struct str name);
+struct str project_key(struct arena *a, struct str account, struct str name);
+struct str release_key(struct arena *a, struct str account, struct str project, int64_t number);
+
+/* Empty unless `triton deploy` has made the service. */
+struct str service_project(const struct service_spec *spec);
+/* The stack or Compose project to which something with these labels claims to belong. */
+struct str labels_project(const struct pairs *labels);
+struct volume;
+struct str volume_project(const struct volume *v);
+
+/* --- payloads of commands; `holder` must be that of the project's lock --- */
+
+struct project_lock {
+	struct str project, holder; /* no holder: it is released */
+	int64_t version;            /* that the client has read */
+};
+extern const struct field project_lock_fields[];
+
+struct deploy_begin {
+	struct str project, holder;
+	struct raw goal; /* the specs. Clients compare with them, and nothing runs them */
+	struct raw inputs;
+	struct str commit;
+	int64_t release; /* to which it returns, or 0 */
+	/* Of a project without releases: the services that the deploy before the last one had, as
+	 * their previous specs or as they are. Those become release 1. */
+	struct strs as_before, as_now;
+	struct str author; /* set by the leader */
+};
+extern const struct field deploy_begin_fields[];
+
+struct deploy_end {
+	struct str project, holder;
+	bool succeeded, changed; /* changed: any spec */
+};
+extern const struct field deploy_end_fields[];
+
+struct release_apply {
+	struct str project, holder;
+	int64_t release;
+	struct service_put put;
+};
+extern const struct field release_apply_fields[];
+
+struct project_volume_ensure {
+	struct str project, holder;
+	bool in_tree;            /* the account's tree has files of the project */
+	struct container writer; /* whose placement gives a new volume its home */
+};
+extern const struct field project_volume_ensure_fields[];
+
+#endif

@@ -1,0 +1,257 @@
+/* The commands of a deploy: its lock, its beginning and its end. The client changes the services in
+ * between, with ordinary requests, or with CMD_RELEASE_APPLY if it goes back. */
+#include "store/project/project.h"
+
+#include "base/clock.h"
+#include "base/find.h"
+#include "codec/rec.h"
+#include "model/author.h"
+#include "model/binds.h"
+#include "model/rbac.h"
+#include "store/gate/gate.h"
+
+#include <errno.h>
+
+#define HOLDER_MAX 128
+#define COMMIT_MAX 80
+
+int project_save(struct command_env *c, const struct project_record *p, struct err *e)
+{
+	return txn_put(c->t, project_key(c->a, p->account, p->name), project_record_fields, p, e);
+}
+
+static struct str deploying_key(struct command_env *c, struct str project)
+{
+	return key_make(c->a, KEY_DEPLOYING, c->account, project);
+}
+
+struct str sender_login(struct command_env *c)
+{
+	struct rbac_entry user = { 0 };
+
+	if (!gate_sender(c).n)
+		return c->account;
+	txn_get(c->t, c->a, key_make(c->a, KEY_USER, c->account, gate_sender(c)), rbac_entry_fields,
+	        &user, NULL);
+	return user.name;
+}
+
+/* --- the lock --- */
+
+bool project_is_locked(const struct command_env *c, const struct project_record *p)
+{
+	return p->lock_holder.n &&
+	       c->now_ns - p->lock_renewed.ns < DEPLOY_LEASE_SECONDS * NS_PER_SECOND;
+}
+
+int project_refuse_busy(struct str name, struct str holder, struct err *e)
+{
+	return err_set(e, EBUSY,
+	               "another deploy of %.*s is under way (%.*s); try again when it has ended",
+	               STR_ARG(name), STR_ARG(str_head(holder, HOLDER_MAX)));
+}
+
+int project_load_locked(struct command_env *c, struct str name, struct str holder,
+                        struct project_record *out, struct err *e)
+{
+	if (project_get(command_state(c), c->account, name, out, e) < 0)
+		return -1;
+	if (holder.n && str_eq(holder, out->lock_holder))
+		return 0;
+	return err_set(e, EBUSY, "another deploy has taken over %.*s, or the project was removed",
+	               STR_ARG(str_head(name, PROJECT_NAME_MAX)));
+}
+
+static int create(struct command_env *c, struct str name, struct project_record *p, struct err *e)
+{
+	struct strs all;
+
+	if (!project_name_is_valid(name))
+		return err_set(e, EINVAL,
+		               "a project's name has up to %d letters, digits, '-' and '_'",
+		               PROJECT_NAME_MAX);
+	if (account_there(c, e) || txn_keys(c->t, c->a, key_prefix(c->a, KEY_PROJECT, c->account),
+	                                    PROJECTS_PER_ACCOUNT, &all, e))
+		return -1;
+	if (all.n >= PROJECTS_PER_ACCOUNT)
+		return err_set(
+			e, EPERM,
+			"account %.*s has %d projects, which is the limit; reuse the name of "
+			"one, or deploy in another account",
+			STR_ARG(c->account), PROJECTS_PER_ACCOUNT);
+	*p = (struct project_record){ c->account, name, .creator = author_of(gate_sender(c)) };
+	return 0;
+}
+
+/* Without services, the record stays only to lead to the project's volume. */
+static int save_or_retire(struct command_env *c, struct project_record *p, struct err *e)
+{
+	struct stack_members members;
+
+	if (stack_members_read(command_state(c), c->account, p->name, &members, e))
+		return -1;
+	if (members.n)
+		return project_save(c, p, e);
+	p->current = p->previous = 0;
+	if (releases_trim(c, p, 0, e) || txn_del(c->t, deploying_key(c, p->name), e))
+		return -1;
+	return p->has_volume ? project_save(c, p, e)
+	                     : txn_del(c->t, project_key(c->a, c->account, p->name), e);
+}
+
+COMMAND(cmd_project_lock)
+{
+	const struct project_lock *q = in;
+	struct project_record p;
+	int found = project_get(command_state(c), c->account, q->project, &p, e);
+	bool takes = q->holder.n && !str_eq(q->holder, p.lock_holder);
+
+	if (found < 0 || records_require(c, RECORDS_PROJECTS, "a project", e) ||
+	    (!found && create(c, q->project, &p, e)))
+		return -1;
+	if (q->holder.n > HOLDER_MAX)
+		return err_set(e, EINVAL, "the holder of a lock has at most %d bytes", HOLDER_MAX);
+	if (q->version != p.lock_version || (takes && project_is_locked(c, &p)))
+		return project_refuse_busy(p.name, p.lock_holder, e);
+	if (takes && older_client_check_idle(c, p.name, e))
+		return -1;
+	p.lock_holder = q->holder;
+	p.lock_version++;
+	p.lock_renewed.ns = c->now_ns;
+	if (q->holder.n || txn_has(c->t, deploying_key(c, p.name)))
+		return project_save(c, &p, e);
+	return save_or_retire(c, &p, e);
+}
+
+/* A deploy may remove the only service before it creates the next. */
+int project_follow_removal(struct command_env *c, const struct service *s, struct err *e)
+{
+	struct project_record p;
+	struct err unknown;
+
+	if (project_get(command_state(c), c->account, labels_project(&s->spec.labels), &p,
+	                &unknown) <= 0 ||
+	    project_is_locked(c, &p) || older_client_check_idle(c, p.name, &unknown))
+		return 0;
+	return save_or_retire(c, &p, e);
+}
+
+/* --- a deploy --- */
+
+/* The client only chooses among the specs that the services have, or have had. */
+static int earlier_release_add(struct command_env *c, struct project_record *p,
+                               const struct deploy_begin *q, struct err *e)
+{
+	struct stack_members now, earlier = { 0 };
+
+	if (stack_members_read(command_state(c), c->account, p->name, &now, e))
+		return -1;
+	for (size_t i = 0; i < now.n; i++) {
+		struct stack_member m = now.v[i];
+		struct service *s = &m.service;
+
+		if (strs_has(&q->as_before, s->spec.name) && s->previous.name.n)
+			s->spec = s->previous;
+		else if (!strs_has(&q->as_now, s->spec.name))
+			continue;
+		if (template_container_get(command_state(c), s, s->spec.template, &m.template, e))
+			return -1;
+		ARENA_APPEND(c->a, &earlier, m);
+	}
+	if (earlier.n && release_add(c, p, &earlier, &(struct deploy_begin){ 0 }, e))
+		return -1;
+	p->previous = p->current;
+	return 0;
+}
+
+static int sizes_check(const struct deploy_begin *q, struct err *e)
+{
+	if (q->goal.json.n > RELEASE_SPECS_MAX)
+		return err_set(e, EINVAL, "a project has at most %d KiB of specs; split it",
+		               RELEASE_SPECS_MAX >> 10);
+	if (q->inputs.json.n > RELEASE_INPUTS_MAX || q->commit.n > COMMIT_MAX)
+		return err_set(e, EINVAL,
+		               "the names of a project's files and variables have at most %d KiB, "
+		               "and its commit %d bytes",
+		               RELEASE_INPUTS_MAX >> 10, COMMIT_MAX);
+	return 0;
+}
+
+/* A deploy that takes the place of an interrupted one goes back to the same release if it fails. */
+COMMAND(cmd_deploy_begin)
+{
+	struct deploy_begin *q = in;
+	struct release_record target;
+	struct project_record p;
+
+	if (sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e))
+		return -1;
+	if (!txn_has(c->t, deploying_key(c, p.name)) &&
+	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e)))
+		return -1;
+	if (q->release && release_get(command_state(c), c->account, p.name, q->release, &target, e))
+		return -1;
+	q->author = sender_login(c);
+	q->as_before.n = q->as_now.n = 0;
+	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, q, e)
+	               ?: project_save(c, &p, e);
+}
+
+/* Keeps the previous rollback target if this deploy has changed no spec. */
+static int success_record(struct command_env *c, struct project_record *p,
+                          const struct stack_members *members, const struct deploy_begin *deploy,
+                          bool changed, struct err *e)
+{
+	if (deploy->release ? deploy->release == p->current : !changed && p->current)
+		return 0;
+	p->previous = p->current;
+	if (deploy->release)
+		p->current = deploy->release;
+	else if (release_add(c, p, members, deploy, e))
+		return -1;
+	return older_client_forget(c, p->name, e);
+}
+
+COMMAND(cmd_deploy_end)
+{
+	const struct deploy_end *q = in;
+	struct stack_members members;
+	struct deploy_begin deploy;
+	struct project_record p;
+	struct strs names;
+
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
+	    deploying_get(command_state(c), c->account, p.name, &deploy, e) < 0 ||
+	    stack_members_read(command_state(c), c->account, p.name, &members, e))
+		return -1;
+	if (!deploy.project.n)
+		return err_set(e, EINVAL, "no deploy of %.*s has begun", STR_ARG(p.name));
+	if (q->succeeded && success_record(c, &p, &members, &deploy, q->changed, e))
+		return -1;
+	project_settle(c, &p, &members);
+	if (project_service_names(c, p.name, &names, e) || releases_trim(c, &p, RELEASES_KEPT, e) ||
+	    txn_del(c->t, deploying_key(c, p.name), e) || project_save(c, &p, e))
+		return -1;
+	/* The deploy that ends an interrupted one has already built its own images. */
+	return str_eq(deploy.holder, q->holder) ? project_collect_garbage(c, p.name, &names, e) : 0;
+}
+
+/* The API has planned the stored spec. The gate judges it as it does `docker service rollback`. */
+COMMAND(cmd_release_apply)
+{
+	struct release_apply *q = in;
+	const struct container *planned = &q->put.template.container;
+	const struct release_service *stored;
+	struct release_record r;
+	struct project_record p;
+
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
+	    release_get(command_state(c), c->account, p.name, q->release, &r, e))
+		return -1;
+	stored = FIND_BY(&r.services, name, q->put.spec.name);
+	if (!stored || !str_eq(stored->image_id, planned->image_id) ||
+	    (stored->author.n && !str_eq(stored->author, planned->author)))
+		return err_set(e, EINVAL, "release %lld of %.*s has no such service",
+		               (long long)r.number, STR_ARG(p.name));
+	return cmd_service_put(c, &q->put, result, e);
+}

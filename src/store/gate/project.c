@@ -1,0 +1,95 @@
+#include "store/gate/project.h"
+
+#include "model/binds.h"
+#include "store/project/read.h"
+
+#include <errno.h>
+
+/* A project without a host name is open only to those who have begun it or written a part of it,
+ * since its first deploy creates the database before the site. */
+static int need_project(const struct judge *j, struct str name, struct err *e)
+{
+	struct stack_members members;
+	struct strs hosts = { 0 };
+	struct project_record p;
+	bool exists, is_own;
+
+	if (project_get(j->state, j->account, name, &p, e) < 0 ||
+	    stack_members_read(j->state, j->account, name, &members, e))
+		return -1;
+	exists = p.name.n;
+	is_own = str_eq(p.creator, j->user_id);
+	for (const struct stack_member *m = members.v; m < members.v + members.n; m++) {
+		if (!service_project(&m->service.spec).n)
+			continue;
+		exists = true;
+		is_own |= str_eq(m->template.author, j->user_id);
+		container_hosts_add(j->state.a, &m->template, &hosts);
+	}
+	if (!hosts.n)
+		hosts = p.hosts;
+	for (size_t i = 0; i < hosts.n; i++)
+		if (judge_host_name(j, hosts.v[i], e))
+			return err_wrap(e, "project %.*s", STR_ARG(name));
+	if (hosts.n || !exists || is_own)
+		return 0;
+	return err_set(e, EPERM,
+	               "project %.*s has none of the host names to which user %.*s is limited; use "
+	               "another key, or another project with -p",
+	               STR_ARG(name), STR_ARG(j->request.user));
+}
+
+int judge_project_within(const struct judge *j, const struct policy_request *q, struct str name,
+                         struct err *e)
+{
+	return project_name_is_valid(name) && judge_is_limited_to_hosts(j, q)
+	               ? need_project(j, name, e)
+	               : 0;
+}
+
+static struct policy_request request_to_deploy(const struct judge *j)
+{
+	struct policy_request q = j->request;
+
+	q.action = STR("updateservice");
+	q.resource = (struct policy_resource){
+		.path = arena_printf(j->state.a, "/%.*s/services", STR_ARG(j->account)),
+	};
+	return q;
+}
+
+int judge_project(const struct judge *j, struct str name, struct err *e)
+{
+	struct policy_request q = request_to_deploy(j);
+
+	return judge_project_within(j, &q, name, e);
+}
+
+/* A placeholder in the path of a template may come to mean any project. */
+int judge_tree_path(const struct judge *j, struct str path, struct err *e)
+{
+	struct policy_request q = request_to_deploy(j);
+	struct str below;
+
+	if ((tree_path_has_projects(path) || str_contains(path, "{{")) &&
+	    judge_is_limited_to_hosts(j, &q))
+		return err_set(
+			e, EPERM,
+			"%.*s may hold the files of any project, and user %.*s is limited to "
+			"host names; name a path below it",
+			STR_ARG(str_head(path, 100)), STR_ARG(j->request.user));
+	return judge_project_within(j, &q, tree_path_project(path, &below), e);
+}
+
+int judge_deploy(const struct judge *j, struct str name, struct err *e)
+{
+	struct stack_members members;
+
+	if (judge_project(j, name, e) ||
+	    stack_members_read(j->state, j->account, name, &members, e))
+		return -1;
+	for (size_t i = 0; i < members.n; i++)
+		if (judge_service(j, "updateservice", &members.v[i].service, e))
+			return -1;
+	return 0;
+}

@@ -1,0 +1,19 @@
+/* A project is one site. A user who is limited to host names may touch a part of it, such as a
+ * file, a secret or a container, only with the right to all its names. Every refusal is EPERM. */
+#ifndef STORE_GATE_PROJECT_H
+#define STORE_GATE_PROJECT_H
+
+#include "store/gate/judge.h"
+
+/* These pass if there is no such project. */
+int judge_project(const struct judge *j, struct str name, struct err *e);
+/* The same within the request `q`, which a role without that limit may allow. */
+int judge_project_within(const struct judge *j, const struct policy_request *q, struct str name,
+                         struct err *e);
+/* For the projects at and below a path of the account's tree. */
+int judge_tree_path(const struct judge *j, struct str path, struct err *e);
+
+/* To deploy, any user also needs the right to update each of its services. */
+int judge_deploy(const struct judge *j, struct str name, struct err *e);
+
+#endif

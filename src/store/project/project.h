@@ -1,0 +1,77 @@
+/* What commands do to a project (model/project.h). Private to store/. Functions that take a record
+ * change it, and the caller saves it. */
+#ifndef STORE_PROJECT_PROJECT_H
+#define STORE_PROJECT_PROJECT_H
+
+#include "model/secret.h"
+#include "model/volume_restore.h"
+#include "store/cmd.h"
+#include "store/project/read.h"
+#include "store/sites.h"
+
+/* --- cmd/project.c --- */
+
+int project_save(struct command_env *c, const struct project_record *p, struct err *e);
+/* EBUSY unless `holder` has its lock. */
+int project_load_locked(struct command_env *c, struct str name, struct str holder,
+                        struct project_record *out, struct err *e);
+bool project_is_locked(const struct command_env *c, const struct project_record *p);
+int project_refuse_busy(struct str name, struct str holder, struct err *e);
+struct str sender_login(struct command_env *c);
+
+/* A project's releases end with its last service, as after `docker stack rm`. */
+int project_follow_removal(struct command_env *c, const struct service *s, struct err *e);
+
+/* --- releases.c --- */
+
+struct stack_digests {
+	struct str specs; /* of all that their specs say */
+	struct str code;  /* of their containers alone */
+};
+struct stack_digests stack_digests_of(struct arena *a, const struct stack_members *members);
+
+/* Makes the current release of these services, with the author, commit and inputs of `deploy`.
+ * Without inputs, it gets those of the one before. */
+int release_add(struct command_env *c, struct project_record *p,
+                const struct stack_members *members, const struct deploy_begin *deploy,
+                struct err *e);
+/* The same for the services as they are, if they have been changed since the last deploy. */
+int release_add_drift(struct command_env *c, struct project_record *p, struct err *e);
+/* Notes these services as those that a deploy has left. */
+void project_settle(struct command_env *c, struct project_record *p,
+                    const struct stack_members *members);
+/* Gives up all releases but the current one, the previous one, and the newest `kept`. */
+int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e);
+
+/* EINVAL if a kept release needs this secret or config, which a deploy has made. */
+int releases_check_secret(struct command_env *c, const struct secret *s, struct err *e);
+
+/* --- garbage.c --- */
+
+/* Removes the secrets, configs and images that deploys have made, and that nothing needs. `names`
+ * are the services whose images count, as the Compose file calls them. */
+int project_collect_garbage(struct command_env *c, struct str project, const struct strs *names,
+                            struct err *e);
+/* Those of the services that run, and of the kept releases. */
+int project_service_names(struct command_env *c, struct str project, struct strs *out,
+                          struct err *e);
+
+/* --- bound_data.c --- */
+
+/* Points the binds below /deploy/PROJECT at the volume that holds them. Returns how many have
+ * changed, or -1. */
+int project_binds_route(struct command_env *c, struct mount_points *mounts, struct err *e);
+/* At the switch of the restore that takes a project's files out of the tree. */
+int project_leave_tree(struct command_env *c, const struct volume_restore *r, struct err *e);
+
+/* --- older_client.c --- */
+
+/* EBUSY while a client of 0.6.0 deploys the project. */
+int older_client_check_idle(struct command_env *c, struct str project, struct err *e);
+/* Called before `was` becomes `q`, since it may be such a client's lock. */
+int older_client_follow_lock(struct command_env *c, const struct secret *was,
+                             const struct secret_put *q, struct err *e);
+/* Removes its history, which a deploy has outdated, and its lock. */
+int older_client_forget(struct command_env *c, struct str project, struct err *e);
+
+#endif

@@ -1,0 +1,129 @@
+#include "store/project/read.h"
+
+#include "model/binds.h"
+#include "model/keys.h"
+#include "model/route_labels.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+static int record_get(struct object_tree state, const char *kind, struct str account,
+                      struct str name, const struct field *f, void *out, struct err *e)
+{
+	int found = 0;
+
+	if (project_name_is_valid(name))
+		found = state_get(state, key_make(state.a, kind, account, name), f, out, e);
+	return found < 0 ? err_wrap(e, "the record of project %.*s", STR_ARG(name)) : found;
+}
+
+int project_get(struct object_tree state, struct str account, struct str name,
+                struct project_record *out, struct err *e)
+{
+	*out = (struct project_record){ 0 };
+	return record_get(state, KEY_PROJECT, account, name, project_record_fields, out, e);
+}
+
+int deploying_get(struct object_tree state, struct str account, struct str name,
+                  struct deploy_begin *out, struct err *e)
+{
+	*out = (struct deploy_begin){ 0 };
+	return record_get(state, KEY_DEPLOYING, account, name, deploy_begin_fields, out, e);
+}
+
+int release_get(struct object_tree state, struct str account, struct str project, int64_t number,
+                struct release_record *out, struct err *e)
+{
+	int found;
+
+	*out = (struct release_record){ 0 };
+	project = str_head(project, PROJECT_NAME_MAX + 1);
+	found = state_get(state, release_key(state.a, account, project, number),
+	                  release_record_fields, out, e);
+	if (found == 0)
+		return err_set(e, ENOENT,
+		               "release %lld of %.*s is not kept; a project keeps %d releases",
+		               (long long)number, STR_ARG(project), RELEASES_KEPT);
+	return found < 0 ? -1 : 0;
+}
+
+int template_container_get(struct object_tree state, const struct service *s, struct str hash,
+                           struct container *out, struct err *e)
+{
+	struct task_template t = { 0 };
+	int found =
+		state_get(state, task_template_key(state.a, s, hash), task_template_fields, &t, e);
+
+	*out = t.container;
+	return found < 0 ? -1 : 0;
+}
+
+static int member_order(const void *one, const void *other)
+{
+	const struct stack_member *x = one, *y = other;
+
+	return str_cmp(x->service.spec.name, y->service.spec.name);
+}
+
+static bool is_member(const struct service *s, struct str name)
+{
+	struct str stack = pairs_value(&s->spec.labels, LABEL_STACK);
+
+	return !s->removed && (name.n ? str_eq(stack, name) : stack.n > 0);
+}
+
+/* Each record is read with `get`, which for the gate gives it as it was before the command. */
+int stack_members_read(struct object_tree state, struct str account, struct str name,
+                       struct stack_members *out, struct err *e)
+{
+	struct str prefix = key_prefix(state.a, KEY_SERVICE, account), from = prefix;
+	struct pair next;
+	int found;
+
+	*out = (struct stack_members){ 0 };
+	while ((found = state.first(state.txn, prefix, from, &next, e)) > 0) {
+		auto_arena scratch = ARENA_INIT;
+		struct stack_member m = { 0 };
+		struct service seen = { 0 };
+
+		from = key_join(state.a, next.key, KEY_JUST_AFTER);
+		if (state.get(state.txn, &scratch, next.key, service_fields, &seen, e) < 0)
+			return -1;
+		if (!is_member(&seen, name))
+			continue;
+		if (state_get(state, next.key, service_fields, &m.service, e) < 0 ||
+		    template_container_get(state, &m.service, m.service.spec.template, &m.template,
+		                           e))
+			return -1;
+		ARENA_APPEND(state.a, out, m);
+	}
+	qsort(out->v, out->n, sizeof *out->v, member_order);
+	return found;
+}
+
+void container_hosts_add(struct arena *a, const struct container *ct, struct strs *out)
+{
+	struct route_requests routes;
+
+	route_labels_parse(a, &ct->config, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++) {
+		struct strs hosts = route_request_hosts(a, &routes.v[i]);
+
+		for (size_t k = 0; k < hosts.n; k++)
+			if (!strs_has(out, hosts.v[k]))
+				strs_add(a, out, hosts.v[k]);
+	}
+}
+
+int tree_place_find(struct object_tree state, struct str account, struct str path,
+                    struct tree_place *out, struct err *e)
+{
+	struct str below, name = tree_path_project(path, &below);
+	struct project_record p;
+
+	if (project_get(state, account, name, &p, e) < 0)
+		return -1;
+	*out = p.has_volume ? (struct tree_place){ project_volume_name(state.a, name), below }
+	                    : (struct tree_place){ STR(BIND_TREE), path };
+	return 0;
+}

@@ -1,0 +1,42 @@
+/* Reads projects (model/project.h), in a reader's view or in a command alike. Results live in
+ * state.a. */
+#ifndef STORE_PROJECT_READ_H
+#define STORE_PROJECT_READ_H
+
+#include "model/project.h"
+#include "store/state_walk.h"
+
+/* These return 1, 0 with `out` zeroed, or -1. */
+int project_get(struct object_tree state, struct str account, struct str name,
+                struct project_record *out, struct err *e);
+int deploying_get(struct object_tree state, struct str account, struct str name,
+                  struct deploy_begin *out, struct err *e);
+
+/* ENOENT unless the release is kept. */
+int release_get(struct object_tree state, struct str account, struct str project, int64_t number,
+                struct release_record *out, struct err *e);
+
+struct stack_member {
+	struct service service;
+	struct container template;
+};
+DEFINE_LIST(stack_members, struct stack_member);
+
+/* The services of the stack `name`, sorted by their names. With an empty name, those of all stacks.
+ */
+int stack_members_read(struct object_tree state, struct str account, struct str name,
+                       struct stack_members *out, struct err *e);
+int template_container_get(struct object_tree state, const struct service *s, struct str hash,
+                           struct container *out, struct err *e);
+
+/* Adds those of the container's host names that `out` lacks. */
+void container_hosts_add(struct arena *a, const struct container *ct, struct strs *out);
+
+/* The volume that holds this path of the account's tree, and the path in it. */
+struct tree_place {
+	struct str volume, path;
+};
+int tree_place_find(struct object_tree state, struct str account, struct str path,
+                    struct tree_place *out, struct err *e);
+
+#endif

@@ -1,0 +1,166 @@
+/* Makes releases from services, and gives up the old ones. */
+#include "store/project/project.h"
+
+#include "codec/crypto/sha256.h"
+#include "codec/rec.h"
+#include "model/binds.h"
+
+#include <errno.h>
+
+/* A spec stands in a release as JSON and decoded, and the data center adds to both. */
+#define RELEASE_BYTES_MAX (5 * RELEASE_SPECS_MAX / 2)
+
+static struct str digest_extend(struct arena *a, struct str digest, struct str more)
+{
+	return sha256_hex(a, key_join(a, digest, more));
+}
+
+struct stack_digests stack_digests_of(struct arena *a, const struct stack_members *members)
+{
+	struct stack_digests d = { STR(""), STR("") };
+
+	for (size_t i = 0; i < members->n; i++) {
+		const struct service_spec *spec = &members->v[i].service.spec;
+
+		d.code = digest_extend(a, d.code,
+		                       key_join(a, spec->name, template_digest(spec->template)));
+		d.specs = digest_extend(a, key_join(a, d.specs, d.code), spec->json.json);
+	}
+	return d;
+}
+
+static void need(struct arena *a, struct strs *ids, struct str id)
+{
+	if (id.n && !strs_has(ids, id))
+		strs_add(a, ids, id);
+}
+
+/* The versions of writable binds are not mounted; a label has their paths. */
+static void versions_need(struct arena *a, struct str label, struct strs *images)
+{
+	const struct str mark = STR(PROJECT_IMAGES "/");
+
+	for (ptrdiff_t at; (at = str_find_str(label, mark)) >= 0;) {
+		label = str_drop(label, (size_t)at + mark.n);
+		if (str_is_hex(str_head(label, SHA256_HEX), SHA256_HEX))
+			need(a, images, arena_printf(a, "sha256:%.*s", SHA256_HEX, label.p));
+	}
+}
+
+static void member_add(struct arena *a, const struct stack_member *m, struct release_record *r)
+{
+	const struct service_spec *spec = &m->service.spec;
+	const struct container *ct = &m->template;
+
+	ARENA_APPEND(a, &r->services,
+	             (struct release_service){ spec->name, ct->author, ct->image_id, *spec });
+	need(a, &r->images, ct->image_id);
+	versions_need(a, pairs_value(&ct->config.labels, LABEL_DEPLOY_FILES), &r->images);
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		need(a, &r->images, ct->mounts.v[i].image_id);
+	for (size_t i = 0; i < ct->secrets.n; i++)
+		need(a, &r->secrets, ct->secrets.v[i].id);
+	for (size_t i = 0; i < spec->networks.n; i++)
+		need(a, &r->networks, spec->networks.v[i].id);
+}
+
+void project_settle(struct command_env *c, struct project_record *p,
+                    const struct stack_members *members)
+{
+	struct stack_digests digests = stack_digests_of(c->a, members);
+
+	p->specs_digest = digests.specs;
+	p->code_digest = digests.code;
+	if (members->n)
+		p->hosts = (struct strs){ 0 };
+	for (size_t i = 0; i < members->n; i++)
+		container_hosts_add(c->a, &members->v[i].template, &p->hosts);
+}
+
+/* A decoded list has no room to grow, and the oldest entries leave it here. */
+static void entry_add(struct arena *a, struct project_record *p, struct release_entry entry)
+{
+	const struct release_entry *old = p->releases.v;
+	size_t count = p->releases.n;
+
+	p->releases.v = NULL;
+	p->releases.n = 0;
+	for (size_t i = 0; i < count; i++)
+		if (old[i].kept || count - i < RELEASES_LISTED)
+			ARENA_APPEND(a, &p->releases, old[i]);
+	ARENA_APPEND(a, &p->releases, entry);
+}
+
+int release_add(struct command_env *c, struct project_record *p,
+                const struct stack_members *members, const struct deploy_begin *deploy,
+                struct err *e)
+{
+	struct release_record r = { .project = p->name, .inputs = deploy->inputs }, before;
+	struct str bytes;
+
+	r.number = p->releases.n ? p->releases.v[p->releases.n - 1].number + 1 : 1;
+	if (!r.inputs.json.n && p->current) {
+		if (release_get(command_state(c), c->account, p->name, p->current, &before, e))
+			return -1;
+		r.inputs = before.inputs;
+	}
+	for (size_t i = 0; i < members->n; i++)
+		member_add(c->a, &members->v[i], &r);
+	bytes = rec_encode_arena(c->a, release_record_fields, &r);
+	if (bytes.n > RELEASE_BYTES_MAX)
+		return err_set(e, EINVAL,
+		               "the services of %.*s have more than %d KiB of specs; remove some",
+		               STR_ARG(p->name), RELEASE_SPECS_MAX >> 10);
+	entry_add(c->a, p,
+	          (struct release_entry){
+			  r.number, deploy->author, { c->now_ns }, deploy->commit, true });
+	p->current = r.number;
+	project_settle(c, p, members);
+	return txn_put_raw(c->t, release_key(c->a, c->account, p->name, r.number), bytes, e);
+}
+
+int release_add_drift(struct command_env *c, struct project_record *p, struct err *e)
+{
+	struct stack_members members;
+
+	if (stack_members_read(command_state(c), c->account, p->name, &members, e))
+		return -1;
+	if (!members.n)
+		p->current = 0;
+	if (!members.n ||
+	    (p->current && str_eq(stack_digests_of(c->a, &members).specs, p->specs_digest)))
+		return 0;
+	return release_add(c, p, &members, &(struct deploy_begin){ 0 }, e);
+}
+
+int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e)
+{
+	for (size_t i = 0; i + kept < p->releases.n; i++) {
+		struct release_entry *it = &p->releases.v[i];
+
+		if (!it->kept || it->number == p->current || it->number == p->previous)
+			continue;
+		it->kept = false;
+		if (txn_del(c->t, release_key(c->a, c->account, p->name, it->number), e))
+			return -1;
+	}
+	return 0;
+}
+
+int releases_check_secret(struct command_env *c, const struct secret *s, struct err *e)
+{
+	struct str project = str_head(labels_project(&s->labels), PROJECT_NAME_MAX);
+	auto_scan all = scan_all(c, key_prefix(c->a, KEY_RELEASE, c->account, project),
+	                         release_needs_fields, e);
+	struct release_record r;
+
+	while (pairs_get(&s->labels, STR(LABEL_DEPLOY_CONTENT)) && SCAN_NEXT(&all, &r))
+		if (strs_has(&r.secrets, s->id))
+			return err_set(
+				e, EINVAL,
+				"%s '%.*s' is a part of release %lld of %.*s, and is removed "
+				"when that is no longer kept",
+				secret_noun(s->is_config), STR_ARG(s->name), (long long)r.number,
+				STR_ARG(project));
+	return all.rc;
+}

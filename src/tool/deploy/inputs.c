@@ -1,0 +1,312 @@
+/* A release remembers how its folder was read, so that the next deploy reads the same, and stops
+ * where it would lose something. Its inputs are an object:
+ *
+ *     file, env-file, profile    the values of those flags; OUTSIDE for a path outside the folder
+ *     variables                  the names that its env files have defined, never their values
+ *     folder                     a number that tells this very directory from any copy of it
+ *
+ * Whoever may deploy has written them, so no path in them may lead out of the folder. */
+#include "tool/deploy/deploy.h"
+
+#include "codec/text.h"
+#include "os/fd.h"
+#include "tool/docker_command.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#define OUTSIDE      ""
+#define NO_FILE      "/dev/null"
+#define ENV_FILE_MAX (1 << 20)
+
+/* --- the folder --- */
+
+/* A new clone may get the path and the inode of the one before, but not its time of birth. Where
+ * that is unknown, the time of the last change makes a folder seem new too often, which is safe. */
+static struct timespec birth_of(const char *path, const struct stat *st)
+{
+#ifdef __APPLE__
+	(void)path;
+	return st->st_birthtimespec;
+#else
+	const uint32_t birth_time = 0x800;
+	struct { /* struct statx, which only some versions of musl have */
+		uint32_t mask, before[19];
+		int64_t seconds;
+		uint32_t ns, after[41];
+	} x;
+
+	if (syscall(SYS_statx, AT_FDCWD, path, 0, birth_time, &x) || !(x.mask & birth_time))
+		return st->st_ctim;
+	return (struct timespec){ x.seconds, x.ns };
+#endif
+}
+
+static uint32_t folder_identify(struct deploy *d)
+{
+	struct timespec born;
+	struct stat st;
+	struct str facts;
+
+	if (stat(d->directory, &st))
+		return 0;
+	born = birth_of(d->directory, &st);
+	facts = arena_printf(d->a, "%llu %lld.%ld", (unsigned long long)st.st_ino,
+	                     (long long)born.tv_sec, born.tv_nsec);
+	return (uint32_t)strtoull(short_hash(d->a, facts), NULL, 16);
+}
+
+/* The path from the working directory, after links are resolved, or OUTSIDE. */
+static const char *path_inside(struct deploy *d, const char *path)
+{
+	char top[PATH_MAX], real[PATH_MAX];
+
+	if (strcmp(path, NO_FILE) == 0)
+		return NO_FILE;
+	if (!realpath(d->top, top) || !realpath(path, real) || !top[1] ||
+	    !path_is_within(real, top))
+		return OUTSIDE;
+	return arena_cstr(d->a, str_drop(str_of(real), strlen(top) + 1));
+}
+
+/* --- the flags of the last deploy --- */
+
+static const struct json *last_inputs(const struct deploy *d)
+{
+	return json_at(d->history, "inputs");
+}
+
+/* Returns what is wrong with one of the paths, or NULL. */
+static const char *paths_recall(struct deploy *d, const char *flag, struct strs *out)
+{
+	const char *lacking = NULL;
+
+	JSON_EACH (it, json_at(last_inputs(d), flag)) {
+		const char *path = strcmp(d->top, ".") == 0 || strcmp(it->text, NO_FILE) == 0
+		                           ? it->text
+		                           : arena_printf(d->a, "%s/%s", d->top, it->text).p;
+
+		if (*it->text && strcmp(path, "-") != 0 && *path_inside(d, path))
+			strs_add(d->a, out, str_of(path));
+		else
+			lacking = *it->text ? it->text : "a file outside the folder";
+	}
+	return lacking;
+}
+
+static void flags_describe(struct arena *a, const char *flag, struct strs values, struct strs *out)
+{
+	for (size_t i = 0; i < values.n; i++)
+		strs_add(a, out, arena_printf(a, "%s %s", flag, shell_quote(a, values.v[i]).p));
+}
+
+/* An env file that is gone must not give way to .env, which may have another copy's secrets. */
+int inputs_recall(struct deploy *d, struct err *e)
+{
+	struct strs used = { 0 };
+	const char *lacking;
+
+	if (!d->files.n && !getenv("COMPOSE_FILE")) {
+		if ((lacking = paths_recall(d, "file", &d->files)))
+			return err_set(
+				e, ENOENT,
+				"the last deploy of %s has read %s, which is not in this folder; "
+				"name the Compose files with -f",
+				d->project.name, lacking);
+		flags_describe(d->a, "-f", d->files, &used);
+	}
+	if (!d->env_files.n && !getenv("COMPOSE_ENV_FILES")) {
+		d->lacking_env_file = paths_recall(d, "env-file", &d->env_files);
+		flags_describe(d->a, "--env-file", d->env_files, &used);
+		if (d->lacking_env_file && !d->env_files.n)
+			strs_add(d->a, &d->env_files, STR(NO_FILE));
+	}
+	if (!d->profiles.n && !getenv("COMPOSE_PROFILES")) {
+		JSON_EACH (profile, json_at(last_inputs(d), "profile"))
+			strs_add(d->a, &d->profiles, str_of(profile->text));
+		flags_describe(d->a, "--profile", d->profiles, &used);
+	}
+	if (used.n)
+		deploy_say(d, "Using %.*s, as the last deploy did",
+		           STR_ARG(strs_join(d->a, &used, ' ')));
+	return used.n || d->lacking_env_file;
+}
+
+/* --- variables --- */
+
+/* Compose reads the values. This finds only the names, and skips the lines of a quoted value. */
+void env_file_names(struct arena *a, struct str text, struct strs *names)
+{
+	char open_quote = 0;
+
+	for (struct str line, name, value; str_next(&text, '\n', &line);) {
+		size_t quotes = 0;
+
+		value = line = str_trim(line);
+		if (!open_quote) {
+			line = str_drop(line,
+			                str_starts(line, STR("export ")) ? strlen("export ") : 0);
+			if (!str_cut(line, '=', &name, &value) &&
+			    !str_cut(line, ':', &name, &value))
+				continue;
+			name = str_trim(name);
+			value = str_trim(value);
+			if (!str_is_name(str_drop(name, str_starts(name, STR("_"))), 1, UINT8_MAX))
+				continue;
+			strs_add(a, names, arena_str(a, name));
+			if (!value.n || (value.p[0] != '"' && value.p[0] != '\''))
+				continue;
+			open_quote = value.p[0];
+			value = str_drop(value, 1);
+		}
+		for (size_t i = 0; i < value.n; i += value.p[i] == '\\' ? 2 : 1)
+			quotes += value.p[i] == open_quote;
+		if (quotes)
+			open_quote = 0;
+	}
+}
+
+static struct strs variables_defined(struct deploy *d)
+{
+	struct str usual = arena_printf(d->a, "%s/.env", d->directory), bytes, text;
+	struct strs files = d->env_files.n ? d->env_files : (struct strs){ &usual, 1 },
+		    names = { 0 };
+	struct err unreadable;
+
+	for (size_t i = 0; i < files.n; i++) {
+		auto_fd fd = open(files.v[i].p, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+		if (fd >= 0 && read_to_end(d->a, fd, ENV_FILE_MAX, &bytes, &unreadable) == 0 &&
+		    text_decode(d->a, bytes, &text, &unreadable) == 0)
+			env_file_names(d->a, text, &names);
+	}
+	return names;
+}
+
+static bool is_word_char(char c)
+{
+	return isalnum((unsigned char)c) || c == '_';
+}
+
+static bool mentions(const char *text, const char *name)
+{
+	for (const char *at = text; *name && (at = strstr(at + 1, name));)
+		if (!is_word_char(at[-1]) && !is_word_char(at[strlen(name)]))
+			return true;
+	return false;
+}
+
+/* Whether a service that has a value for this variable would get none. */
+static bool would_empty(struct deploy *d, const struct json *spec, const char *setting,
+                        struct str *name)
+{
+	const struct json *service =
+		json_member(json_at(d->project.compose, "services"), spec_key(spec));
+	struct str value;
+
+	str_cut(str_of(setting), '=', name, &value);
+	*name = arena_str(d->a, *name);
+	return service && value.n &&
+	       !*json_text(json_member(json_at(service, "environment"), name->p), "");
+}
+
+/* A deploy of 0.6.0 has left no names, so there a variable counts that the file still has. */
+static struct strs variables_lost(struct deploy *d, struct strs defined)
+{
+	const struct json *known = json_at(last_inputs(d), "variables");
+	struct strs emptied = { 0 }, doubtful = { 0 }, lost = { 0 };
+	const char *written;
+	struct str name;
+
+	JSON_EACH (service, d->stack.services)
+		JSON_EACH (setting, json_at(service, "Spec/" CONTAINER "Env"))
+			if (would_empty(d, json_at(service, "Spec"), setting->text, &name) &&
+			    !getenv(name.p))
+				strs_add(d->a, last_inputs(d) ? &emptied : &doubtful, name);
+	JSON_EACH (it, known)
+		if (!getenv(it->text) && !strs_has(&defined, str_of(it->text)))
+			strs_add(d->a, &doubtful, str_of(it->text));
+	written = doubtful.n ? compose_read_as_written(d) : NULL;
+	for (size_t i = 0; i < doubtful.n; i++)
+		if ((!written || mentions(written, doubtful.v[i].p) ||
+		     strs_has(&emptied, doubtful.v[i]) || str_is(doubtful.v[i], "COMPOSE_FILE")) &&
+		    !strs_has(&lost, doubtful.v[i]))
+			strs_add(d->a, &lost, doubtful.v[i]);
+	return lost;
+}
+
+/* While the environment stands in for the file, its names and its path are remembered. */
+static void variables_check(struct deploy *d)
+{
+	struct strs defined = variables_defined(d), lost;
+
+	json_set(d->a, d->inputs, "variables", json_parse(d->a, json_strings(d->a, defined), NULL));
+	if (d->prune || (defined.n && !d->lacking_env_file))
+		return;
+	json_set(d->a, d->inputs, "variables", json_at(last_inputs(d), "variables"));
+	if (d->lacking_env_file)
+		json_set(d->a, d->inputs, "env-file", json_at(last_inputs(d), "env-file"));
+	if ((lost = variables_lost(d, defined)).n)
+		refuse(&d->findings,
+		       "%s is missing or empty here, and the last deploy had values for %s; bring "
+		       "the "
+		       "file, name it with --env-file, set those variables, or add --prune to do "
+		       "without them",
+		       d->lacking_env_file
+		               ?: d->env_files.n ? d->env_files.v[0].p
+		                                 : ".env",
+		       words_join(d->a, lost));
+}
+
+/* --- services --- */
+
+static int services_check(struct deploy *d, struct err *e)
+{
+	const struct json *all = NULL;
+	struct strs leaving = { 0 };
+
+	JSON_EACH (service, d->stack.services) {
+		const char *key = json_text(service, "Spec/" SPEC_KEY);
+
+		if (!*key || json_member(json_at(d->project.compose, "services"), key))
+			continue;
+		if (!all && !(all = compose_read_all_profiles(d, e)))
+			return -1;
+		if (!json_member(json_at(all, "services"), key)) {
+			strs_add(d->a, &leaving, str_of(key));
+			continue;
+		}
+		strs_add(d->a, &d->untouched, str_of(service->name));
+		note(&d->findings, "%s stays as it is, since its profile is not named", key);
+	}
+	if (leaving.n && leaving.n == json_count(d->stack.services) && !d->prune)
+		refuse(&d->findings,
+		       "this folder has none of the services that %s has (%s); if it is another "
+		       "application, name it with -p, and otherwise add --prune",
+		       d->project.name, words_join(d->a, leaving));
+	untouched_hide(d, d->a, d->stack.services);
+	return 0;
+}
+
+int inputs_check(struct deploy *d, struct err *e)
+{
+	d->folder_id = folder_identify(d);
+	d->inputs = json_make(d->a, "{'folder':%lld}", (long long)d->folder_id);
+	for (size_t i = 0; i < d->files.n; i++)
+		json_append(d->a, d->inputs, "file",
+		            json_string(d->a, path_inside(d, d->files.v[i].p)));
+	for (size_t i = 0; i < d->env_files.n; i++)
+		json_append(d->a, d->inputs, "env-file",
+		            json_string(d->a, path_inside(d, d->env_files.v[i].p)));
+	for (size_t i = 0; i < d->profiles.n; i++)
+		if (d->profiles.v[i].n)
+			json_append(d->a, d->inputs, "profile",
+			            json_string(d->a, d->profiles.v[i].p));
+	variables_check(d);
+	return services_check(d, e);
+}

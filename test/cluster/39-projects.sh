@@ -1,0 +1,79 @@
+# shellcheck shell=bash disable=SC2016,SC2154,SC2164
+# Several projects, laptops and keys in one account (src/model/project.h).
+. test/cluster/lib/people.sh
+
+commit() { git add -A && git -c user.name=test -c user.email=test@example.test commit -qm change; }
+uploads() { inside "$1_web" 'cd /data && grep -r . *' | sort | xargs; }
+
+site_begin() { # NAME NODE
+	project_begin "$1" <<-END
+		services:
+		  web:
+		    <<: *idle
+		    image: $1
+		    build: image
+		    command: httpd -f -h /static
+		    environment: [PASSWORD]
+		    volumes: [./static:/static:ro, ./data:/data]
+		    deploy: {placement: {constraints: [node.hostname == $2]}, update_config: {monitor: 200ms}}
+	END
+	mkdir image static data
+	printf 'FROM bb:1\nCOPY version /\n' >image/Dockerfile
+	printf '*.env\n/data/*\n!.gitkeep\n' >.gitignore
+	echo "PASSWORD=of-$1" >.env
+	echo "$1" >data/old
+	touch data/.gitkeep
+	git init -q
+	version_set 1
+}
+version_set() { echo "$1" | tee image/version >static/index.html && commit; }
+version_of() { inside "$1_web" 'cat /version /static/index.html; echo $PASSWORD' | xargs; }
+
+test_two_projects_keep_every_upload() {
+	people_begin
+	site_begin blog n3
+	by owner deploy --yes
+	site_begin shop n2
+	by owner deploy --yes --host shop.example.test=web:80
+	is "$(home_of triton-binds.shop) $(home_of triton-binds.blog)" "n2 n3"
+	inside blog_web 'echo post >/data/new'
+	inside shop_web 'echo order >/data/new'
+
+	version_set 2
+	git clone -q . "$PEOPLE/ci/shop" && cd "$PEOPLE/ci/shop"
+	refused "the last deploy had values for PASSWORD" by ci deploy --yes
+	has "$(PASSWORD=of-shop by ci deploy --yes)" "what another folder has sent stays: ./data/old"
+	is "$(version_of shop)" "2 2 of-shop"
+
+	cd "$PEOPLE/owner/shop"
+	is "$(by owner deploy --json | jq -r .outcome)" unchanged
+	echo PASSWORD=of-staging >staging.env
+	by guest deploy --yes -p staging --env-file staging.env --host staging.example.test=web:80
+	inside staging_web 'rm /data/old'
+	version_set 3
+	has "$(by guest deploy --yes -p staging)" "Using --env-file staging.env, as the last deploy did"
+	is "$(version_of staging) $(uploads staging)" "3 3 of-staging "
+	refused "usehostname" by guest deploy --yes
+	by owner deploy --yes
+
+	ann image prune -af
+	by ci deploy --yes --rollback
+	is "$(version_of shop)" "2 2 of-shop"
+	by owner deploy --yes --rollback --to 1
+	is "$(version_of shop)" "1 1 of-shop"
+	is "$(uploads shop), $(uploads blog)" "new:order old:shop, new:post old:blog"
+}
+
+# The lives are those of test/projects/life.py. PROJECT_SEEDS and PROJECT_EVENTS choose others.
+lives_run() { # SEEDS EVENTS
+	local seed
+	people_begin
+	older_need
+	for seed in ${PROJECT_SEEDS:-$1}; do
+		ann import - bb:1 <"$C/busybox.tar"
+		on 1 env PEOPLE="$PEOPLE" TRITON="$TRITON" OLDER="$OLDER" LINK="$ROOT/build/harness/link"$'\n'"$C/link.sock" \
+			python3 -B test/projects/life.py "$seed" "${PROJECT_EVENTS:-$2}"
+	done
+}
+test_one_seeded_life() { lives_run 1 12; }
+test_many_seeded_lives() { lives_run "$(seq 2 11)" 30; }

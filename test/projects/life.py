@@ -1,0 +1,327 @@
+"""Draws the life of three projects from a seed, and checks src/model/project.h after each event.
+
+Usage: life.py SEED COUNT|EVENT,...
+
+test/cluster/39-projects.sh sets it up. $PEOPLE has the home directories `owner`, `ci` (a deploy key)
+and `guest` (one that is limited to another host name), $OLDER is the client of 0.6.0, and $LINK the
+command for the wire between the nodes. It goes on after a finding, and lists them all.
+"""
+import json
+import os
+import random
+import shutil
+import subprocess
+import sys
+
+from world import Person, Project, eventually
+
+SEED = int(sys.argv[1])
+TOP = os.path.join(os.environ["PEOPLE"], f"folders-{SEED}")
+draw = random.Random(SEED)
+owner, ci, guest = (Person(os.path.join(os.environ["PEOPLE"], name), os.environ["TRITON"])
+                    for name in ("owner", "ci", "guest"))
+older = Person(ci.env["HOME"], os.environ["OLDER"])
+events, findings = {}, []
+
+
+def event(weight):
+    def add(function):
+        events[function.__name__] = (function, weight)
+        return function
+    return add
+
+
+def check(holds, finding):
+    if not holds:
+        findings.append(finding)
+        print("  FINDING:", finding, flush=True)
+    return holds
+
+
+def word():
+    return f"{draw.getrandbits(32):08x}"
+
+
+def files_of(seen):
+    return {path for path in seen if path.startswith("./")}
+
+
+# --- what people and containers do to files ---
+
+def edit(project):
+    folder = project.folder
+    folder.write("static/index.html", word())
+    for _ in range(draw.randint(0, 3)):
+        known = sorted(set(folder.data()) - {"./code/kept"})
+        action = draw.choice(["add", "change", "remove"] if known else ["add"])
+        new = f"./{draw.choice(['code', 'code/deep', 'uploads'])}/{word()}"
+        path = new if action == "add" else draw.choice(known)
+        if action == "remove":
+            os.remove(os.path.join(folder.path, "data", path))
+            project.given_up.add(path)
+        else:
+            folder.write("data/" + path, word())
+    folder.commit()
+
+
+@event(5)
+def container_writes(project):
+    for _ in range(draw.randint(1, 3)):
+        known = sorted(files_of(project.seen))
+        action = draw.choice(["add", "change", "remove"] if known else ["add"])
+        path = f"./uploads/{word()}" if action == "add" else draw.choice(known)
+        if action == "remove":
+            project.inside(owner, f"rm -f /data/{path}")
+            del project.seen[path]
+            project.written.discard(path)
+            project.erased.add(path)
+        else:
+            project.seen[path] = word()
+            project.inside(owner, f"mkdir -p /data/uploads; printf {project.seen[path]} >/data/{path}")
+            project.written.add(path)
+
+
+# --- deploys ---
+
+def deploy_attempt(person, folder, *flags, **variables):
+    done = person.attempt("deploy", "--yes", "--json", *flags, cwd=folder.path, **variables)
+    result = json.loads(done.stdout or '{"outcome": "misused", "refusals": []}')
+    result["said"] = done.stderr
+    result["deleted"] = {"." + path[len("./data"):] for path in result.get("deleted", [])}
+    return result
+
+
+def data_check(project, now, result, may_go):
+    gone = files_of(project.seen) - files_of(now)
+    for path in project.written:
+        check(now.get(path) == project.seen.get(path), f"a container's {path} has changed")
+    check(not project.erased & files_of(now), "a file that a container has deleted is back")
+    check(gone <= result["deleted"], f"the plan has not named {gone - result['deleted']}")
+    check(gone <= may_go, f"nobody has given up {gone - may_go}")
+    check(not gone or result["snapshots"], "files were deleted without a snapshot")
+    check(now["secret"] == project.secret, f"the secret has become '{now['secret']}'")
+
+
+def release_note(project, now, result):
+    if now["page"] != project.seen.get("page"):
+        project.page_before = project.seen.get("page")
+    if "release" in result:
+        check(project.pages.setdefault(result["release"], now["page"]) == now["page"],
+              f"release {result['release']} has changed")
+    project.seen = now
+    project.erased -= files_of(now)
+
+
+def deploy(project, person, folder, *flags, named=frozenset(), **variables):
+    """`named`: what the plan of an interrupted deploy has said that it deletes."""
+    local = folder.data()
+    result = deploy_attempt(person, folder, *flags, **variables)
+    if any("--overwrite" in refusal for refusal in result["refusals"]):
+        check(project.written & set(local), "a conflict although no container has written")
+        project.written -= set(local)
+        project.erased -= set(local)
+        result = deploy_attempt(person, folder, "--overwrite", "data", *flags, **variables)
+    if not check(result["outcome"] in ("deployed", "unchanged"), f"no deploy: {result['said']}"):
+        return
+    result["deleted"] |= named
+    result["snapshots"] += named
+    now = project.look(owner)
+    data_check(project, now, result, files_of(project.seen) if "--prune" in flags else project.given_up)
+    check(now["page"] == folder.read("static/index.html"), "the site does not run this folder")
+    for path in set(local) - project.written - project.erased:
+        check(now.get(path) == local[path], f"{path} is not that of the folder")
+    if "--prune" in flags:
+        check(files_of(now) <= set(local) | project.written, "--prune has left a file")
+    release_note(project, now, result)
+
+
+@event(4)
+def owner_deploys(project):
+    edit(project)
+    deploy(project, owner, project.folder)  # without the flags of the first deploy
+
+
+def checkout(project):
+    return project.folder.clone(os.path.join(TOP, "ci", project.name))
+
+
+@event(4)
+def ci_deploys(project):
+    edit(project)
+    deploy(project, ci, checkout(project), SECRET=project.secret)
+
+
+@event(1)
+def ci_prunes(project):
+    deploy(project, ci, checkout(project), "--prune", "--env-file", "/dev/null", SECRET=project.secret)
+    edit(project)
+    deploy(project, owner, project.folder, "--env-file", project.env_file)
+
+
+@event(1)
+def ci_lacks_the_variables(project):
+    result = deploy_attempt(ci, checkout(project))
+    check(result["outcome"] == "refused", "a deploy without the env file is not refused")
+
+
+def older_deploy(project, *flags):
+    """It brings deleted files back, and names none that it deletes, so less is asked of it."""
+    older.triton("deploy", "--yes", "--env-file", project.env_file, *flags, cwd=project.folder.path)
+    now = project.look(owner)
+    for path in files_of(project.seen) - project.given_up:
+        check(path in now, f"the older client has lost {path}")
+    for path in project.written:
+        check(now.get(path) == project.seen[path], f"the older client has changed {path}")
+    check(now["page"] == project.folder.read("static/index.html"), "its version does not run")
+    release_note(project, now, {})
+
+
+@event(2)
+def older_client_deploys(project):
+    edit(project)
+    older_deploy(project)
+
+
+@event(2)
+def deploy_is_interrupted(project):
+    edit(project)
+    named = deploy_attempt(owner, project.folder, "--dry-run")["deleted"]
+    process = owner.start("deploy", "--yes", cwd=project.folder.path)
+    at = draw.choice(["Sending", "Taking", "updating"])
+    next((line for line in process.stdout if at in line), None)
+    process.kill()
+    process.communicate()
+    deploy(project, owner, project.folder, named=named)
+
+
+@event(1)
+def deploy_fails(project):
+    edit(project)
+    good = project.folder.read("compose.yaml")
+    project.folder.write("compose.yaml", good.replace("httpd -f", "false"))
+    result = deploy_attempt(owner, project.folder)
+    project.folder.write("compose.yaml", good)
+    check(result["outcome"] in ("rolled-back", "refused"), f"it has not gone back: {result['said']}")
+
+
+@event(1)
+def folder_is_renamed(project):
+    path = project.folder.path
+    project.folder.path = shutil.move(path, path + "-renamed")
+    twin = deploy_attempt(owner, project.folder, "--host", f"{project.host}=web:80")
+    if not check(any(f"-p {project.name}" in why for why in twin["refusals"]), "a twin gets the name"):
+        owner.docker("stack", "rm", project.name + "-renamed")
+    edit(project)
+    deploy(project, owner, project.folder, "-p", project.name)
+    project.folder.path = shutil.move(project.folder.path, path)
+
+
+@event(3)
+def rollback_after_a_prune(project):
+    if not project.page_before:
+        owner_deploys(project)
+    assert owner.docker("system", "prune", "-af", "--volumes").returncode == 0
+    result = deploy_attempt(draw.choice([owner, ci]), project.folder, "--rollback", "-p", project.name)
+    if check(result["outcome"] == "deployed", f"no rollback: {result['said']}"):
+        now = project.look(owner)
+        check(now["page"] == project.page_before, "a rollback has gone to another version")
+        project.erased -= project.given_up  # nobody has a claim to those any more
+        data_check(project, now, result, files_of(project.seen))
+        release_note(project, now, result)
+
+
+# --- another's key ---
+
+@event(2)
+def guest_tries(project):
+    name, path = project.name, f"/deploy/{project.name}"
+    mounts = json.loads(owner.docker("service", "inspect", f"{name}_web").stdout)[0]
+    mounts = mounts["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"]
+    attempts = [
+        guest.attempt("deploy", "--yes", "--rollback", "-p", name),
+        guest.attempt("bind", "list", path),
+        guest.attempt("bind", "remove", "--force", path + "/files/data/uploads"),
+        guest.docker("config", "create", f"{name}.deploy-history", "/etc/passwd"),
+        guest.docker("create", "-l", f"com.docker.compose.project={name}", "bb:1", "true"),
+        guest.docker("create", "-v", f"{project.volume(owner)['name']}:/v", "bb:1", "true"),
+        *(guest.docker("create", "--mount", f"type={m['Type']},src={m['Source']},dst=/m", "bb:1", "true")
+          for m in mounts),
+    ]
+    for done in attempts:
+        check(done.returncode and ("usehostname" in done.stderr or "host names" in done.stderr),
+              f"the guest may {done.args[-5:]}: {done.stderr}")
+
+
+# --- going back in time, and losses ---
+
+def own_volume(project):
+    if "." not in project.volume(owner)["name"]:
+        deploy(project, owner, project.folder)
+    return project.volume(owner)["name"]
+
+
+@event(2)
+def volume_is_restored(project):
+    volume, label = own_volume(project), word()
+    owner.triton("volume", "snapshot", volume, label)
+    before = project.remember()
+    for other in projects:
+        container_writes(other)
+    owner_deploys(project)
+    after = project.remember()
+    owner.triton("volume", "restore", volume, label)
+    project.recall_data(before)
+    check(project.look(owner) == project.seen, "the restore has given other files")
+    if draw.random() < 0.5:
+        owner.triton("volume", "undelete", volume, "--replace")
+        project.recall_data(after)
+    else:
+        deploy(project, owner, project.folder)
+
+
+@event(1)
+def node_is_lost(project):
+    def wire(cut):
+        for ends in ("3", "*"), ("*", "3"):
+            subprocess.run([*os.environ["LINK"].split("\n"), "set", *ends, f"cut={cut}"], check=True)
+
+    def state():
+        return project.volume(owner)["state"]
+
+    volume = own_volume(project)
+    if project.volume(owner)["node"] != "n3":
+        owner.triton("volume", "move", volume, "n3")
+    owner.triton("volume", "snapshot", volume)
+    wire(1)
+    eventually(lambda: owner.attempt("volume", "list").returncode == 0 and state() == "unreachable")
+    owner.triton("volume", "restore", volume, "--if-down")
+    check(project.look(owner) == project.seen, "the loss has cost more than its snapshot")
+    wire(0)
+    eventually(lambda: "Down" not in (owner.docker("node", "ls").stdout or "Down"))
+
+
+def step(name, project):
+    print(f"{name}: {project.name}", flush=True)
+    events[name][0](project)
+    for each in projects:
+        now = each.look(owner)
+        check(now == each.seen, f"after {name} of {project.name}, {each.name} differs in "
+                                f"{sorted(set(now.items()) ^ set(each.seen.items()))}")
+        each.seen = now
+        each.written &= files_of(now)
+
+
+projects = [Project(f"{name}{SEED}", TOP, env_file)
+            for name, env_file in (("shop", ".env"), ("blog", "live.env"), ("wiki", ".env"))]
+for it in projects[:2]:
+    deploy(it, owner, it.folder, "--host", f"{it.host}=web:80", "--env-file", it.env_file)
+older_deploy(projects[2], "--host", f"{projects[2].host}=web:80")
+if sys.argv[2].isdigit():
+    names = draw.choices(list(events), [weight for _, weight in events.values()], k=int(sys.argv[2]))
+else:
+    names = sys.argv[2].split(",")
+for chosen in names:
+    step(chosen, draw.choice(projects))
+for it in projects:
+    owner.docker("stack", "rm", it.name)
+sys.exit("\n".join([f"seed {SEED} has {len(findings)} findings:", *findings]) if findings else 0)
