@@ -30,6 +30,7 @@ const struct field project_record_fields[] = {
 	FIELD(12, project_record, code_digest, "code_digest", FIELD_NO_JSON),
 	FIELD(13, project_record, has_volume, "has_volume", 0),
 	FIELD(14, project_record, left_tree, "left_tree", FIELD_OMIT_EMPTY),
+	FIELD(15, project_record, last_inputs, "last_inputs", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
 	FIELD_END,
 };

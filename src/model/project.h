@@ -75,6 +75,7 @@ struct project_record {
 
 	bool has_volume;
 	struct field_time left_tree; /* when its bound data moved there, if it was in the tree */
+	struct raw last_inputs;      /* of its last release, once its services have been removed */
 	struct str unknown;
 };
 extern const struct field project_record_fields[];

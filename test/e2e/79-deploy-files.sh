@@ -153,7 +153,7 @@ test_five_releases_are_kept_and_no_more() {
 	is "$(docker secret ls -q | wc -l) $(docker images -q 'triton-files:five.*' | wc -l)" "5 5"
 	refused "a part of release" sh -c "docker secret ls -q | xargs docker secret rm"
 	refused "kept for release 2 of project five" sh -c "docker images -q 'triton-files:five.*' | xargs docker rmi -f"
-	refused "release 1 of five is not kept" deploy --rollback --to 1
+	refused "release 1 of five is not kept; it has 2, 3" deploy --rollback --to 1
 	exits 2 deploy --to 2
 	deploy --rollback --to 2
 	is "$(in_service web 'cat /file; ls /html' | xargs)" "2 2"
@@ -168,4 +168,30 @@ test_a_project_too_large_for_its_record_changes_nothing() {
 	for i in {1..24}; do echo "  more$i: {<<: *idle, env_file: filler.env}"; done >>compose.yaml
 	refused "1000 KiB" deploy
 	is "$(docker stack services large --format '{{.Name}}')" large_web
+}
+
+test_data_that_outlives_its_services_keeps_its_variables_and_gets_a_snapshot() {
+	folder_begin again
+	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data], environment: [TOKEN=$TOKEN]}}'
+	mkdir data && echo TOKEN=live >.env && echo TOKEN=staging >staging.env
+	is "$(deploy --env-file staging.env --json | jq -c .snapshots)" "[]"
+	docker stack rm again
+	wait_for 30 sh -c '! docker ps -aqf name=^again_ | grep .'
+	has "$(deploy --json | jq -r '.snapshots[]')" "triton-binds.again@"
+	is "$(in_service web 'echo $TOKEN')" staging
+}
+
+test_the_plan_says_what_a_service_would_lose() {
+	folder_begin loses
+	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data], env_file: [{path: api.env, required: false}]}}'
+	mkdir data && echo sent >data/settings && echo KEY=1 >api.env
+	deploy
+	in_service web 'echo precious >/data/settings'
+	has "$(deploy --dry-run --overwrite data/settings)" "overwrites what a container has written: ./data/settings"
+	mv data storage && sed -i 's|[.]/data|./storage|' compose.yaml
+	has "$(deploy --dry-run)" "web will no longer see the data that it has in /data"
+	: >api.env
+	refused "api.env is missing or empty here, and web would lose the values of KEY" deploy
+	rm api.env
+	refused "api.env is missing or empty here" deploy
 }

@@ -11,7 +11,7 @@ SECRET_BYTES = 32000  # nearly the most that the door takes
 SPARE_SERVICES = 9
 ON_NODES = {"triton.network.public": "none"}  # or a port would take an address of the pool
 
-left_out("PROJECTS_PER_ACCOUNT", "A project cannot be removed, so the account would stay full.")
+left_out("PROJECTS_PER_ACCOUNT", "It takes a thousand deploys.")
 left_out("orders of certificates", "It needs a CA; see test/unit/store/cmd_door_test.c.")
 for limit in "containers behind the door", "DOOR_BACKENDS_PER_ACCOUNT":
     left_out(limit, "That many need nodes with 94 GiB of memory.")

@@ -108,8 +108,7 @@ static void takeover_warn(struct arena *a, const struct container *was, const st
 	if ((socket_of(was) || binds_from_tree(was)) && FIND_BY(&is->mounts, type, STR("bind")))
 		strs_add(a, warnings,
 		         STR("A user wrote this service, and it now has your rights as an "
-		             "operator: its "
-		             "bind mounts are paths of the node"));
+		             "operator: its bind mounts are paths of the node"));
 }
 
 /* A user could use another author's rights through a mere variable, and so takes over with any

@@ -83,15 +83,21 @@ static int create(struct command_env *c, struct str name, struct project_record 
 	return 0;
 }
 
-/* Without services, the record stays only to lead to the project's volume. */
+/* Without services, the record stays only to lead to the project's volume. It keeps the inputs, or
+ * the next deploy would run that data with the variables of another env file. */
 static int save_or_retire(struct command_env *c, struct project_record *p, struct err *e)
 {
+	struct release_record last;
+	struct err damaged;
 	struct stack_members members;
 
 	if (stack_members_read(command_state(c), c->account, p->name, &members, e))
 		return -1;
 	if (members.n)
 		return project_save(c, p, e);
+	if (p->current &&
+	    release_get(command_state(c), c->account, p->name, p->current, &last, &damaged) == 0)
+		p->last_inputs = last.inputs;
 	p->current = p->previous = 0;
 	if (releases_trim(c, p, 0, e) || txn_del(c->t, deploying_key(c, p->name), e))
 		return -1;

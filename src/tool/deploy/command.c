@@ -169,8 +169,8 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 		return err_set_null(e, ENOENT, "%s has no earlier deploy to return to",
 		                    d->project.name);
 	d->findings = (struct findings){ .a = d->a };
-	note(&d->findings,
-	     "no migration runs, and data stays as it is; see `triton volume snapshots`");
+	note(&d->findings, "no migration runs, and what containers have written stays as it is; "
+	                   "see `triton volume snapshots`");
 	JSON_EACH (spec, release) {
 		const char *image = json_text(spec, CONTAINER "Image");
 
@@ -189,11 +189,16 @@ static bool leaves_tree(const struct deploy *d)
 	       !json_has(d->history, "record/has_volume");
 }
 
-static struct plan plan_make(struct deploy *d, const struct json *release)
+/* `shown` is the plan that was made before this deploy created any volume, or NULL. */
+static struct plan plan_make(struct deploy *d, const struct json *release, const struct plan *shown)
 {
 	struct plan plan = release_plan(d->a, &d->stack, release, d->rollback);
 
 	checkouts_plan(d, &plan);
+	if (!plan.snapshots.n)
+		plan.snapshots =
+			shown ? shown->snapshots
+			      : plan_inherited_volumes(d->a, &d->stack, d->project.name, &plan);
 	if (leaves_tree(d) && d->stack.bound_volume) {
 		note(&d->findings,
 		     "its bound data moves from the account's tree to the volume %s, for which the "
@@ -344,7 +349,7 @@ static int apply(struct deploy *d, const struct json *release, struct result *r,
 		return err_wrap(e, "no service has changed");
 	if (!d->rollback) /* only now do the new versions have their ids */
 		release = release_make(&d->project, &d->stack, &d->findings);
-	r->plan = plan_make(d, release);
+	r->plan = plan_make(d, release, &r->plan);
 	r->plan.changes = true;
 	if (snapshots_take(d, r->plan.snapshots, e) || history_begin(d, release, e))
 		return err_wrap(e, "no service has changed");
@@ -371,7 +376,7 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 		show_refusals(d);
 		return err_set(e, EINVAL, "nothing has changed");
 	}
-	r->plan = plan_make(d, release);
+	r->plan = plan_make(d, release, NULL);
 	show_plan(d, &r->plan);
 	if (d->dry_run) {
 		r->outcome = "planned";

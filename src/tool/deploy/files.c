@@ -183,7 +183,8 @@ static int bind_miss(struct deploy *d, const struct source_file *s, const struct
 			"add --prune to have an empty directory in its place",
 			s->shown);
 	if (json_is(present, "Source", s->name))
-		note(&d->findings, "%s is not on this machine, and stays as it is on the server",
+		note(&d->findings,
+		     "%s is not on this machine; the server keeps what the plan does not delete",
 		     s->shown);
 	else
 		note(&d->findings,
@@ -279,8 +280,7 @@ static int bind_survey(struct survey *v, const char *key, const struct json *bin
 	} else if (s.kind == SOURCE_LIVE && !v->d->has_tree) {
 		refuse(&v->d->findings,
 		       "%s: an operator's account has no place for the data of %s; add :ro, or use "
-		       "an "
-		       "ordinary account (`triton account add`)",
+		       "an ordinary account (`triton account add`)",
 		       key, s.shown);
 	}
 	ARENA_APPEND(v->d->a, &v->d->project.sources, s);

@@ -310,6 +310,24 @@ static void deletions_report(struct deploy *d, const struct folder *f)
 		strs_add(d->a, &d->deleted, paths.v[i]);
 }
 
+static void overwrites_report(struct deploy *d, const struct folder *f)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs paths = { 0 };
+
+	for (size_t i = 0; i < f->files.n; i++) {
+		const struct file_row *row = f->files.v[i];
+
+		if (row->requested && row->written && row->fate == FILE_SENT && !is_directory(row))
+			strs_add(&a, &paths, arena_printf(&a, "%s%s", f->shown, row->path.p));
+	}
+	if (paths.n)
+		note(&d->findings,
+		     "it overwrites what a container has written: %s; a rollback does not "
+		     "bring that back, only a snapshot does",
+		     named(&a, paths));
+}
+
 void folder_report(struct deploy *d, const struct folder *f)
 {
 	struct findings *found = &d->findings;
@@ -317,11 +335,11 @@ void folder_report(struct deploy *d, const struct folder *f)
 	struct strs paths;
 
 	deletions_report(d, f);
+	overwrites_report(d, f);
 	if ((paths = files_with(&a, f, FILE_CONFLICTS)).n && f->path)
 		refuse(found,
 		       "both this folder and a container have changed %s; send yours with %s, or "
-		       "keep "
-		       "the server's with a line in .tritonignore",
+		       "keep the server's with a line in .tritonignore",
 		       named(&a, paths), overwrite_flag(&a, f, paths));
 	else if (paths.n)
 		note(found, "what a container has changed stays: %s; %s replaces that",

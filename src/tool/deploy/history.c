@@ -61,7 +61,7 @@ struct json *history_read(struct deploy *d, struct err *e)
 	if (!(current = release_read(d, json_int(history, "record/current"), e)))
 		return NULL;
 	json_set(d->a, history, "inputs",
-	         json_at(history, "deploying/inputs") ?: json_at(current, "inputs"));
+	         json_at(history, "deploying/inputs") ?: json_at(current, "inputs") ?: json_at(history, "record/last_inputs"));
 	if (is_under_way(history)) {
 		json_set(d->a, history, "base", json_at(current, "specs"));
 		json_set(d->a, history, "goal", json_at(history, "deploying/goal"));
@@ -133,6 +133,22 @@ static const struct json *older_release_before(struct deploy *d, struct err *e)
 
 /* --- going back --- */
 
+static int release_check_kept(struct deploy *d, struct err *e)
+{
+	struct strs kept = { 0 };
+
+	JSON_EACH (entry, json_at(d->history, "record/releases")) {
+		if (!json_has(entry, "kept"))
+			continue;
+		if (json_int(entry, "number") == d->release)
+			return 0;
+		strs_add(d->a, &kept, str_of(json_text(entry, "number")));
+	}
+	return err_set(e, ENOENT, "release %lld of %s is not kept; it has %s",
+	               (long long)d->release, d->project.name,
+	               kept.n ? words_join(d->a, kept) : "none");
+}
+
 /* In the middle of a deploy, the one before is that with which it began. */
 const struct json *history_release_before(struct deploy *d, struct err *e)
 {
@@ -142,6 +158,8 @@ const struct json *history_release_before(struct deploy *d, struct err *e)
 		return err_set_null(e, ENOTSUP, "--to " MSG_UPGRADE_UNFINISHED);
 	if (!d->has_record)
 		return config_release_before(d->history) ?: json_make(d->a, "{}");
+	if (d->release && release_check_kept(d, e))
+		return NULL;
 	if (!d->release && !has_releases(d->history))
 		return older_release_before(d, e);
 	if (!d->release)

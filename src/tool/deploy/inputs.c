@@ -254,13 +254,58 @@ static void variables_check(struct deploy *d)
 	if ((lost = variables_lost(d, defined)).n)
 		refuse(&d->findings,
 		       "%s is missing or empty here, and the last deploy had values for %s; bring "
-		       "the "
-		       "file, name it with --env-file, set those variables, or add --prune to do "
+		       "the file, name it with --env-file, set those variables, or add --prune to "
+		       "do "
 		       "without them",
 		       d->lacking_env_file
 		               ?: d->env_files.n ? d->env_files.v[0].p
 		                                 : ".env",
 		       words_join(d->a, lost));
+}
+
+/* Returns the first `env_file` of the service that is missing or empty, or NULL. */
+static const char *env_file_lacking(struct deploy *d, const struct json *written)
+{
+	JSON_EACH (entry, json_at(written, "env_file")) {
+		const char *path = json_text(entry, json_has(entry, "path") ? "path" : "");
+		struct stat st;
+
+		if (*path != '/')
+			path = arena_printf(d->a, "%s/%s", d->directory, path).p;
+		if (!strchr(path, '$') && (stat(path, &st) || !st.st_size))
+			return path_relative(d, path);
+	}
+	return NULL;
+}
+
+/* Compose passes over an `env_file` that is empty, or missing and not required. */
+static void env_files_check(struct deploy *d)
+{
+	const struct json *written = NULL;
+	struct err unreadable;
+
+	JSON_EACH (service, d->prune ? NULL : d->stack.services) {
+		const struct json *spec = json_at(service, "Spec");
+		struct strs lost = { 0 };
+		const char *file;
+		struct str name;
+
+		JSON_EACH (setting, json_at(spec, CONTAINER "Env"))
+			if (would_empty(d, spec, setting->text, &name))
+				strs_add(d->a, &lost, name);
+		if (!lost.n)
+			continue;
+		if (!written)
+			written = json_parse(d->a, str_of(compose_read_as_written(d) ?: "{}"),
+			                     &unreadable);
+		file = env_file_lacking(d,
+		                        json_member(json_at(written, "services"), spec_key(spec)));
+		if (file)
+			refuse(&d->findings,
+			       "%s is missing or empty here, and %s would lose the values of %s; "
+			       "bring the file, or add --prune to do without them",
+			       file, spec_key(spec), words_join(d->a, lost));
+	}
 }
 
 /* --- services --- */
@@ -308,5 +353,6 @@ int inputs_check(struct deploy *d, struct err *e)
 			json_append(d->a, d->inputs, "profile",
 			            json_string(d->a, d->profiles.v[i].p));
 	variables_check(d);
+	env_files_check(d);
 	return services_check(d, e);
 }

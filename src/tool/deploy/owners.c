@@ -131,8 +131,7 @@ static void doubt_note(struct deploy *d, const struct source_file *s, const stru
 	else if (!c->user && c->root && owner && !json_first(d->stack.services))
 		note(&d->findings,
 		     "%s keeps its owner %u, since %s starts as root; if its program cannot use "
-		     "the "
-		     "files, set `user`",
+		     "the files, set `user`",
 		     s->shown, owner, c->root);
 }
 

@@ -294,6 +294,20 @@ static void snapshots_plan(struct arena *a, const struct stack *s, struct plan *
 		snapshots_add(a, s, step->spec, &plan->snapshots);
 }
 
+struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const char *project,
+                                   const struct plan *plan)
+{
+	struct strs all = { 0 }, own = { 0 };
+
+	for (size_t i = 0; i < plan->steps.n && !json_first(s->services); i++)
+		snapshots_add(a, s, plan->steps.v[i].spec, &all);
+	for (size_t i = 0; i < all.n; i++)
+		if (str_starts(all.v[i], arena_printf(a, "%s_", project)) ||
+		    str_is(volume_name_project(all.v[i]), project))
+			strs_add(a, &own, all.v[i]);
+	return own;
+}
+
 void plan_add_files(struct arena *a, const struct stack *s, const char *live, struct plan *plan)
 {
 	for (struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n; step++) {

@@ -146,6 +146,9 @@ struct plan release_plan(struct arena *a, const struct stack *s, const struct js
                          bool returning);
 /* Files change at this writable path, whether or not its version does. */
 void plan_add_files(struct arena *a, const struct stack *s, const char *live, struct plan *plan);
+/* Its volumes that are there although it has no service, as after `docker stack rm`. */
+struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const char *project,
+                                   const struct plan *plan);
 const char *volume_behind(const struct stack *s, const struct json *mount);
 bool specs_differ(struct arena *a, const struct json *one, const struct json *other);
 const char *action_name(enum action action);

@@ -156,8 +156,7 @@ static void guards_note(struct deploy *d, const struct plan *plan)
 			              json_text(task, "Status/ContainerStatus/ContainerID")))
 				note(&d->findings,
 				     "%s: the firewall will not guard its new tasks; to keep the "
-				     "guard, "
-				     "add the label " LABEL_FIREWALL "=on",
+				     "guard, add the label " LABEL_FIREWALL "=on",
 				     spec_key(step->spec));
 	}
 }
@@ -211,6 +210,23 @@ static void tree_note(struct deploy *d, const struct plan *plan)
 		     words_join(d->a, paths));
 }
 
+/* A renamed volume or bound directory is another one, without the data. */
+static void left_data_note(struct deploy *d, const struct step *step)
+{
+	JSON_EACH (had, json_at(step->present, "Spec/" CONTAINER "Mounts")) {
+		const struct json *has = json_find(json_at(step->spec, CONTAINER "Mounts"),
+		                                   "Target", json_text(had, "Target"));
+
+		if (has && mount_holds_data(had) &&
+		    !json_is(has, "Source", json_text(had, "Source")))
+			note(&d->findings,
+			     "%s will no longer see the data that it has in %s, which stays "
+			     "behind in %s; to go on with that data, keep its former name",
+			     spec_key(step->spec), json_text(had, "Target"),
+			     json_text(had, "Source"));
+	}
+}
+
 void show_plan(struct deploy *d, const struct plan *plan)
 {
 	struct strs reached = public_of(d, plan), volumes = { 0 };
@@ -243,6 +259,8 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	pauses_note(d, plan);
 	guards_note(d, plan);
 	tree_note(d, plan);
+	for (size_t i = 0; i < plan->steps.n; i++)
+		left_data_note(d, &plan->steps.v[i]);
 	for (size_t i = 0; i < d->findings.notes.n; i++)
 		deploy_say(d, "Note: %s", d->findings.notes.v[i].p);
 }

@@ -195,8 +195,7 @@ static int origin_find(struct deploy *d, struct err *e)
 	else
 		note(&d->findings,
 		     "%s does not use the files that `triton sync` has put at %s; to keep them, "
-		     "deploy "
-		     "while the project is up under `docker compose`",
+		     "deploy while the project is up under `docker compose`",
 		     d->project.name, d->directory);
 	return 0;
 }
