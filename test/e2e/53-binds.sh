@@ -56,7 +56,8 @@ test_paths_that_every_linux_has_can_be_bound() {
 		sh -ec 'dd if=/dev/zero of=/dev/shm/large bs=1M count=65; touch /scratch/mine'
 	docker run --rm -v /dev/shm:/dev/shm busybox rm /dev/shm/large # containers share it
 	exits 0 docker run --rm -v /etc/passwd:/etc/passwd:ro -v /dev:/dev busybox sh -c 'whoami 2>/dev/null'
-	has "$out" "keeps its own /etc/passwd*keeps its own /dev*root"
+	has "$out" "keeps its own /etc/passwd*root" # the docker command sends binds in any order
+	has "$out" "keeps its own /dev*root"
 }
 
 test_a_volume_can_name_a_bind() {
