@@ -1,4 +1,4 @@
-# The client: the commands that work over the network, for macOS (docs/clients.md). Included by the
+# The client: the commands that work over the network, for macOS (docs/setup/clients.md). Included by the
 # Makefile. build/client/triton-linux is the same client for the tests.
 
 CLIENT_MACOS := 13.0

@@ -1,6 +1,6 @@
-/* Which requests go into the audit log, and what it says about them (docs/audit.md). Only what is
- * listed here is recorded: never a body, a header with credentials, or an error message, which may
- * quote the body. */
+/* Which requests go into the audit log, and what it says about them (docs/access/audit.md). Only
+ * what is listed here is recorded: never a body, a header with credentials, or an error message,
+ * which may quote the body. */
 #ifndef API_AUDIT_H
 #define API_AUDIT_H
 

@@ -34,7 +34,7 @@ static const struct {
 
 #define NODE_PATH_REMEDY                                                                          \
 	"an ordinary account's binds never show the node's files; use an operator's account, or " \
-	"triton's own metrics and logs (docs/metrics.md, docs/logs.md)"
+	"triton's own metrics and logs (docs/operating/metrics.md, docs/applications/logs.md)"
 
 /* What monitors and collectors of logs bind to see the machine. Nobody means to sync these. */
 static bool is_node_path(struct str path)

@@ -1,4 +1,4 @@
-/* triton.conf, the settings of a machine (docs/boot.md). Pure; results live in `a`. */
+/* triton.conf, the settings of a machine (docs/setup/boot.md). Pure; results live in `a`. */
 #ifndef BOOT_CONF_H
 #define BOOT_CONF_H
 

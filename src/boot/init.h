@@ -1,5 +1,5 @@
-/* Process 1 of a machine that boots triton's own system image (docs/boot.md), and the services that
- * it runs. */
+/* Process 1 of a machine that boots triton's own system image (docs/setup/boot.md), and the
+ * services that it runs. */
 #ifndef BOOT_INIT_H
 #define BOOT_INIT_H
 

@@ -1,5 +1,5 @@
-/* System images and the two slots that hold them (docs/boot.md). Works on descriptors of partitions
- * or files. Blocks. */
+/* System images and the two slots that hold them (docs/setup/boot.md). Works on descriptors of
+ * partitions or files. Blocks. */
 #ifndef BOOT_SLOT_H
 #define BOOT_SLOT_H
 

@@ -146,6 +146,6 @@ void check_io_controller(struct checker *c, const char *path)
 		          "off; serve will try to turn on BFQ or io.cost");
 	else
 		check_add(c, "io-controller", CHECK_WARNING,
-		          "see \"I/O shares\" in docs/install.md",
+		          "see \"I/O shares\" in docs/setup/install.md",
 		          "I/O weights will have no effect: %.*s", STR_ARG(io.problem));
 }

@@ -1,4 +1,4 @@
-/* The points in comments are those of the checklist that the engine's evaluation left behind (docs/state.md). */
+/* The points in comments are those of the checklist that the engine's evaluation left behind (docs/internals/state.md). */
 #include "cluster/engine.h"
 
 #include "cluster/engine_parts.h"

@@ -25,7 +25,7 @@ static struct sent_entries *sent_to(struct engine *g, uint64_t id)
 }
 
 /* Returns its size. Entries are copied now: the log may be shortened before the socket is ready
- * (point 11 of the checklist in docs/state.md). */
+ * (point 11 of the checklist in docs/internals/state.md). */
 static int64_t transmit(struct engine *g, const struct raft_message *m)
 {
 	auto_buf b = BUF_INIT(WIRE_MAX);

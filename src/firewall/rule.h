@@ -1,5 +1,5 @@
 /* The firewall rule language of Triton, as npm's fwrule 2.1.1 reads and prints it. The grammar is
- * in docs/firewall.md. Pure. */
+ * in docs/networking/firewall.md. Pure. */
 #ifndef FIREWALL_RULE_H
 #define FIREWALL_RULE_H
 

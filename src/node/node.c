@@ -195,7 +195,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	struct node in;
 
 	if (ips.n == NODE_OTHER_IPS_MAX)
-		log_warn("this node tells no more of its addresses; close further ones to containers by a rule (docs/networks.md)", L("told", ips.n));
+		log_warn("this node tells no more of its addresses; close further ones to containers by a rule (docs/networking/networks.md)", L("told", ips.n));
 	uname(&u);
 	sysinfo(&mem);
 	statvfs(n->data_path, &fs);

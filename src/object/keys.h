@@ -1,4 +1,5 @@
-/* S3's keys and versions (docs/s3.md). A bucket is the directory /LOGIN/stor/BUCKET, and holds:
+/* S3's keys and versions (docs/data/s3.md). A bucket is the directory /LOGIN/stor/BUCKET, and
+ * holds:
  *
  * - In the tree, the current object of each key that is a path, which is all that Manta sees. If
  *   an object and a directory have the same name, the later is its twin (tree.h).

@@ -1,4 +1,4 @@
-/* The rules of object lock (docs/s3.md). Pure. */
+/* The rules of object lock (docs/data/s3.md). Pure. */
 #ifndef OBJECT_LOCK_H
 #define OBJECT_LOCK_H
 

@@ -1,5 +1,6 @@
-/* The policy of an S3 bucket: the part of Amazon's language that docs/s3-web.md lists. Whatever
- * else a document uses is rejected by name, since a skipped condition would let somebody in. Pure.
+/* The policy of an S3 bucket: the part of Amazon's language that docs/data/s3-web.md lists.
+ * Whatever else a document uses is rejected by name, since a skipped condition would let somebody
+ * in. Pure.
  */
 #ifndef POLICY_BUCKET_POLICY_H
 #define POLICY_BUCKET_POLICY_H

@@ -1,6 +1,6 @@
 /* A container with the grant nesting administers its own user namespace, so that it can run a
  * container runtime. Its root file system and its seccomp filter are made for that. It also gets a
- * subtree of cgroups (os/cgroup/delegate.h). docs/internals.md says what keeps it in. */
+ * subtree of cgroups (os/cgroup/delegate.h). docs/internals/internals.md says what keeps it in. */
 #ifndef RUNTIME_NESTING_H
 #define RUNTIME_NESTING_H
 

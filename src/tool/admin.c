@@ -127,7 +127,7 @@ static int refused(struct admin *c, int status, struct err *e)
 	return err_set(e, EIO, "the instance answered with status %d", status);
 }
 
-/* Without a majority a node shows root what it knows (docs/operating.md). Nobody may take that, or a backup of it, for all there is. */
+/* Without a majority a node shows root what it knows (docs/operating/operating.md). Nobody may take that, or a backup of it, for all there is. */
 static void tell_old(struct admin *c, const struct http_head *head)
 {
 	struct str why = http_header(head, "Triton-Stale");

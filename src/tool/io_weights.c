@@ -18,7 +18,7 @@ void io_weights_warn(struct arena *a, const struct node_statuses *nodes, FILE *o
 			if (str_eq(nodes->v[k].io_problem, problem))
 				fprintf(out, "%s %.*s", k > i ? "," : "",
 				        STR_ARG(table_clean(a, nodes->v[k].name)));
-		fprintf(out, ": %.*s (see \"I/O shares\" in docs/install.md)\n",
+		fprintf(out, ": %.*s (see \"I/O shares\" in docs/setup/install.md)\n",
 		        STR_ARG(table_clean(a, problem)));
 	}
 }

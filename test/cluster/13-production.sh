@@ -34,7 +34,7 @@ test_checklist() {
 		*) on 1 "$TRITON" "$@" --run-dir "$RUN/1" ;;
 		esac
 	}
-	follow_page "$ROOT/docs/install.md"
+	follow_page "$ROOT/docs/setup/install.md"
 }
 
 images_short() { status_at 1 | jq '.images_short_of_copies // 0'; }
@@ -66,7 +66,7 @@ test_postgresql() {
 		on 9 timeout -k 5 120 docker "$@"
 	}
 	postgres_import postgres:17
-	follow_page "$ROOT/docs/postgresql.md"
+	follow_page "$ROOT/docs/applications/postgresql.md"
 	is "$(docker volume inspect -f '{{.Options.snapshot}}' shop_pgdata)" 15m
 	docker stack rm shop
 }

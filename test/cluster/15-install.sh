@@ -190,7 +190,7 @@ renewal_urge() { # CERTIFICATE
 	server 1 systemctl restart triton
 }
 
-# All other tests give flags in place of these; docs/contributing.md has the list.
+# All other tests give flags in place of these; docs/internals/contributing.md has the list.
 the_defaults_of_serve_hold() {
 	local port
 	server 1 test -d /var/lib/triton/state -a -S /run/triton/docker.sock

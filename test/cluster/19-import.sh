@@ -108,7 +108,7 @@ test_the_page_moves_a_database_and_a_stack() {
 		ann ps --format '{{.ID}} {{.Names}}' | sort >containers
 		on 1 env DOCKER_HOST=tcp://127.0.0.1:2376 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH="$A/ann" "$compose" "${@:2}"
 	}
-	follow_page "$ROOT/docs/moving.md"
+	follow_page "$ROOT/docs/setup/moving.md"
 	unset -f docker
 	is "$(ann service inspect -f '{{.UpdateStatus}}' site_web)" "<nil>" "$(ann service inspect site_web | jq -c '.[] | .PreviousSpec, .Spec')"
 

@@ -60,7 +60,7 @@ test_a_crashed_task_keeps_its_log_through_a_drain_and_beyond_its_history() {
 	directory=$(directory_of crash)
 	is "$(names_in "$directory" | wc -l)" 8
 	is "$(manta "$directory/$(names_in "$directory" | tail -1)" | gunzip | jq -r .stream | sort | xargs)" "stderr stdout"
-	if [ -d "$MANTA_BIN" ]; then # as in docs/logs.md
+	if [ -d "$MANTA_BIN" ]; then # as in docs/applications/logs.md
 		KEY=$C/home/.ssh/id_ecdsa
 		install -D -m 600 "$A/ann/key.pem" "$KEY" && cp "$A/ann/line" "$KEY.pub"
 		# shellcheck disable=SC2046

@@ -26,7 +26,7 @@ no_proxies() { [ -z "$(ip neigh show proxy)" ]; }
 
 test_the_walk_through_of_the_manual() {
 	trap pools_clear EXIT
-	sed -n '/^```console/,/^```$/{/^```/!p}' docs/addresses.md >"$TMP/session"
+	sed -n '/^```console/,/^```$/{/^```/!p}' docs/networking/addresses.md >"$TMP/session"
 	sed -n 's/^\$ //p' "$TMP/session" | sed "s|^sudo triton \(.*\)|$TRITON \1 --run-dir $RUN|" >"$TMP/script"
 	is "$(timeout 40 bash -e "$TMP/script")" "$(grep -v '^\$ ' "$TMP/session")"
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2016,SC2164
-# A deployed service behaves as Compose's container does (docs/deployed-services.md).
+# A deployed service behaves as Compose's container does (docs/applications/deployed-services.md).
 . test/e2e/lib/deploy.sh
 
 test_a_name_on_a_shared_network_means_the_own_projects_service() {
@@ -165,7 +165,7 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 
 test_the_table_of_keys_has_all_of_composes_schema() {
 	folder_begin schema
-	python3 - "$DOCKER_CONFIG/cli-plugins/docker-compose" "$ROOT/docs/compose-keys.md" <<-'END'
+	python3 - "$DOCKER_CONFIG/cli-plugins/docker-compose" "$ROOT/docs/applications/compose-keys.md" <<-'END'
 		import json, sys
 		program = open(sys.argv[1], "rb").read()
 		begin = program.rindex(b"{", 0, program.index(b'"$id": "compose_spec.json"'))

@@ -111,8 +111,8 @@ static bool fails_over_from(const struct app *app, const struct host *h)
 	return str_eq(v.node, h->id) && volume_fails_over(&v.options);
 }
 
-/* The table in docs/services.md. By the manual, no volume fails over from a drained node. It is for
- * the status to say that a failover has nowhere to go. */
+/* The table in docs/applications/services.md. By the manual, no volume fails over from a drained
+ * node. It is for the status to say that a failover has nowhere to go. */
 static bool outlives(const struct app *app, const struct host *lost)
 {
 	struct service s = service_of(app);

@@ -1,4 +1,4 @@
-"""A container moves in from a Docker host while the services run (docs/moving.md)."""
+"""A container moves in from a Docker host while the services run (docs/setup/moving.md)."""
 import checks
 from events import event
 from services import serial

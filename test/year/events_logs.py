@@ -1,4 +1,4 @@
-"""The logs of a service outlive its tasks and their nodes (docs/logs.md)."""
+"""The logs of a service outlive its tasks and their nodes (docs/applications/logs.md)."""
 import json
 import re
 from collections import defaultdict

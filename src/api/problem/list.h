@@ -1,6 +1,6 @@
 /* The one list of problems, which `triton status`, the portal, the metrics and the alerts all read.
  * It is computed for its readers and never stored. To add a type of problem, write a finder,
- * declare it below, and give it a row in list.c and one in docs/alerts.md. */
+ * declare it below, and give it a row in list.c and one in docs/operating/alerts.md. */
 #ifndef API_PROBLEM_LIST_H
 #define API_PROBLEM_LIST_H
 

@@ -25,8 +25,8 @@ struct alert_message {
 bool alert_plan(struct arena *a, const struct alert_input *in, struct map *since,
                 struct alert_message *out);
 
-/* One JSON object for all kinds of receiver (docs/alerts.md). An empty message is a test. `host` is
- * the receiver's. */
+/* One JSON object for all kinds of receiver (docs/operating/alerts.md). An empty message is a test.
+ * `host` is the receiver's. */
 struct str alert_body(struct arena *a, struct str datacenter, struct str host,
                       const struct alert_message *m);
 

@@ -1,4 +1,4 @@
-/* The logs of services, kept as ordinary objects of their account (docs/logs.md):
+/* The logs of services, kept as ordinary objects of their account (docs/applications/logs.md):
  *
  *     /LOGIN/reports/logs/SERVICE.SERVICE_ID/CREATED.SLOT.TASK_ID.NUMBER.json.gz
  *

@@ -1,4 +1,4 @@
-/* A subset of S3 on the Manta listener (docs/s3.md). /BUCKET/KEY is /LOGIN/stor/BUCKET/KEY. */
+/* A subset of S3 on the Manta listener (docs/data/s3.md). /BUCKET/KEY is /LOGIN/stor/BUCKET/KEY. */
 #ifndef MANTA_S3_H
 #define MANTA_S3_H
 

@@ -1,6 +1,6 @@
-/* Backups with data (docs/backup.md). The command runs wherever an operator can reach the API, and
- * streams tar files to restic, which compresses, deduplicates and encrypts them. The data is in
- * pieces, which never change, so a backup reads only those that the one before it lacks:
+/* Backups with data (docs/failures/backup.md). The command runs wherever an operator can reach the
+ * API, and streams tar files to restic, which compresses, deduplicates and encrypts them. The data
+ * is in pieces, which never change, so a backup reads only those that the one before it lacks:
  *
  *   blobs/ID        the bytes of an object, or of a part of one
  *   layers/DIGEST   a layer or the configuration of an image

@@ -1,4 +1,4 @@
-/* `triton deploy` (docs/deploy.md). */
+/* `triton deploy` (docs/applications/deploy.md). */
 #ifndef TOOL_DEPLOY_COMMAND_H
 #define TOOL_DEPLOY_COMMAND_H
 

@@ -1,5 +1,5 @@
 /* Every key of the Compose specification, and what a deploy does with it. A unit test holds
- * docs/compose-keys.md to this table. */
+ * docs/applications/compose-keys.md to this table. */
 #include "tool/deploy/plan.h"
 
 #include "base/find.h"

@@ -86,7 +86,7 @@ void translate_networks(struct translation *t)
 			refuse(t->findings,
 			       "networks.%s: the driver is bridge or overlay; for addresses on the "
 			       "LAN, "
-			       "use an address pool (docs/addresses.md)",
+			       "use an address pool (docs/networking/addresses.md)",
 			       on->name);
 	}
 }

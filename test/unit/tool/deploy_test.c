@@ -216,7 +216,7 @@ TEST(deploy_ignores_no_key_silently)
 
 TEST(deploy_has_every_key_in_the_manual)
 {
-	struct str page = test_file("../../docs/compose-keys.md");
+	struct str page = test_file("../../docs/applications/compose-keys.md");
 
 	for (const struct compose_keys *row = compose_keys; row->section; row++) {
 		struct strs keys = { 0 };
@@ -230,7 +230,8 @@ TEST(deploy_has_every_key_in_the_manual)
 		                    STR_ARG(strs_join(&a, &keys, ',')),
 		                    row->remark ? arena_printf(&a, " %s |", row->remark).p : "");
 		if (!str_contains(page, line.p))
-			test_failed(__FILE__, __LINE__, "docs/compose-keys.md lacks: %s", line.p);
+			test_failed(__FILE__, __LINE__,
+			            "docs/applications/compose-keys.md lacks: %s", line.p);
 	}
 }
 
