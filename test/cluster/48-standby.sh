@@ -76,7 +76,7 @@ test_it_gets_no_patch_against_the_snapshot_of_another_volume() {
 		laptop volume snapshot $volume one
 		until_is 20 "n3 up to date $volume@one" standby $volume
 	done
-	cat "$(copy 3 other)/../snapshot" >"$(copy 3 mine)/../snapshot"
+	head -c -32 "$(copy 3 other)/../snapshot" 1<>"$(copy 3 mine)/../snapshot" # its checksum stays
 	exec {before}<"$(copy 3 mine)/file"
 	echo new >"$(files 2 mine)/new"
 	laptop volume snapshot mine two
@@ -98,6 +98,11 @@ test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 		until_is 20 "n3 up to date $volume@one" standby $volume
 		for name in a m z; do echo more >>"$(files 2 $volume)/$name"; done
 	done
+	user_of damaged -e 'constraint:node!=n1'
+	echo right >"$(files 2 damaged)/file"
+	laptop volume snapshot damaged one
+	until_is 20 "n3 up to date damaged@one" standby damaged
+	echo wrong 1<>"$(copy 3 damaged)/file"
 	inode=$(stat -c %i "$(copy 3 whole)/m")
 	chattr +i "$(copy 3 torn)/m" || skip "this file system has no immutable files"
 	trap 'chattr -i "$(copy 3 torn)/m" 2>/dev/null || true' EXIT
@@ -115,6 +120,8 @@ test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 	until_is 40 "n3 running" as ann inspect -f '{{.Node.Name}} {{.State.Status}}' whole
 	is "$(cat "$(files 3 torn)"/* "$(files 3 whole)"/* | md5sum)" "$wanted"
 	is "$(stat -c %i "$(files 3 whole)/m")" "$inode" "the standby's own file"
+	until_is 40 "n3 running" as ann inspect -f '{{.Node.Name}} {{.State.Status}}' damaged
+	is "$(cat "$(files 3 damaged)/file")" right
 	has "$(listed whole '.copies + .copies_error')" "no standby"
 	has "$(lost_writes whole)" "when node n2 was lost. If that node returns, it has them"
 
@@ -125,8 +132,8 @@ test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 	has "$(lost_writes whole)" "That node has them"
 	laptop volume purge "$(lost_writes whole | sed 's/.* \(.*\)`$/\1/')"
 	is "$(lost_writes whole)" ""
-	as ann rm -f whole torn
-	as ann volume rm whole torn
+	as ann rm -f whole torn damaged
+	as ann volume rm whole torn damaged
 }
 
 test_a_full_node_is_passed_over_for_a_worker() {

@@ -2,6 +2,7 @@
 #include "volume/copy/parts.h"
 
 #include "os/path.h"
+#include "volume/copy/note.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +13,6 @@
 #define DIRTY_BYTES (8 << 20) /* of a file, before their writeback starts */
 #define FSYNC_MAX   64        /* inodes; for more, one syncfs(2) is faster */
 #define SMALL_BYTES (1 << 20) /* such a file is read back whole */
-#define NOTE_MAX    64
 #define TOUCHED_MAX (1 << 17) /* keys; beyond them, whole files are read back */
 
 /* As for images: a twentieth of the disk, up to these amounts, is left to what runs on the node. */
@@ -240,21 +240,16 @@ static int send_digest(struct copy *c, struct err *e)
 
 static int note_send(struct receiver *r, struct err *e)
 {
-	ssize_t n = pread(r->copy->note_fd, r->note, NOTE_MAX, 0);
 	struct copy_frame f = { .type = COPY_VERIFIED };
 
-	r->note_length = n > 0 ? (size_t)n : 0;
+	r->note_length = copy_note_read(r->copy, r->note);
 	f.data = str_make(r->note, r->note_length);
 	return copy_stream_send(&r->copy->stream, &f, e);
 }
 
 static int note_write(struct receiver *r, size_t length, struct err *e)
 {
-	int fd = r->copy->note_fd;
-
-	if (ftruncate(fd, 0) || pwrite(fd, r->note, length, 0) != (ssize_t)length || fsync(fd))
-		return err_sys(e, "note which snapshot the copy holds");
-	return 0;
+	return copy_note_write(r->copy, str_make(r->note, length), e);
 }
 
 /* The tree has no note while it changes. */

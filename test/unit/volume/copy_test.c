@@ -5,6 +5,7 @@
 #include "os/path.h"
 #include "volume/copy/barrier.h"
 #include "volume/copy/expand.h"
+#include "volume/copy/note.h"
 #include "volume/copy/pack.h"
 
 #include <errno.h>
@@ -449,10 +450,11 @@ static int64_t unpack(struct snapshot *s, const struct snapshot *base)
 	auto_fd archive = expand(s, base, &data);
 
 	REQUIRE_OK(archive, e);
-	REQUIRE(write(note, "a", 1) == 1 && (base || lseek(archive, 0, SEEK_CUR) == s->size));
+	REQUIRE(base || lseek(archive, 0, SEEK_CUR) == s->size);
 	lseek(archive, 0, SEEK_SET);
 	target.read_fd = target.write_fd = c.disk_fd = to = directory("to");
 	c.note_fd = note;
+	REQUIRE_OK(copy_note_write(&c, STR("a"), &e), e);
 	c.stream = copy_stream_of(answers);
 	c.stream.from = source_of_fd(&archive);
 	REQUIRE_OK(copy_receive(&c, &e), e);
@@ -498,6 +500,29 @@ TEST_LIMIT(snapshots_and_their_patches_follow_random_changes, 120)
 			continue;
 		unpack(&s, round % 6 ? &held : NULL);
 		held = s;
+	}
+}
+
+TEST(a_note_is_void_after_any_change_of_its_tree)
+{
+	struct copy_tree tree = { .read_fd = from = directory("from") };
+	auto_fd note = scratch_file();
+	struct copy c = { &tree, 1, .note_fd = note };
+	char name[NOTE_MAX];
+
+	REQUIRE(mkdirat(from, "d", 0700) == 0);
+	fill("d/file", 0, 100);
+	for (int change = 0; change < 4; change++) {
+		REQUIRE_OK(copy_note_write(&c, STR("one"), &e), e);
+		CHECK_STR(str_make(name, copy_note_read(&c, name)), "one");
+		clock_sleep_ms(30); /* timestamps are coarse */
+		if (change < 2)
+			fill(change ? "d/new" : "d/file", 8, 8);
+		else if (change == 2)
+			REQUIRE(fchmodat(from, "d/file", 0644, 0) == 0);
+		else
+			REQUIRE(unlinkat(from, "d/file", 0) == 0);
+		CHECK_INT(copy_note_read(&c, name), 0);
 	}
 }
 
