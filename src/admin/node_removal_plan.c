@@ -31,6 +31,22 @@ static struct str missing_copy_text(struct arena *a, const struct resident *it)
 	                    volume_copy_manual_remedy(a, it->volume.account, it->volume.name).p);
 }
 
+/* The scheduler may begin a failover at any time before the removal, and that takes a snapshot even
+ * if another copy is newer. So the plan can promise no more than the snapshot. */
+static struct volume_copy promised_copy(struct view_txn *t, struct arena *a,
+                                        const struct resident *it)
+{
+	const struct copy_query q = { .snapshots = true, .unattended = true };
+	struct volume_copy snapshot;
+	struct err why;
+
+	if (!volume_fails_over(&it->volume.options) ||
+	    volume_newest_copy(object_tree_of(t, a), &it->volume, q, &snapshot, &why) ||
+	    snapshot.kind == VOLUME_COPY_NONE || snapshot.time_ns >= it->copy.time_ns)
+		return it->copy;
+	return snapshot;
+}
+
 /* A restore that has failed is tried again, but the plan does not count on it. */
 static void restore_foresee(struct view_txn *t, struct trial *trial, struct arena *a,
                             struct resident *it)
@@ -50,6 +66,7 @@ static void restore_foresee(struct view_txn *t, struct trial *trial, struct aren
 			volume_newest_copy(object_tree_of(t, a), v,
 			                   (struct copy_query){ .unattended = true }, &it->copy,
 			                   &why);
+		it->promised = it->copy;
 		it->to_save = true;
 	} else if (!volume_copy_is_restorable(&it->copy)) {
 		it->error = missing_copy_text(a, it);
@@ -62,6 +79,7 @@ static void restore_foresee(struct view_txn *t, struct trial *trial, struct aren
 	                            &why)) {
 		it->error = arena_str(a, str_of(why.msg));
 	} else {
+		it->promised = promised_copy(t, a, it);
 		it->to_save = true;
 		if (!last.installed && last.source_lost && str_eq(last.source, v->node) &&
 		    (last.snapshot.n || last.removed.n))
@@ -397,7 +415,7 @@ int admin_node_removal_plan(struct req *r, struct err *e)
 		struct volume_fates *list = it->to_delete ? &out.deleted : &out.saved;
 
 		if (!it->to_delete && node_is_lost(&p.node))
-			fate_set_copy(a, &f, &it->copy);
+			fate_set_copy(a, &f, &it->promised);
 		ARENA_APPEND(a, list, f);
 	}
 	if (deleted_containers_list(&p, &out.deleted_containers, e))

@@ -10,8 +10,9 @@
 struct resident {
 	struct volume volume;
 	struct volume_copy copy;
-	bool lasting;   /* store/lasting.h */
-	bool to_save;   /* it is to be restored or moved, and is still on the node */
+	struct volume_copy promised; /* of a restore: no older copy comes back */
+	bool lasting;                /* store/lasting.h */
+	bool to_save;                /* it is to be restored or moved, and is still on the node */
 	bool to_delete; /* a refusal names it, so --force may; with `to_save` only if that fails
 	                   again */
 	bool waits;     /* its container starts after others, so it is restored after theirs */

@@ -11,6 +11,7 @@
  * 5. A copy is as old as its beginning. A snapshot of files that a restore has discarded is none.
  * 6. Only volume_newest_copy() chooses. The status, plans, refusals, failovers and restores all
  *    ask it. A restore records the copy by its name, and installs that one or changes nothing.
+ *    Where a failover may come before a removal, the plan names the older of their copies.
  * 7. Retention never deletes the newest copy of a volume whose node is lost, or the source of a
  *    restore. Of the newest default snapshot, a full disk gives up only its own copy.
  */

@@ -248,6 +248,8 @@ test_a_removal_restores_from_each_kind_of_copy() {
 	volume_on n3 archived
 	laptop volume snapshot archived outdated
 	ann run --rm -v archived:/d bb:1 sh -c 'echo newer >/d/file'
+	volume_on n3 racing -o snapshot=1h -o failover=snapshot
+	laptop volume snapshot racing
 	operator backup schedule "$C/dest" --key "$C/key"
 	until_is 90 backup listed archived .newest_copy
 	announced=$(listed archived .newest_copy_time)
@@ -262,13 +264,13 @@ test_a_removal_restores_from_each_kind_of_copy() {
 		$(date +%s%N -d "$(laptop volume snapshots broken --json | jq -r '.[0].created')"))) ||
 		fail "the copy is dated by the end of the snapshot"
 	ann run -d --name cache -e constraint:node==n3 -v cache:/d bb:1 sleep 1000
-	is "$(copies)" "backup snapshot none move"
+	is "$(copies)" "backup snapshot none move snapshot"
 
 	lose 3
 	grep -rl to-be-damaged "$C"/[12]/data/objects | xargs sed -i s/to-be-damaged/was-destroyed/
 	has "$(listed archived .problem)" "the writes since the backup of"
 	is "$(operator node remove n3 --dry-run --json | jq -c '[.saved_volumes[].copy, .deleted_volumes[].name,
-		.deleted_containers[]]')" '["backup","snapshot","move","cache","ann/cache"]'
+		.deleted_containers[]]')" '["backup","snapshot","move","snapshot","cache","ann/cache"]'
 	refused "--force deletes 1 volume: ann/cache" operator node remove n3
 	refused "volume broken of account ann cannot be saved after all" operator node remove n3 --force
 	is "$(file_of archived) $(file_of moved) $(listed broken .node)" "newer moved n3"
@@ -317,8 +319,7 @@ test_a_failed_failover_leaves_no_remark_once_its_node_is_back() {
 	until_ok 30 grep -rq to-be-damaged "$C"/[12]/data/fs
 	until_is 30 "up to date" listed broken .copies
 	power_off 3
-	rm -r "${C:?}"/[12]/data/fs/moves/* # a failover takes a current standby as it is
-	grep -rl to-be-damaged "$C"/[12]/data/objects | xargs sed -i s/to-be-damaged/was-destroyed/
+	grep -rl to-be-damaged "$C"/[12]/data/{objects,fs/moves} | xargs sed -i s/to-be-damaged/was-destroyed/
 	until_ok 90 says "failover failed" listed broken .last_restore
 	power_on 3
 	until_is 60 "ready n3 " listed broken '"\(.state) \(.node) \(.last_restore // "")"'
