@@ -28,12 +28,11 @@ backup_is_announced() { # TEXT
 
 backup_began_after() { [[ $(last_backup) = 2* && $(last_backup) > $1 ]]; } # TIME
 
-# On a busy machine, install may end while its first backup still runs.
 backups_set_up() {
 	local began
 	began=$(date -u +%FT%T)
 	converge --backup "$BUCKET"
-	until_ok 120 backup_began_after "$began"
+	backup_began_after "$began" || fail "install has ended before its backup"
 }
 
 # The third server is drained until the loss, which makes that the worst: it has no copy of anything.

@@ -11,6 +11,7 @@ test_the_key_the_credentials_and_the_owner_are_checked() {
 	unset AWS_DEFAULT_REGION
 	export AWS_REGION=eu-central-1
 	AWS_SESSION_TOKEN=t refused "a temporary key would expire" triton_install --yes --backup $BUCKET $N1
+	refused "set AWS_REGION to the bucket's region" triton_install --yes --backup s3://elsewhere/triton $N1
 	has "$(triton_install --yes --backup $BUCKET $N1)" "back up to $BUCKET at s3.amazonaws.com"
 	grep -q '^PUT .*eu-central-1.amazonaws.com .*/triton/config' "$C/outside/log"
 	has "$(triton_install --yes --backup $BUCKET $N1)" "There is nothing to do." "Keep a copy"

@@ -137,6 +137,33 @@ test_a_new_laptop_restores_a_backup() {
 	is "$(jq -c .done <<<"$result")" '[]'
 }
 
+test_a_kept_snapshot_is_given_up_only_when_told() {
+	local out RELEASE
+	world_create 1 2 3
+	RELEASE=$(release_bare)
+	triton_install --yes $N1 $N2
+	deploy run --rm -v old:/v busybox touch /v/file
+	t volume snapshot old kept --account deploy
+	deploy volume rm old
+	triton_install --yes $N1 $N2 $N3
+	servers_lose 1 2
+	refused "goes with --remove" triton_install --yes --give-up-objects $N3
+	refused "--give-up-objects" triton_install --yes --remove n1,n2 $N3
+	has "$out" "old/kept has no copy"
+	has "$(triton_install --yes --remove n1,n2 --give-up-objects $N3)" "has 1 node"
+}
+
+test_a_restore_fails_if_a_service_stays_down() {
+	local out PATIENCE=$((PATIENCE * 2))
+	world_create 1 2
+	triton_install --yes $N1
+	deploy service create -q --name pinned --constraint node.hostname==n1 --init busybox sleep 1d
+	triton_install --yes --backup $BUCKET $N1
+	servers_lose 1
+	out=$(triton_install --yes --restore $BUCKET $N2 2>&1 || echo "status $?")
+	has "$out" "these services do not run: deploy/pinned" "The change of servers is complete." "status 1"
+}
+
 context_host() { laptop docker context inspect -f '{{.Endpoints.docker.Host}}' triton-deploy; }
 
 test_the_laptop_follows_the_nodes() {

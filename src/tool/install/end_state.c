@@ -12,6 +12,11 @@
 #define POLL_MS   1000
 #define REPORT_MS 10000
 
+void patience_renew(struct patience *p)
+{
+	p->until_ms = clock_mono_ms() + STALL_MS;
+}
+
 bool patience_wait(struct install *i, struct patience *p, int64_t left, const char *what)
 {
 	int64_t now_ms = clock_mono_ms();
@@ -20,7 +25,7 @@ bool patience_wait(struct install *i, struct patience *p, int64_t left, const ch
 		p->reported_ms = now_ms;
 	if (!p->until_ms || left < p->least) {
 		p->least = left;
-		p->until_ms = now_ms + STALL_MS;
+		patience_renew(p);
 	}
 	if (now_ms - p->reported_ms >= REPORT_MS) {
 		p->reported_ms = now_ms;

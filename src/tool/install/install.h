@@ -290,6 +290,7 @@ struct patience { /* zeroed */
 /* Pauses between two looks, and shows progress. False once `left` has not fallen for two minutes.
  */
 bool patience_wait(struct install *i, struct patience *p, int64_t left, const char *what);
+void patience_renew(struct patience *p); /* after progress that `left` does not show */
 /* Waits for the copies that the data center is making, and lists what is still wrong. */
 int end_state_check(struct install *i, struct strs *unmet, struct err *e);
 /* Fails if servers were lost, and what ran on them does not run again. */

@@ -137,11 +137,21 @@ static int schedule_read(struct install *i, struct err *e)
 	               ?: json_decode(i->a, text, backup_schedule_fields, &i->schedule, e);
 }
 
-/* A large one goes on by itself, and the summary says so. */
+static bool backup_is_running(const struct backup_status *b)
+{
+	for (size_t k = 0; k < b->runs.n; k++)
+		if (clock_wall_ns() < b->runs.v[k].expires.ns)
+			return true;
+	return false;
+}
+
+/* Waits for as long as a backup runs. Reading it back has no lease that would show the job's death,
+ * so that gets the time of one, and as long again as the backup has taken. */
 static int await_backup(struct install *i, struct field_time former, struct err *e)
 {
 	const struct backup_status before = i->dc.status.backup;
 	bool error_is_old = before.error.n;
+	int64_t began_ms = clock_mono_ms(), took_ms = 0;
 
 	for (struct patience p = { 0 }; patience_wait(i, &p, 1, "backups to finish");) {
 		const struct backup_status *b = &i->dc.status.backup;
@@ -158,9 +168,16 @@ static int await_backup(struct install *i, struct field_time former, struct err 
 		if (b->error.n && !error_is_old && !b->runs.n)
 			return err_set(e, EIO, "the backup has failed: %.*s", STR_ARG(b->error));
 		error_is_old &= !b->runs.n;
+		if (backup_is_running(b))
+			took_ms = clock_mono_ms() - began_ms;
+		if (backup_is_running(b) ||
+		    (b->scheduled.pending.name.n &&
+		     clock_mono_ms() - began_ms < 2 * took_ms + BACKUP_LEASE_S * 1000))
+			patience_renew(&p);
 	}
-	install_remark(i, "the backup has not ended yet; `triton backup schedule` shows it");
-	return 0;
+	return err_set(e, ETIMEDOUT,
+	               "no backup has been taken and read back yet, so do not count on one; "
+	               "`triton backup schedule` shows how far it is");
 }
 
 /* A restored data center goes on with the backups that it came from, if it had a schedule. */
@@ -209,7 +226,9 @@ static int backup_take(struct install *i, const struct step *step, struct err *e
 	(void)step;
 	if (schedule_read(i, e) || manager_call(i, NULL, e, "backup", "schedule", "--now"))
 		return -1;
-	await_backup(i, i->schedule.last_good, e); /* a failure is among the problems at the end */
+	/* Any other failure is among the problems at the end. */
+	if (await_backup(i, i->schedule.last_good, e) && e->code == ETIMEDOUT)
+		install_remark(i, "%s", e->msg);
 	return 0;
 }
 
