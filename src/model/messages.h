@@ -13,6 +13,9 @@
 #define MSG_DOOR_HAS_PORT   "the door has it"
 #define MSG_HOST_NETWORK    "--network=host"
 #define MSG_NO_SUCH_PAGE    "page not found"
+#define MSG_PREDEFINED      "operation is not permitted on predefined "
+#define MSG_POOL_OVERLAPS   "Pool overlaps with other one on this address space"
+#define MSG_UNKNOWN_FLAG    "unknown flag "
 
 /* The manual cites this one. */
 #define MSG_UPGRADE_UNFINISHED "needs this release of triton on every node; finish the upgrade"

@@ -1,5 +1,6 @@
 /* The IPv6 half of networks: the subnet chosen or checked, addresses given. Each address leaves a key behind, like those of IPv4. */
 #include "base/ip.h"
+#include "model/messages.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -86,7 +87,7 @@ static int check_subnet(struct command_env *c, struct network *net, const struct
 	if (net->ip_range6.n && !ip_eq(cidr_network(range).ip, range.ip))
 		return err_set(e, EINVAL, "invalid network config:\ninvalid ip-range %.*s: it has host bits set", SHOWN(net->ip_range6));
 	if (!subnet_free(v, n, *subnet))
-		return err_set(e, EPERM, "invalid pool request: Pool overlaps with other one on this address space");
+		return err_set(e, EPERM, "invalid pool request: " MSG_POOL_OVERLAPS);
 	return 0;
 }
 

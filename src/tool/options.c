@@ -1,5 +1,7 @@
 #include "tool/options.h"
 
+#include "model/messages.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -96,7 +98,7 @@ int options_parse(const struct option *table, const char *command, int argc, cha
 		}
 		o = by_argument(table, arg, &value);
 		if (!o)
-			return err_set(e, EINVAL, "unknown flag %s; `triton help %s` lists all flags", arg, command);
+			return err_set(e, EINVAL, MSG_UNKNOWN_FLAG "%s; `triton help %s` lists all flags", arg, command);
 		if (o->value && !value) {
 			if (i + 1 == argc)
 				return err_set(e, EINVAL, "%s needs a value (%s); `triton help %s` explains it", arg, o->value, command);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "codec/json_format.h"
+#include "model/messages.h"
 #include "model/service.h"
 #include "model/service_progress.h"
 #include "tool/docker_command.h"
@@ -32,10 +33,11 @@ const char service_usage[] =
 	"       triton service wait NAME\n"
 	"\n"
 	"NAME is a service or a stack. `list` shows how each stands, and when jobs run.\n"
+	"Each command takes `web` for `shop_web` if no other stack has a `web`.\n"
 	"\n"
 	"`exec` runs a command in a task, and `logs` prints what all tasks have written. Both "
 	"need\n"
-	"the docker command, and take `web` for `shop_web` if no other stack has a `web`.\n"
+	"the docker command.\n"
 	"\n"
 	"`run` runs one container with the service's environment, secrets, networks and volumes.\n"
 	"It needs the docker command, and exits with the container's status.\n"
@@ -264,12 +266,14 @@ static const char *misuse(const struct service_command *o, int words, struct str
 static int dispatch(struct service_command *o, struct str verb, int words, char **word,
                     struct err *e)
 {
-	if (str_is(verb, "run"))
-		return run(o, words, word, e);
 	if (str_is(verb, "exec"))
 		return service_exec_in_task(&o->admin, &o->streams, words, word, e);
 	if (str_is(verb, "logs"))
 		return service_show_logs(&o->admin, &o->streams, word[0], e);
+	if (words && service_name_expand(&o->admin, word, e))
+		return -1;
+	if (str_is(verb, "run"))
+		return run(o, words, word, e);
 	if (str_is(verb, "wait"))
 		return await(&o->admin, word[0], e);
 	return list(&o->admin, words ? word[0] : "", e);
@@ -290,7 +294,7 @@ int tool_service(int argc, char **argv)
 		}
 	words = options_parse(service_options, "service", argc, argv, &o, &e);
 	if (words < 0 && (strcmp(argv[1], "exec") == 0 || strcmp(argv[1], "run") == 0) &&
-	    str_starts(str_of(e.msg), STR("unknown flag")))
+	    str_starts(str_of(e.msg), STR(MSG_UNKNOWN_FLAG)))
 		err_wrap(&e, "put -- before a command that has flags");
 	if (words < 0)
 		return admin_misuse("service", e.msg);

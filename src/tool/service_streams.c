@@ -15,26 +15,46 @@ static struct json *get(struct admin *c, const char *prefix, const char *word, s
 	               : json_parse(&c->arena, c->answer, e);
 }
 
-/* NAME is a service, a stack, or what only one stack calls a service in its file. */
-static int services_find(struct admin *c, const char *name, struct strs *out, struct err *e)
+/* The services that have the name or are of that stack, and those whose file calls them so. */
+static int matches_find(struct admin *c, const char *name, struct strs *exact,
+                        struct strs *short_for, struct err *e)
 {
 	const struct json *all = get(c, "/triton/v1/services", "", e);
 	struct arena *a = &c->arena;
-	struct strs short_for = { 0 };
 
-	if (!all)
-		return -1;
 	JSON_EACH (service, all) {
 		struct str whole = str_of(json_text(service, "name"));
 
 		if (str_is(whole, name) || (*name && json_is(service, "stack", name)))
-			strs_add(a, out, whole);
+			strs_add(a, exact, whole);
 		else if (str_eq(whole, arena_printf(a, "%s_%s", json_text(service, "stack"), name)))
-			strs_add(a, &short_for, whole);
+			strs_add(a, short_for, whole);
 	}
-	if (!out->n && short_for.n > 1)
+	if (!exact->n && short_for->n > 1)
 		return err_set(e, EINVAL, "several stacks have a service %s; name one of %s", name,
-		               arena_cstr(a, strs_join(a, &short_for, ' ')));
+		               arena_cstr(a, strs_join(a, short_for, ' ')));
+	return all ? 0 : -1;
+}
+
+/* A user who may not list the services can still give a whole name. */
+int service_name_expand(struct admin *c, char **name, struct err *e)
+{
+	struct strs exact = { 0 }, short_for = { 0 };
+
+	if (matches_find(c, *name, &exact, &short_for, e))
+		return short_for.n ? -1 : 0;
+	if (!exact.n && short_for.n)
+		*name = arena_cstr(&c->arena, short_for.v[0]);
+	return 0;
+}
+
+/* NAME is a service, a stack, or what only one stack calls a service in its file. */
+static int services_find(struct admin *c, const char *name, struct strs *out, struct err *e)
+{
+	struct strs short_for = { 0 };
+
+	if (matches_find(c, name, out, &short_for, e))
+		return -1;
 	if (!out->n)
 		*out = short_for;
 	if (!out->n)

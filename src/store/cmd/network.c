@@ -2,6 +2,7 @@
 #include "base/ip.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/messages.h"
 #include "store/cmd.h"
 #include "store/default_ipv6.h"
 #include "store/service/task.h"
@@ -261,7 +262,7 @@ static int check_subnet(struct command_env *c, struct network *net, const struct
 	if (check_range(net, e))
 		return -1;
 	if (!subnet_free(v, n, net->subnet))
-		return err_set(e, EPERM, "invalid pool request: Pool overlaps with other one on this address space");
+		return err_set(e, EPERM, "invalid pool request: " MSG_POOL_OVERLAPS);
 	return 0;
 }
 
@@ -295,7 +296,7 @@ static int choose_gateway(struct command_env *c, struct network *net, struct err
 static int check_name(struct str name, const struct network *v, size_t n, struct err *e)
 {
 	if (str_is(name, "bridge") || str_is(name, "host") || str_is(name, "none") || str_is(name, "default"))
-		return err_set(e, EPERM, "operation is not permitted on predefined %.*s network", STR_ARG(name));
+		return err_set(e, EPERM, MSG_PREDEFINED "%.*s network", STR_ARG(name));
 	if (str_is(name, "container") || str_starts(name, STR("container:")))
 		return err_set(e, EINVAL, "invalid network name: --network would take it for the network of a container");
 	if (str_trim(name).n == 0 || name.n > NAME_BYTES || !str_is_utf8(name))

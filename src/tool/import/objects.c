@@ -4,6 +4,7 @@
 #include "base/map_values.h"
 #include "codec/crypto/sha256.h"
 #include "codec/tar.h"
+#include "model/messages.h"
 
 #include <errno.h>
 
@@ -147,7 +148,7 @@ static const char *create_network(struct import *im, const struct item *it, stru
 {
 	const char *id = daemon_create(&im->here, "/networks/create", network_request(it), e);
 
-	if (id || it->written || !strstr(e->msg, "overlap"))
+	if (id || it->written || !strstr(e->msg, MSG_POOL_OVERLAPS))
 		return id;
 	say("The network %s gets another subnet: %s", it->name, e->msg);
 	return daemon_create(&im->here, "/networks/create",

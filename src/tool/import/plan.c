@@ -3,6 +3,7 @@
 #include "tool/import/transfer.h"
 
 #include "model/binds.h"
+#include "model/messages.h"
 #include "tool/table.h"
 
 #include <errno.h>
@@ -156,7 +157,7 @@ static void check_network(struct import *im, struct item *it)
 	/* The name is checked last. */
 	if (!daemon_post(&im->here, "/networks/create",
 	                 doc_set(network_request(it), "Name", "\"bridge\""), &e) &&
-	    !strstr(e.msg, "predefined"))
+	    !strstr(e.msg, MSG_PREDEFINED))
 		PROBLEM(it, "%s", e.msg);
 }
 

@@ -22,7 +22,7 @@
 #define SUDO_MS        120000
 #define REPORT_MS      15000
 #define POLL_MS        5
-#define NO_SESSION     "Session open refused by peer"
+#define NO_SESSION     "Session open refused by peer" /* OpenSSH has no exit status for this */
 #define SESSION_TRIES  5
 #define SESSION_MS     200
 
@@ -247,6 +247,15 @@ static int settings_read(struct arena *a, struct remote *r, struct err *e)
 	return r->host.n ? 0 : err_set(e, EPROTO, "`ssh -G` names no host; install OpenSSH");
 }
 
+static bool has_sudo(struct arena *a, struct remote plain)
+{
+	struct str path;
+	struct err why;
+
+	plain.sudo = "";
+	return remote_run(a, &plain, "sh -c 'command -v sudo'", STR_NONE, -1, &path, &why) == 0;
+}
+
 static int sudo_find(struct arena *a, struct remote *r, struct err *e)
 {
 	const char *prompt = arena_printf(a, "Password for sudo on %s: ", r->target).p;
@@ -258,7 +267,7 @@ static int sudo_find(struct arena *a, struct remote *r, struct err *e)
 	if (e->code == EBUSY)
 		return -1;
 	r->password = BUF_INIT(PASSWORD_MAX);
-	if (strstr(e->msg, "not found") || tty_secret(prompt, &r->password, NULL))
+	if (!has_sudo(a, *r) || tty_secret(prompt, &r->password, NULL))
 		return err_wrap(e, "log in as root, or as a user who may use sudo");
 	buf_char(&r->password, '\n');
 	r->sudo = SUDO_FROM_PIPE;
