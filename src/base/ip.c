@@ -148,9 +148,11 @@ bool cidr6_usable(struct cidr c)
 
 bool cidr_split(struct cidr pool, uint8_t bits, uint32_t i, struct cidr *out)
 {
-	if (pool.ip.family != 4 || bits < pool.bits || bits > 32 || (uint64_t)i >= 1ull << (bits - pool.bits))
+	if (!pool.ip.family || bits < pool.bits || bits > (pool.ip.family == 4 ? 32 : 128) || (bits - pool.bits < 32 && i >> (bits - pool.bits)))
 		return false;
-	*out = (struct cidr){ ip_of_v4(ip_v4(cidr_network(pool).ip) + (uint32_t)((uint64_t)i << (32 - bits))), bits };
+	*out = (struct cidr){ cidr_network(pool).ip, bits };
+	for (unsigned at = bits - 1u; i; at--, i >>= 1)
+		out->ip.b[at / 8] |= (uint8_t)((i & 1) << (7 - at % 8));
 	return true;
 }
 

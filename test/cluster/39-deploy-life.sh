@@ -26,6 +26,8 @@ test_a_project_of_the_last_release_gets_the_rules_and_keeps_its_container() {
 		    volumes: [data:/data]
 		    deploy: {placement: {constraints: [node.hostname != n1]}}
 		  web: {<<: *box, command: sleep 900, environment: [V], depends_on: [db]}
+		  migrate: {image: box, command: "true"}
+		  worker: {<<: *box, command: sleep 900, depends_on: {migrate: {condition: service_completed_successfully}}}
 		volumes: {data: }
 	END
 	TRITON=$TRITON-released V=1 project_deploy
@@ -35,6 +37,7 @@ test_a_project_of_the_last_release_gets_the_rules_and_keeps_its_container() {
 	until_is 30 true records
 	V=2 project_deploy
 	is "$(page)" "$id"
+	is "$(as ann service ps -q life_migrate | wc -l)" 1 "runs of the migration"
 
 	node=$(as ann ps -f name=^life_db --format '{{.Label "com.triton.node"}}')
 	power_off "${node#n}" && power_on "${node#n}"

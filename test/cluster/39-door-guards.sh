@@ -19,6 +19,21 @@ served_beside() { # MOST ADDRESS PORT SOURCES: the door keeps at most MOST of th
 	((kept > 0 && kept <= $1)) || fail "the door has kept $kept idle connections to $2 port $3"
 }
 
+# Over IPv6, those of all accounts come from one subnet, which must not count as one client.
+containers_have_a_limit_each() { # MOST
+	local who pids=() page kept
+	for who in ann bob; do
+		as $who network create --ipv6 six
+		pids+=("$(as $who inspect -f '{{.State.Pid}}' \
+			"$(as $who run -d --init --network six -e constraint:node==n1 bb:1 sleep 600)")")
+		until_ok 20 nsenter -n -t "${pids[-1]}" curl -s -m 2 'http://[fd77::1]/'
+	done
+	read -r page kept < <(nsenter -n -t "${pids[0]}" python3 test/cluster/lib/door-idle.py fd77::1 443 :: \
+		nsenter -n -t "${pids[1]}" curl -sS -m 5 --cacert "$ROOTS" --connect-to '::[fd77::1]:' https://mine.bob.test/ | xargs)
+	is "$page" mine "the page beside the idle connections of another account's container"
+	((kept > 0 && kept <= $1)) || fail "the door has kept $kept idle connections of a container"
+}
+
 test_connections_that_name_no_site_leave_room_for_those_that_do() {
 	local i port half_and_a_few=$((64 / 2 + 64 / 16))
 	guards_begin --connections 64
@@ -35,6 +50,7 @@ test_connections_that_name_no_site_leave_room_for_those_that_do() {
 	served_beside $((64 * 3 / 4)) 10.77.0.1 80 "$(seq -s, -f 10.77.0.%g 20 29)"
 	is "$(on 9 curl -s -w '%{http_code} %{num_connects} ' --connect-to ::10.77.0.1: http://mine.bob.test/{a,b})" \
 		"308 1 308 1 " "a redirect ends its connection"
+	containers_have_a_limit_each $half_and_a_few
 }
 
 as_proxy() { # ADDRESS COMMAND...: prints the statuses on port 80 and on port 443
@@ -61,6 +77,11 @@ status_at_door() { # ADDRESS NAME COMMAND...
 	"${@:3}" curl -s -m 10 --cacert "$ROOTS" --connect-to "::$1:" -o /dev/null -w '%{http_code}' "https://$2.example.test/"
 }
 
+# Under the name that a deploy uses for a site without a certificate.
+as_check() { # NAME FLAG...
+	on 9 curl -sk -m 10 --connect-to ::10.77.0.1: -o /dev/null -w '%{http_code}' -H "Host: $1.example.test" "${@:2}" https://invalid/
+}
+
 test_lists_and_passwords_judge_a_container_alike_in_both_families() {
 	local door inside
 	guards_begin --trusted-proxy none
@@ -80,6 +101,10 @@ test_lists_and_passwords_judge_a_container_alike_in_both_families() {
 		until_is 20 401 status_at_door "$door" staff "${inside[@]}"
 		until_is 20 200 status_at_door "$door" ann:word@staff "${inside[@]}"
 	done
+
+	is "$(as_check private) $(as_check containers) $(as_check staff) $(as_check staff -u ann:word)" "200 403 401 200"
+	is "$(as_check containers -H 'X-Forwarded-For: 198.19.0.9') $(as_check staff -I)" "403 401"
+	is "$(as_check private -d x) $(as_check private -X DELETE) $(as_check unknown)" "421 421 404"
 }
 
 forwarding_headers() { get 1 www.example.test "$@" | grep -E '^HTTP_(X_)?(FORWARDED|REAL)' | sort | xargs; } # PATH FLAG...

@@ -20,6 +20,7 @@ test_a_name_on_a_shared_network_means_the_own_projects_service() {
 	deploy -p staging
 	is "$(in_service live_web "$ask") $(in_service staging_web "$ask")" "live staging"
 	is "$(in_service live_web 'wget -qO- staging_db')" staging
+	refused "several stacks have a service web" "$TRITON" service run web -- true
 }
 
 test_the_plan_says_that_a_port_is_open_on_both_families() {
@@ -97,6 +98,24 @@ test_a_first_deploy_starts_what_compose_starts() {
 	has_not "$("$TRITON" status --as me 2>&1 || true)" first_helper
 }
 
+test_a_fixed_ipv6_address_leads_to_each_version() {
+	local version
+	folder_begin six
+	compose_file <<-'END'
+		services:
+		  db:
+		    <<: *idle
+		    command: sh -c 'echo $V >/index.html; exec httpd -f -h /'
+		    networks: {default: {ipv6_address: "fd29:71::2"}}
+		  client: *idle
+		networks: {default: {enable_ipv6: true, ipam: {config: [{subnet: "fd29:71::/64"}]}}}
+	END
+	for version in 1 2; do
+		V=$version deploy
+		wait_for 10 serves client 'http://[fd29:71::2]/' $version
+	done
+}
+
 test_a_first_deploy_that_keeps_crashing_fails_at_the_time_limit() {
 	folder_begin loop
 	compose_file <<<'services: {app: {image: busybox, restart: always, command: "sh -c \"echo no key; exit 3\""}}'
@@ -142,7 +161,9 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 		  once: {image: busybox, command: echo prepared}
 		  worker: {<<: *idle, depends_on: [web]}
 	END
-	deploy
+	exits 0 deploy
+	has "$out" 'worker: `docker compose run` needs --no-deps*once*compose restart` skips*once*run only once'
+	has_not "$(deploy --dry-run)" Note:
 	id=$(docker ps -qf name=tools_web)
 	for compose in "$ROOT"/build/cache/{clients,compose2}/bin/docker-compose; do
 		is "$($compose ps -a --format '{{.Name}} {{.State}}' | xargs)" "front running tools-once-1 exited tools-worker-1 running"
@@ -158,6 +179,8 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 		refused "triton deploy" "$compose" up -d
 		refused "docker service update --force tools_once" "$compose" start once
 	done
+	is "$("$TRITON" service run worker -- echo short)" short
+	has "$("$TRITON" service wait worker) $("$TRITON" service list worker)" "tools_worker: *tools_worker "
 	refused "docker service scale tools_web=0" docker stop front
 	is "$(docker exec front sh -c 'hostname; wc -l </starts' | xargs)" "$id 3"
 	is "$(planned)" "once unchanged, web unchanged, worker unchanged"

@@ -472,6 +472,7 @@ static bool replays_pass(void)
 {
 	year.replay = true;
 	year.without_options = self.seed % 2;
+	year.deployed = self.seed % 3 == 1;
 	return passes_in_child(replay_as_containers, NULL) &&
 	       (!year.without_options || passes_in_child(replay_as_tasks, NULL));
 }

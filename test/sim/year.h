@@ -103,6 +103,7 @@ extern struct year {
 	bool replay; /* the history has been played before, with the checks that need copies */
 	bool without_sleep;
 	bool plain;           /* its services are plain containers, as Compose makes them */
+	bool deployed;        /* the services have Compose's rules, as after `triton deploy` */
 	bool without_options; /* they use nothing that Docker lacks */
 	int64_t now_ms, elected_ms;
 	int64_t clock_error_ms; /* of the leader */

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "model/binds.h"
+#include "model/compose_rules.h"
 #include "model/node_volume.h"
 #include "model/share.h"
 #include "sched/rules.h"
@@ -151,6 +152,9 @@ static void app_create(struct app *app)
 
 	s->name = app->name = arena_printf(&year.lasting, "app%d", (int)(app - year.apps));
 	choose_mode(app);
+	if (year.deployed)
+		pairs_add(&year.lasting, &s->labels, STR(LABEL_DEPLOY_RULES),
+		          STR(RULE_COMPOSE "," RULE_BACKOFF));
 	s->update.parallelism = year_roll(3);
 	s->update.start_first = year_roll(2);
 	s->update.monitor_ns = s->restart.delay_ns = s->grace_ns = 5 * NS_PER_SECOND;

@@ -73,11 +73,15 @@ static int vip_claim(struct command_env *c, const struct service *s, const struc
 	}
 	if (had && free_address(c, had, holder, e))
 		return -1;
-	if (alloc_address(c, net, holder, &vip, e))
-		return vip.want_ip.n
-		               ? err_wrap(e, "ipv4_address %.*s in network %.*s",
-		                          STR_ARG(str_head(vip.want_ip, 64)), STR_ARG(net->name))
-		               : -1;
+	if (alloc_address(c, net, holder, &vip, e)) {
+		if (vip.want_ip6.n)
+			err_wrap(e, "ipv6_address %.*s in network %.*s",
+			         STR_ARG(str_head(vip.want_ip6, 64)), STR_ARG(net->name));
+		if (vip.want_ip.n)
+			err_wrap(e, "ipv4_address %.*s in network %.*s",
+			         STR_ARG(str_head(vip.want_ip, 64)), STR_ARG(net->name));
+		return -1;
+	}
 	if (had)
 		*had = vip;
 	else

@@ -192,6 +192,10 @@ int deploy_roll_out(struct deploy *d, const struct plan *plan, enum rollout_kind
 int compose_containers_do(struct deploy *d, const struct json *spec, const char *method,
                           const char *suffix, struct err *e);
 
+/* --- differences.c --- */
+
+void differences_note(struct deploy *d, const struct plan *plan);
+
 /* --- show.c --- */
 
 /* One line without control characters: to the standard output, or with --json the standard error.

@@ -72,12 +72,13 @@ static void steps_expand(struct json *model, struct json *service, struct findin
 
 static bool has_fixed_address(const struct json *model, const char *network, struct cidr block)
 {
+	const char *key = block.ip.family == 4 ? "ipv4_address" : "ipv6_address";
 	struct ip ip;
 
 	JSON_EACH (service, json_at(model, "services")) {
 		const struct json *on = json_member(json_at(service, "networks"), network);
 
-		if (ip_parse(str_of(json_text(on, "ipv4_address")), &ip) && cidr_has(block, ip))
+		if (ip_parse(str_of(json_text(on, key)), &ip) && cidr_has(block, ip))
 			return true;
 	}
 	return false;
@@ -95,7 +96,8 @@ static void range_choose(struct arena *a, const struct json *model, const char *
 	    !cidr_parse(str_of(json_text(config, "subnet")), &subnet) ||
 	    !has_fixed_address(model, network, subnet))
 		return;
-	for (uint8_t bits = subnet.bits + 1; bits <= subnet.bits + RANGE_LEVELS && bits < 30;
+	for (uint8_t bits = subnet.bits + 1;
+	     bits <= subnet.bits + RANGE_LEVELS && bits < (subnet.ip.family == 4 ? 30 : 126);
 	     bits++)
 		for (uint32_t i = 0; cidr_split(subnet, bits, i, &block); i++)
 			if (!has_fixed_address(model, network, block)) {

@@ -3,6 +3,7 @@
 
 #include "base/find.h"
 #include "model/binds.h"
+#include "tool/deploy/rules.h"
 
 #define NEW_IMAGE "new image"
 #define NEW_FILES "files"
@@ -113,6 +114,10 @@ static struct strs changes_of(struct arena *a, const struct json *present, const
 		add_once(a, &changes, STR("mode"));
 	if (changes.n || (spec_runs_once(now) && (is_parked(was) || is_parked(now))))
 		json_put(a, was, "Mode", json_at(now, "Mode"));
+	/* An update would run a migration of 0.6.0 again, so it gets the rules with its next run.
+	 */
+	if (spec_runs_once(now) && !spec_has_rule(was, RULE_COMPOSE))
+		spec_drop_rules(a, now);
 	for (const struct part *l = lists; l < lists + sizeof lists / sizeof *lists; l++) {
 		items_compare(a, l, now, was, &items);
 		items_compare(a, l, was, now, &items);

@@ -8,5 +8,7 @@
 bool spec_has_rule(const struct json *spec, const char *rule);
 /* Whether it needs more than the start of the service that the file calls `key`. */
 bool spec_awaits_health(const struct json *spec, const char *key);
+/* Takes out the labels that ask for the rules, which a spec of 0.6.0 lacks. */
+void spec_drop_rules(struct arena *a, struct json *spec);
 
 #endif

@@ -258,6 +258,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, reached));
 	pauses_note(d, plan);
 	guards_note(d, plan);
+	differences_note(d, plan);
 	tree_note(d, plan);
 	for (size_t i = 0; i < plan->steps.n; i++)
 		left_data_note(d, &plan->steps.v[i]);

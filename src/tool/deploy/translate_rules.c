@@ -5,9 +5,8 @@
 #include "tool/deploy/translate.h"
 
 #define SPEC_RULES "Labels/" LABEL_DEPLOY_RULES
-#define SPEC_AWAITS                                                                  \
-	"Labels/deploy.triton.awaits" /* the keys of those whose health it waits for \
-	                               */
+/* The keys of those whose health it waits for. */
+#define SPEC_AWAITS "Labels/deploy.triton.awaits"
 
 bool spec_has_rule(const struct json *spec, const char *rule)
 {
@@ -18,6 +17,13 @@ bool spec_awaits_health(const struct json *spec, const char *key)
 {
 	return !spec_has_rule(spec, RULE_COMPOSE) ||
 	       str_lists(str_of(json_text(spec, SPEC_AWAITS)), ',', str_of(key));
+}
+
+void spec_drop_rules(struct arena *a, struct json *spec)
+{
+	json_put(a, spec, SPEC_RULES, NULL);
+	json_put(a, spec, SPEC_AWAITS, NULL);
+	json_put(a, spec, "Labels/" LABEL_DEPLOY_CONTAINER, NULL);
 }
 
 static bool is_required(const struct translation *t)

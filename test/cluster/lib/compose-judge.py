@@ -170,6 +170,8 @@ def main():
         compose(env, "restart", *intended("ended-stay-ended", having("serves", "works")))
     compare("a restart")
     same = [name for name in having("ends") if "VERSION" not in SERVICES[name]["environment"]]
+    for name in intended("failed-replaced", having("fails")):
+        run(THEIRS, "docker", "rm", container(name))
     deploy("2", intended("unchanged-stay-ended", same))
     compare("a second version")
     # The network stays: dockerd 20.10 can miscount its endpoints, and then refuses to remove it.

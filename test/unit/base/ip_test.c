@@ -64,6 +64,8 @@ TEST(prefixes)
 	CHECK(cidr_split(cidr("100.127.0.0/16"), 31, 3, &c));
 	CHECK_STR(cidr_format(c, text), "100.127.0.6/31");
 	CHECK(!cidr_split(cidr("100.127.0.0/16"), 31, 32768, &c));
+	CHECK(cidr_split(cidr("fd00::/63"), 66, 5, &c) && ip_eq(c.ip, cidr("fd00:0:0:1:4000::/66").ip));
+	CHECK(!cidr_split(cidr("fd00::/63"), 66, 8, &c));
 }
 
 TEST(the_next_addresses)
