@@ -129,6 +129,14 @@ workflow_runs() {
 	is "$(owner 'curl https://shop.example.test')" "Poster Shop, version 3"
 }
 
+newest_server_uninstalls() {
+	local i=4
+	[ ! -d "$C/server5" ] || i=5
+	server $i bash -ec "$(sed -n '/^systemctl disable/,/^rm -rf .var/p' "$ROOT/docs/guide/5-work-with-others.md" |
+		sed 's,/var/lib/triton,&/*,')" # which is a mount here
+	is "$(traces $i)$(server $i pgrep -l 'triton|haproxy|postgres')" ''
+}
+
 # --- beside the guide: other features, on servers as `triton install` leaves them ---
 
 owner() { person_types laptop "$1"; } # COMMAND
@@ -215,6 +223,7 @@ guide_follow() { # SCRIPT OF SED FOR PAGE 4
 	page_follow docs/guide/4-when-a-server-fails.md "$1"
 	page_follow docs/guide/5-work-with-others.md
 	workflow_runs
+	newest_server_uninstalls
 }
 
 # The restore takes a third of the time, so only `make test-long` types it.

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # nodes 0
-# Types the README's commands from `triton install` to a site, with only the addresses and the
-# domain replaced. The user has a Compose folder and an RSA key of 4096 bits, and has got triton with
-# a release's install.sh.
+# Types the README's commands from `triton install` to a site and from `triton serve` to a bill, with
+# only the addresses and the domain replaced. The user has a Compose folder and an RSA key of 4096
+# bits, and has got triton with a release's install.sh.
 #
 # With LAPTOP_TREE (test/long/debian13), the user is an ordinary one in that tree, which has the
 # package, and the servers already run Docker.
@@ -43,9 +43,21 @@ user_types() { # COMMAND...
 	on_terminal "${enter[@]}" "$@"
 }
 
+# A further server has only the two programs and a key. Its shell keeps its variables.
+lone_server_create() {
+	servers_create 4
+	server 4 install /dev/stdin /usr/local/bin/triton <"$TRITON"
+	server 4 install /dev/stdin /usr/local/bin/docker <"$(command -v docker)"
+	server 4 sh -c 'ssh-keygen -q -t ed25519 -N "" -f /root/.ssh/id_ed25519 && touch /root/shell'
+}
+
+# Through ssh, since `triton serve` must start in that server's cgroups.
+root_types() { laptop ssh root@198.51.100.4 ". ./shell; $1"$'\n''status=$?; export -p >shell; exit $status'; } # COMMAND
+
 readme_follow() (
 	set -o pipefail
 	triton() { user_types triton "$@"; }
+	shell_run() { if [ "$HOST" = 4 ]; then root_types "$1"; else eval "$1"; fi; }
 	page_follow README.md
 )
 
@@ -55,7 +67,8 @@ test_two_commands_serve_a_site_that_answers_a_burst() {
 	nginx_publish
 	[ -z "${LAPTOP_TREE:-}" ] || servers_want_docker
 	world_create 1 2 3
-	key_replace 1 2 3
+	lone_server_create
+	key_replace 1 2 3 4
 	mkdir "$LAPTOP/shop"
 	echo 'services: {web: {image: nginx, ports: ["80:80"]}}' >"$LAPTOP/shop/compose.yaml"
 	if [ "${LAPTOP_TREE:-}" ]; then
