@@ -7,9 +7,12 @@
 BENCH_PEER=${BENCH_PEER:-dockerd}
 PEER_TREE=$ROOT/build/cache/debian-peers
 PEER_PROGRAMS=(dockerd containerd containerd-shim-runc-v2 runc docker-proxy)
+# crun does not support a machine that has controllers in both versions of cgroups.
+PODMAN_RUNTIME=crun
+! grep -qs . /sys/fs/cgroup/unified/cgroup.controllers || PODMAN_RUNTIME=runc
 case $BENCH_PEER in
 dockerd) ;;
-podman) PEER_PROGRAMS=(podman conmon crun netavark aardvark-dns) ;;
+podman) PEER_PROGRAMS=(podman conmon "$PODMAN_RUNTIME" netavark aardvark-dns) ;;
 installed) PEER_TREE= ;;
 *) echo "bench: BENCH_PEER is dockerd, podman or installed" && exit 2 ;;
 esac
@@ -41,7 +44,7 @@ as_peer() { # COMMAND...
 podman_serve() {
 	# shellcheck disable=SC2016
 	as_peer sh -c 'echo $$ >"$0" && exec "$@"' "$RUN/dockerd.pid" \
-		podman --root "$E2E/dockerd" --runroot "$RUN/dockerd" --runtime crun --storage-driver overlay \
+		podman --root "$E2E/dockerd" --runroot "$RUN/dockerd" --runtime "$PODMAN_RUNTIME" --storage-driver overlay \
 		--cgroup-manager cgroupfs --events-backend file system service --time 0 "unix://$RUN/dockerd.sock"
 }
 
