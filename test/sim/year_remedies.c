@@ -146,7 +146,7 @@ static bool follow_for_service(struct app *app, struct str text)
 		return true;
 	if (says(text, "deploy a version that works") || says(text, "use a read-only bind"))
 		return release_plain(app);
-	if (says(text, "`docker service logs "))
+	if (says(text, "`docker service logs ") || says(text, "`docker logs "))
 		return act_on_log(app, text);
 	return says(text, "add a node, or ask for less") && add_node_or_ask_less(app);
 }
