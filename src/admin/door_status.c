@@ -5,6 +5,7 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/version.h"
+#include "store/service/door_image.h"
 #include "store/service/routes.h"
 
 #include <errno.h>
@@ -178,7 +179,8 @@ int admin_door_status(struct req *r, struct err *e)
 	for (size_t i = 0; i < domains.n; i++)
 		strs_add(&r->arena, &out.domains, domains.v[i].key);
 	routes_describe(r, &t, &all, &out);
-	if (who(r)->operator_ && nodes_describe(r, &t, &out, e))
+	if (who(r)->operator_ &&
+	    (nodes_describe(r, &t, &out, e) || door_image_read(&t, &r->arena, &out.image, e)))
 		return -1;
 	view_end(&t);
 	return reply(r, 200, door_status_fields, &out, e);
@@ -186,14 +188,14 @@ int admin_door_status(struct req *r, struct err *e)
 
 int admin_door_renew(struct req *r, struct err *e)
 {
-	struct door_order order = { 0 };
+	struct door_order order = { .retry = str_is(req_query(r, "retry"), "1") };
 	auto_view t = { 0 };
 	struct routes all;
 	struct str name;
 
 	if (door_host_parse(&r->arena, req_var(r, "name"), &name, e) ||
-	    records_need(r, RECORDS_ACME, "a renewal", e) || api_view(r, &t, e) ||
-	    routes_read(&t, &r->arena, &all, e))
+	    records_need(r, order.retry ? RECORDS_PROJECTS : RECORDS_ACME, "a renewal", e) ||
+	    api_view(r, &t, e) || routes_read(&t, &r->arena, &all, e))
 		return -1;
 	view_end(&t);
 	if (!all.door.enabled || !all.door.acme.n)

@@ -108,7 +108,7 @@ const struct endpoint admin_endpoints[] = {
 	{ PUT,    "/triton/v1/door",                       admin_door_enable,     ADMIN, "" },
 	{ DELETE, "/triton/v1/door",                       admin_door_disable,    ADMIN, "" },
 	{ PUT,    "/triton/v1/door/certificate/{name}",    admin_door_certificate, ADMIN, "" },
-	{ POST,   "/triton/v1/door/renew/{name}",          admin_door_renew,      0, "", "renewcertificate" },
+	{ POST,   "/triton/v1/door/renew/{name}",          admin_door_renew,      0, "retry", "renewcertificate" },
 	{ GET,    "/triton/v1/domains",                    admin_domains,         ADMIN, "account" },
 	{ PUT,    "/triton/v1/accounts/{login}/domains/{domain}", admin_domain_change, ADMIN, "" },
 	{ DELETE, "/triton/v1/accounts/{login}/domains/{domain}", admin_domain_change, ADMIN, "" },

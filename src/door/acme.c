@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "codec/json.h"
 #include "door/renewal_info.h"
+#include "door/self_check.h"
 #include "os/path.h"
 #include "os/subprocess.h"
 #include "os/trust_store.h"
@@ -28,6 +29,7 @@
 #define PUBLISH_S  5     /* for a TXT record to reach all DNS servers and their secondaries */
 
 #define INQUIRY_S     20 /* orders wait meanwhile */
+#define SELF_CHECK_S  5
 #define SHUFFLE_TRIES 20 /* each has an even chance */
 
 int acme_hook_main(int argc, char **argv)
@@ -218,7 +220,7 @@ int acme_inquire(struct acme *o, const struct acme_inquiry *inquiry, struct err 
 {
 	pid_t pid;
 
-	*o = (struct acme){ .is_inquiry = true, .expires = inquiry->expires };
+	*o = (struct acme){ .job = ACME_INQUIRY, .expires = inquiry->expires };
 	snprintf(o->name, sizeof o->name, "%.*s", STR_ARG(inquiry->name));
 	if ((pid = worker_fork()) < 0)
 		return err_sys(e, "begin an inquiry");
@@ -228,12 +230,34 @@ int acme_inquire(struct acme *o, const struct acme_inquiry *inquiry, struct err 
 	return 0;
 }
 
+static _Noreturn void self_check_main(struct str name, struct str thumbprint)
+{
+	alarm(SELF_CHECK_S);
+	if (self_check_passes(name, thumbprint))
+		mkdir(WORK "/reached", 0700);
+	_exit(0);
+}
+
+int acme_self_check(struct acme *o, struct str name, struct str thumbprint, struct err *e)
+{
+	pid_t pid;
+
+	*o = (struct acme){ .job = ACME_SELF_CHECK };
+	snprintf(o->name, sizeof o->name, "%.*s", STR_ARG(name));
+	if ((pid = worker_fork()) < 0)
+		return err_sys(e, "begin a self-check");
+	if (pid == 0)
+		self_check_main(name, thumbprint);
+	o->pid = pid;
+	return 0;
+}
+
 void acme_poll(struct acme *o, struct arena *a, struct door_reports *reports)
 {
 	struct door_report news = { .subject = ABOUT_CHALLENGE };
 	struct str record;
 
-	if (!o->pid || o->is_inquiry)
+	if (!o->pid || o->job != ACME_ORDER)
 		return;
 	if (file_read(a, WORK "/challenge", &record, NULL) == 0 && unlink(WORK "/challenge") == 0)
 		snprintf(o->challenge, sizeof o->challenge, "%.*s", STR_ARG(record));
@@ -307,12 +331,22 @@ static void inquiry_end(struct acme *o, struct arena *a, struct door_reports *re
 	}
 }
 
+static void self_check_end(struct acme *o, struct arena *a, struct door_reports *reports)
+{
+	if (access(WORK "/reached", F_OK) == 0)
+		ARENA_APPEND(a, reports,
+		             (struct door_report){ .subject = ABOUT_REACHED,
+		                                   .name = arena_str(a, str_of(o->name)) });
+}
+
 void acme_end(struct acme *o, struct arena *a, struct door_reports *reports)
 {
 	auto_fd run = open("/run", O_PATH | O_CLOEXEC);
 
-	if (o->is_inquiry)
+	if (o->job == ACME_INQUIRY)
 		inquiry_end(o, a, reports);
+	else if (o->job == ACME_SELF_CHECK)
+		self_check_end(o, a, reports);
 	else
 		order_end(o, a, reports);
 	path_remove_tree(run, "acme", NULL);

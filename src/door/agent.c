@@ -106,6 +106,11 @@ static int apply(struct agent *g, struct arena *a, struct ipc_msg *m, struct err
 		log_failed("the CA cannot be asked about a renewal", e);
 		acme_end(&g->acme, &g->unsent, &g->news.reports);
 	}
+	if (plan.self_check.n && !g->acme.pid &&
+	    acme_self_check(&g->acme, plan.self_check, plan.thumbprint, e)) {
+		log_failed("a name cannot be checked", e);
+		acme_end(&g->acme, &g->unsent, &g->news.reports);
+	}
 	return 0;
 }
 

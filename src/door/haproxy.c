@@ -73,7 +73,7 @@ static int api_command(struct arena *a, struct str command, struct str *reply, s
 }
 
 /* HAProxy cannot delete the first certificate of a list, so that is one which no site has. It
- * serves DOOR_CHECK_NAME, and OpenSSL signs no handshake with the certificate of a CA. */
+ * serves every name that has no other. OpenSSL signs no handshake with the certificate of a CA. */
 static int placeholder_write(int dir, struct err *e)
 {
 	auto_arena a = ARENA_INIT;

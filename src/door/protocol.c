@@ -53,6 +53,7 @@ const struct field door_plan_fields[] = {
 	FIELD(3, door_plan, thumbprint, "thumbprint", 0),
 	FIELD_OBJ(4, door_plan, order, "order", 0, acme_order_fields),
 	FIELD_OBJ(5, door_plan, inquiry, "inquiry", 0, acme_inquiry_fields),
+	FIELD(6, door_plan, self_check, "self_check", 0),
 	FIELD(77, door_plan, proxies, "proxies", 0),
 	FIELD(78, door_plan, api_name, "api_name", 0),
 	FIELD(124, door_plan, changes, "changes", 0),

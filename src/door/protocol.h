@@ -76,6 +76,7 @@ struct door_plan {
 	struct str proxies, api_name; /* as in the door's settings */
 	struct acme_order order;
 	struct acme_inquiry inquiry;
+	struct str self_check; /* a name for door/self_check.h; older agents ignore it */
 };
 extern const struct field door_plan_fields[];
 

@@ -1,13 +1,11 @@
 #include "door/renewal_info.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/base64.h"
 #include "codec/json.h"
-#include "http/client.h"
+#include "door/fetch.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 struct directory {
 	struct str renewal_info;
@@ -64,37 +62,17 @@ int renewal_info_time(struct arena *a, struct str answer, struct str id, int64_t
 	return 0;
 }
 
-/* See node/own_egress.c. */
-static int proxy_find(struct arena *a, struct http_client *c, struct err *e)
-{
-	struct str proxy = str_of(getenv(c->tls ? "https_proxy" : "http_proxy"));
-
-	if (!proxy.n || proxy_is_bypassed(str_of(getenv("no_proxy")), c->host, c->port))
-		return 0;
-	return proxy_parse(a, proxy, &c->proxy, e);
-}
-
 static int get(struct arena *a, struct str address, struct str trusted_cas, struct str *body,
                struct err *e)
 {
-	struct str headers = arena_printf(a, "User-Agent: triton/%s\r\n", triton_version);
-	struct http_client c = { .trust.ca_pem = trusted_cas };
-	struct http_head head = { 0 };
-	struct url url;
-	int rc;
+	int status = door_fetch(a, address, (struct tls_trust){ .ca_pem = trusted_cas },
+	                        RENEWAL_INFO_MAX, body, e);
 
-	if (url_parse(a, address, &url, e))
+	if (status < 0)
 		return -1;
-	c.host = url.host;
-	c.port = url.port;
-	c.tls = str_is(url.scheme, "https");
-	rc = proxy_find(a, &c, e) ?: http_request(&c, "GET", url.path, headers, STR_NONE, &head, e);
-	if (rc == 0 && head.status != 200)
-		rc = err_set(e, EIO, "%.*s answered with status %d", STR_ARG(url.host),
-		             head.status);
-	rc = rc ?: http_body(&c, a, RENEWAL_INFO_MAX, body, e);
-	http_client_release(&c);
-	return rc;
+	return status == 200
+	               ? 0
+	               : err_set(e, EIO, "%.*s answered with status %d", STR_ARG(address), status);
 }
 
 int renewal_info_ask(struct arena *a, struct str directory, struct str trusted_cas,

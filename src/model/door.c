@@ -79,6 +79,8 @@ const struct field certificate_fields[] = {
 	FIELD(9, certificate, secret_error, "secret_error", 0),
 	FIELD(10, certificate, account, "account", 0),
 	FIELD(11, certificate, challenge, "challenge", 0),
+	FIELD(12, certificate, rested, "rested", 0),
+	FIELD(13, certificate, reached, "reached", 0),
 	FIELD(175, certificate, secret_expires, "secret_expires", 0),
 	FIELD_KEEP_UNKNOWN(certificate, unknown),
 	FIELD_END,
@@ -94,6 +96,7 @@ const struct field domain_change_fields[] = {
 const struct field door_order_fields[] = {
 	FIELD(1, door_order, name, "name", 0),
 	FIELD(2, door_order, account, "account", 0),
+	FIELD(3, door_order, retry, "retry", 0),
 	FIELD_END,
 };
 
@@ -145,6 +148,13 @@ static const struct field door_node_status_fields[] = {
 	FIELD_END,
 };
 
+static const struct field door_image_fields[] = {
+	FIELD(0, door_image, architecture, "architecture", FIELD_OMIT_EMPTY),
+	FIELD(0, door_image, built, "built", FIELD_OMIT_EMPTY),
+	FIELD(0, door_image, own, "own", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
 const struct field door_status_fields[] = {
 	FIELD(0, door_status, enabled, "enabled", 0),
 	FIELD(0, door_status, settled, "settled", 0),
@@ -157,6 +167,7 @@ const struct field door_status_fields[] = {
 	FIELD(0, door_status, former_accounts, "former_accounts", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, domains, "domains", 0),
 	FIELD(0, door_status, proxies, "trusted_proxies", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(0, door_status, image, "image", FIELD_OMIT_EMPTY, door_image_fields),
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
 	           struct door_node_status),
 	FIELD_LIST(0, door_status, routes, "routes", 0, route_status_fields, struct route_status),

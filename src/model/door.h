@@ -54,8 +54,9 @@
 #define LABEL_HTTP_USERS       LABEL_HTTP "users"
 #define LABEL_DOOR             "com.triton.door" /* see container_is_door() */
 
-#define DOOR_NAME  "triton-door" /* of its service and its network */
-#define DOOR_IMAGE "triton-door:latest"
+#define DOOR_NAME          "triton-door" /* of its service and its network */
+#define DOOR_IMAGE         "triton-door:latest"
+#define DOOR_IMAGE_BUNDLED "triton-door:bundled" /* see tool/system_images.h */
 
 /* Both are also in door/haproxy.cfg. A handshake for this name needs no certificate of a site. */
 #define DOOR_CHECK_NAME     "invalid"
@@ -158,11 +159,22 @@ struct certificate {
 	struct str error;        /* of the last order */
 	struct str secret_error; /* why the name's secret cannot be used */
 	struct field_time secret_expires;
-	struct str account;   /* for which it was last ordered */
-	struct str challenge; /* the TXT record of a wildcard's order */
+	struct str account;       /* for which it was last ordered */
+	struct str challenge;     /* the TXT record of a wildcard's order */
+	struct field_time rested; /* when the CA will have forgotten the name's failed orders */
+	bool reached;             /* a self-check has passed since the last success */
 	struct str unknown;
 };
 extern const struct field certificate_fields[];
+
+#define ACME_RETRY_WORDS "retry after " /* in an error of Let's Encrypt, before a time */
+
+/* Returns whether its last order has failed, and the time of the next is ours to choose. */
+static inline bool certificate_may_hasten(const struct certificate *cert)
+{
+	return cert->attempts && !cert->ordered_by.n &&
+	       !str_contains(cert->error, ACME_RETRY_WORDS);
+}
 
 /* Returns whether the address is in a domain that RFC 2606 reserves for examples. */
 bool door_contact_is_example(struct str email);
@@ -201,6 +213,7 @@ extern const struct field domain_change_fields[];
 
 struct door_order {
 	struct str name, account;
+	bool retry; /* of CMD_DOOR_RENEW: only if its last order has failed, and the limits allow */
 };
 extern const struct field door_order_fields[];
 
@@ -213,6 +226,7 @@ enum door_subject {
 	ABOUT_HTPASSWD, /* the same; `name` is that of a secret of `account` */
 	ABOUT_RENEWAL,  /* the same; the CA wants the certificate that `expires` renewed early */
 	ABOUT_ANSWERS, /* RECORDS_PROJECTS; with `error`, those of the host `name` are mostly 5xx */
+	ABOUT_REACHED, /* the same; `name` has passed a self-check (door/self_check.h) */
 };
 struct door_report {
 	int64_t subject;
@@ -249,6 +263,12 @@ struct door_node_status {
 	struct str plan_problem; /* the door serves, but not all that it should */
 };
 
+struct door_image {
+	struct str architecture; /* as Go names it */
+	struct field_time built;
+	bool own; /* an operator has added it, so no upgrade replaces it */
+};
+
 struct door_status {
 	bool enabled, settled; /* settled: every door is up to date and serves */
 	struct str address, domain, acme, api_name;
@@ -257,6 +277,7 @@ struct door_status {
 	int64_t former_accounts; /* at the CA, which are still to be deactivated */
 	struct strs domains;     /* the caller's */
 	struct strs proxies;     /* for operators */
+	struct door_image image; /* the same */
 	LIST_OF(struct door_node_status) nodes;
 	LIST_OF(struct route_status) routes;
 };

@@ -106,6 +106,7 @@ static void print_routes(struct admin *c, const struct door_status *s)
 
 static void print(struct admin *c, const struct door_status *s)
 {
+	char date[RFC3339_MAX];
 
 	if (c->json) {
 		admin_puts(c->answer);
@@ -120,6 +121,8 @@ static void print(struct admin *c, const struct door_status *s)
 		printf("Your domains: %.*s\n", STR_ARG(strs_join(&c->arena, &s->domains, ' ')));
 	if (s->proxies.n)
 		printf("Trusted proxies: %.*s\n", STR_ARG(strs_join(&c->arena, &s->proxies, ' ')));
+	if (s->image.built.ns > 0)
+		printf("Its image was built on %.10s.\n", clock_rfc3339(s->image.built.ns, date).p);
 	if (s->problem.n)
 		printf("Its last update failed: %.*s\n",
 		       STR_ARG(table_clean(&c->arena, s->problem)));

@@ -116,7 +116,8 @@ test_containers_are_served_under_names_that_their_accounts_own() {
 	is "$(on 9 curl -s -H 'Host: www.example.test' -w '%{redirect_url}' 10.77.0.3/a?b)" "https://www.example.test/a?b"
 	is "$(status_of 2 www.example.test --http1.1 -H 'Host: www.bob.apps.test')" 421
 	is "$(status_of 2 www.example.test --http1.1 -H 'Host: www.bob.apps.test' -H "Cookie: $(printf %020000d 0)")" 421
-	refused "unrecognized name" get 2 other.example.test
+	refused "(60)" get 2 other.example.test # no trusted certificate
+	is "$(status_of 2 other.example.test -k)" 404
 	is "$(operator state dump | grep -c 'PRIVATE KEY')" 0
 
 	# Only the door's uplink leads to a backend.

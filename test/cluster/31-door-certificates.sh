@@ -100,7 +100,7 @@ test_preview_sites_share_a_wildcard_once_the_domain_is_delegated() {
 	until_is 10 pr2 get 2 pr3.ann.apps.test
 	is "$(ca_requests /order-plz)" "$orders"
 	is "$(status_of 2 pr2.ann.apps.test --http1.1 -H 'Host: pr1.ann.apps.test')" 200 # as browsers ask
-	refused "unrecognized name" get 2 pr4.ann.apps.test
+	refused "(60)" get 2 pr4.ann.apps.test # no trusted certificate
 	app ann any 1 -l 'triton.http.host=*.ann.apps.test'
 	until_is 10 any get 2 pr4.ann.apps.test
 	is "$(ca_requests /order-plz)" "$orders"

@@ -2,12 +2,14 @@
 #include "api/problem/list.h"
 
 #include "base/map_values.h"
+#include "store/service/door_image.h"
 #include "store/service/routes.h"
 
 #define RENEWAL_LATE_NS    NS_PER_HOUR
 #define SECRET_WARNING_NS  (14 * NS_PER_DAY)
 #define EXPIRY_CRITICAL_NS (3 * NS_PER_DAY)
 #define CA_WARNING_NS      (30 * NS_PER_DAY)
+#define IMAGE_WARNING_NS   (90 * NS_PER_DAY)
 
 static void report_expiry(struct problem_search *s, struct problem p, int64_t expires_ns,
                           struct str remedy)
@@ -163,6 +165,26 @@ int find_closed_doors(struct problem_search *s, struct err *e)
 		else if (behind.n)
 			problem_reportf(s, p, "%.*s", STR_ARG(behind));
 	}
+	return 0;
+}
+
+int find_old_door_image(struct problem_search *s, struct err *e)
+{
+	struct problem p = { .kind = STR("image"), .name = STR(DOOR_NAME) };
+	struct door_image image;
+	char date[RFC3339_MAX];
+
+	if (door_image_read(s->t, s->a, &image, e))
+		return -1;
+	if (image.built.ns > 0 && s->now_ns - image.built.ns > IMAGE_WARNING_NS)
+		problem_reportf(s, p,
+		                "the door faces the Internet, and has had no security update since "
+		                "%.*s; %s",
+		                STR_ARG(str_head(clock_rfc3339(image.built.ns, date), 10)),
+		                image.own ? "give `triton system add` a new image, and run `triton "
+		                            "door enable`"
+		                          : "build triton again (`make laptop`), and repeat "
+		                            "`triton install` with that");
 	return 0;
 }
 

@@ -38,6 +38,7 @@ static const struct problem_type {
 	{ "links", .find = find_exposed_links },
 	{ "voters", .find = find_missing_voters },
 	{ "door", .find = find_closed_doors },
+	{ "door-image", .find = find_old_door_image },
 	{ "ca", .find = find_expiring_ca },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
 	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },

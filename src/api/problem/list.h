@@ -86,7 +86,8 @@ record_check check_shared_writes;
 /* labels.c */
 problem_finder find_label_problems;
 /* door.c */
-problem_finder find_certificate_problems, find_failing_sites, find_closed_doors, find_expiring_ca;
+problem_finder find_certificate_problems, find_failing_sites, find_closed_doors,
+	find_old_door_image, find_expiring_ca;
 
 #define SURVEY_WAIT_MS 2000 /* for a node's answer */
 enum survey_extent { ASK_THIS_NODE, ASK_LIVE_NODES, ASK_ALL_NODES };

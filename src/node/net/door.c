@@ -77,7 +77,7 @@ static struct {
 	bool claiming;
 	int64_t claim_ms;  /* not before */
 	char claimed[254]; /* the name that this node asks for, or may order */
-	struct inquiry_round round;
+	struct inquiry_round round, self_checks;
 } self;
 
 /* The link in use after `k`, or with NULL the first. */
@@ -555,14 +555,14 @@ static void left_out_note(struct door_link *k, struct str account)
 		                                   : "update the door's image");
 }
 
+/* `plan` is empty, but for an inquiry or a self-check. */
 static void plan_send(struct door_link *k, struct view_txn *t, bool with_order,
-                      struct acme_inquiry inquiry)
+                      struct door_plan plan)
 {
 	struct ipc_msg m = { .kind = IPC_EVENT, .nfds = k->floating ? 0 : DOOR_LISTENERS };
 	struct buf body = BUF_INIT(SIZE_MAX);
 	int64_t now = clock_mono_ms();
 	struct delivery_outcome outcome;
-	struct door_plan plan = { .inquiry = inquiry };
 	auto_arena a = ARENA_INIT;
 	struct err e;
 
@@ -581,7 +581,7 @@ static void plan_send(struct door_link *k, struct view_txn *t, bool with_order,
 	plan.partial &= now < k->greeted_ms + OPENING_MS;
 	/* Growing would leave copies of keys behind. */
 	buf_reserve(&body,
-	            outcome.bytes + (with_order || inquiry.name.n ? PLAN_ORDER_BYTES : 1024));
+	            outcome.bytes + (with_order || plan.inquiry.name.n ? PLAN_ORDER_BYTES : 1024));
 	rec_encode(&body, door_plan_fields, &plan);
 	m.body = buf_as_str(&body);
 	memcpy(m.fds, self.listeners, sizeof self.listeners);
@@ -626,19 +626,32 @@ static void claim(struct node_role *n)
 	             claim_answered, n);
 }
 
-/* Orders come before inquiries. */
+static bool leader_takes_self_checks(struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+
+	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_PROJECTS;
+}
+
+/* Orders come before self-checks, and those before inquiries. */
 static void idle_use(struct door_link *k, struct view_txn *t)
 {
 	int64_t now = clock_mono_ms();
-	struct acme_inquiry inquiry;
+	struct door_plan plan = { 0 };
 
 	claim(k->n);
 	if (self.claimed[0] || !k->inquires || !self.notes_known)
 		return;
-	if (inquiry_next(&self.round, &self.routes, now, &inquiry))
-		plan_send(k, t, false, inquiry);
-	else
-		scan_within(k->n, self.round.due_ms - now);
+	if ((leader_takes_self_checks(t) &&
+	     self_check_next(&self.self_checks, &self.routes, now, &plan.self_check)) ||
+	    inquiry_next(&self.round, &self.routes, now, &plan.inquiry)) {
+		plan_send(k, t, false, plan);
+		return;
+	}
+	scan_within(k->n, self.round.due_ms - now);
+	if (self.self_checks.due_ms > now)
+		scan_within(k->n, self.self_checks.due_ms - now);
 }
 
 void door_sync(struct node_role *n)
@@ -657,7 +670,7 @@ void door_sync(struct node_role *n)
 		if (k->next_plan_ms > clock_mono_ms())
 			scan_within(n, k->next_plan_ms - clock_mono_ms());
 		if (k->stale || order || (k->next_plan_ms && k->next_plan_ms <= clock_mono_ms()))
-			plan_send(k, &t, order, (struct acme_inquiry){ 0 });
+			plan_send(k, &t, order, (struct door_plan){ 0 });
 		else if (idle)
 			idle_use(k, &t);
 		if (order)

@@ -109,7 +109,7 @@ static void order_consider(struct next_order *first, struct next_order other)
 
 static struct next_order order_of(const struct certificate *cert, struct str account)
 {
-	return (struct next_order){ { cert->name, account }, cert->next_order.ns };
+	return (struct next_order){ { cert->name, .account = account }, cert->next_order.ns };
 }
 
 static struct next_order first_order(const struct routes *routes)

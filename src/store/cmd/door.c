@@ -22,6 +22,10 @@
 #define FORGET_SECRET_AFTER (90 * NS_PER_DAY)    /* it is reported as expired for so long */
 #define RESTART_PAUSE       (10 * NS_PER_SECOND) /* the roles restart after a rotation */
 
+/* Let's Encrypt allows a name five failed orders at once, and one more every twelve minutes. */
+#define FAILURES_MAX   5
+#define FAILURE_REFILL (12 * NS_PER_MINUTE)
+
 static bool overlap(struct str a, struct str b)
 {
 	return a.n && b.n && (host_in_domain(a, b) || host_in_domain(b, a));
@@ -124,7 +128,7 @@ static int certificates_review(struct command_env *c, int64_t due_ns, bool all, 
 		    cert.secret_expires.ns < c->now_ns - FORGET_SECRET_AFTER &&
 		    MAX(cert.expires.ns, cert.next_order.ns) + FORGET_AFTER < c->now_ns) {
 			rc = txn_del(c->t, keys.v[i], e);
-		} else if (!rc && due_ns && (all || cert.attempts)) {
+		} else if (!rc && due_ns && (all || cert.attempts || cert.reached)) {
 			cert.ordered_by = all ? STR_NONE : cert.ordered_by;
 			cert.next_order.ns = due_ns;
 			cert.attempts = 0;
@@ -301,6 +305,12 @@ static bool door_is_being_replaced(struct command_env *c)
 	return false;
 }
 
+/* From when the name can afford so many failed orders. */
+static int64_t affordable_ns(const struct certificate *cert, int failures)
+{
+	return cert->rested.ns - (FAILURES_MAX - failures) * FAILURE_REFILL;
+}
+
 /* The attempt counts as failed until a report says otherwise, so a lost node needs no care. */
 COMMAND(cmd_door_order)
 {
@@ -318,13 +328,31 @@ COMMAND(cmd_door_order)
 	if (allowed) {
 		int64_t most = cert.chain.n ? RENEWAL_RETRY_MAX : RETRY_MAX;
 
-		cert.next_order.ns = c->now_ns + backoff(RETRY_FIRST, cert.attempts, most);
+		cert.rested.ns = MIN(MAX(cert.rested.ns, c->now_ns) + FAILURE_REFILL,
+		                     c->now_ns + FAILURES_MAX * FAILURE_REFILL);
+		cert.next_order.ns = MAX(c->now_ns + backoff(RETRY_FIRST, cert.attempts, most),
+		                         affordable_ns(&cert, 1));
 		cert.account = order->account;
 		cert.attempts++;
 		cert.ordered_by = c->node;
 		*result = STR("\1"); /* an empty record */
 	}
 	return certificate_save(c, &cert, e);
+}
+
+/* However often it is asked for, it leaves the name two orders, so that a self-check has one, and
+ * the account half of its own for new names. */
+static int order_retry(struct command_env *c, struct certificate *cert, struct err *e)
+{
+	struct allowance orders = orders_of(c, c->account);
+
+	orders.burst /= 2;
+	if (!certificate_may_hasten(cert) || cert->next_order.ns <= c->now_ns ||
+	    MAX(affordable_ns(cert, 3), allowance_due(c, orders)) > c->now_ns)
+		return 0;
+	cert->next_order.ns = c->now_ns;
+	cert->error = STR_NONE;
+	return allowance_take(c, orders, e) ?: certificate_save(c, cert, e);
 }
 
 COMMAND(cmd_door_renew)
@@ -335,6 +363,8 @@ COMMAND(cmd_door_renew)
 
 	if (certificate_load(c, order->name, &cert, e))
 		return -1;
+	if (order->retry)
+		return order_retry(c, &cert, e);
 	if (allowance_due(c, orders) > c->now_ns)
 		return err_set(e, EPERM, "%s", orders.spent);
 	cert.next_order.ns = c->now_ns - NS_PER_MINUTE; /* due also where the clock lags */
@@ -346,7 +376,7 @@ COMMAND(cmd_door_renew)
 /* Let's Encrypt words a rate limit as "..., retry after 2027-01-05 09:30:00 UTC: see ...". */
 static void retry_time_take(struct command_env *c, struct certificate *cert)
 {
-	struct str words = STR("retry after ");
+	struct str words = STR(ACME_RETRY_WORDS);
 	ptrdiff_t at = str_find_str(cert->error, words);
 	int64_t ns;
 
@@ -380,6 +410,20 @@ static void certificate_take(struct command_env *c, const struct door_report *re
 		(leaf.not_after - (leaf.not_after - leaf.not_before) / 3) * NS_PER_SECOND;
 	cert->next_order.ns = MAX(cert->next_order.ns, c->now_ns + RETRY_FIRST);
 	cert->attempts = 0;
+	cert->rested.ns -= FAILURE_REFILL;
+	cert->reached = false;
+}
+
+/* The pauses begin anew, since the CA may see the new record later than the door. That happens only
+ * once: a name can pass every self-check, and yet be refused by the CA. */
+static int reached_take(struct command_env *c, struct certificate *cert, struct err *e)
+{
+	if (cert->reached || !certificate_may_hasten(cert))
+		return 0;
+	cert->reached = true;
+	cert->attempts = 0;
+	cert->next_order.ns = MAX(c->now_ns, affordable_ns(cert, 1));
+	return certificate_save(c, cert, e);
 }
 
 /* The CA can only advance a renewal. The report may be about a certificate that has been replaced
@@ -449,6 +493,8 @@ COMMAND(cmd_door_report)
 		return -1;
 	if (report->subject == ABOUT_RENEWAL)
 		return renewal_advance(c, report, &cert, e);
+	if (report->subject == ABOUT_REACHED)
+		return reached_take(c, &cert, e);
 	if (report->subject == ABOUT_SECRET) {
 		if (str_eq(cert.secret_error, error) &&
 		    cert.secret_expires.ns == report->expires.ns)

@@ -6,6 +6,7 @@
 #include "model/door.h"
 #include "model/firewall.h"
 #include "tool/deploy/rules.h"
+#include "tool/request.h"
 
 #include <arpa/inet.h>
 #include <sys/param.h>
@@ -357,9 +358,19 @@ void show_snapshots(struct deploy *d, const struct plan *plan)
 	}
 }
 
+/* The failure may be from before the DNS record. The leader decides whether it is tried again. */
+static bool order_retry(struct deploy *d, const char *host)
+{
+	struct str target = admin_path(&d->admin, "/triton/v1/door/renew/", host, "?retry=1");
+
+	return d->has_record && admin_do(&d->admin, "POST", target, &(struct err){ 0 }) == 0;
+}
+
 /* The address should work once it is shown. A CA that is slow or refuses fails no deploy. */
 static void certificate_await(struct deploy *d, const char *host, int64_t until_ms)
 {
+	bool waits = d->lock.token; /* This deploy has changed something. */
+
 	for (bool first = true;; first = false) {
 		auto_arena a = ARENA_INIT;
 		struct err ignored;
@@ -371,7 +382,9 @@ static void certificate_await(struct deploy *d, const char *host, int64_t until_
 		if (!json_has(door, "enabled") || !route || json_has(route, "expires") ||
 		    json_has(route, "secret"))
 			return;
-		if (*problem || clock_mono_ms() > until_ms) {
+		if (*problem && first && order_retry(d, host)) {
+			waits = true;
+		} else if (*problem || !waits || clock_mono_ms() > until_ms) {
 			deploy_say(d, "%s has no certificate yet; see `triton door status`%s%s",
 			           host, *problem ? ": " : "", problem);
 			return;
@@ -398,7 +411,7 @@ static struct str port_address(struct deploy *d, const struct json *service,
 
 struct strs show_addresses(struct deploy *d)
 {
-	int64_t until_ms = clock_mono_ms() + (d->lock.token ? CERTIFICATE_MS : -1);
+	int64_t until_ms = clock_mono_ms() + CERTIFICATE_MS;
 	struct strs all = { 0 };
 
 	JSON_EACH (service, d->stack.services) {

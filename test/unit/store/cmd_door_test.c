@@ -243,3 +243,56 @@ TEST(renewals_on_request_are_limited_like_orders)
 	CHECK_INT(issue_many("bob", "firm.test", 30), 30); /* renewals are no new certificates */
 	fixture_close(&f);
 }
+
+static void reached(struct str name)
+{
+	REQUIRE_OK(RUN(&f, CMD_DOOR_REPORT, door_report, { ABOUT_REACHED, .name = name }), f.e);
+}
+
+static void retry(struct str name)
+{
+	REQUIRE_OK(RUN(&f, CMD_DOOR_RENEW, door_order, { name, .retry = true }), f.e);
+}
+
+/* The CA is a bucket of five failures, counted in minutes. It refuses the name for ever. */
+TEST(a_late_record_is_tried_at_once_and_no_retry_exceeds_the_cas_limit)
+{
+	begin(ACME_DEFAULT);
+	for (int record_minute = 1; record_minute < 100; record_minute += 7) {
+		struct str name = arena_printf(&f.a, "late%d.firm.test", record_minute);
+		int credit = 60;
+
+		f.now_ns += NS_PER_DAY;
+		for (int minute = 0; minute < 120; minute++, f.now_ns += NS_PER_MINUTE) {
+			credit += credit < 60;
+			if (record_minute % 2)
+				retry(name);
+			if (minute >= record_minute)
+				reached(name);
+			if (!order("ann", name)) {
+				CHECK(minute != record_minute);
+				continue;
+			}
+			CHECK((credit -= 12) >= 0);
+			fails(name, "refused");
+		}
+	}
+	fixture_close(&f);
+}
+
+TEST(nothing_hastens_a_good_certificate_or_one_that_the_ca_has_put_off)
+{
+	struct str good = STR("good.firm.test"), limited = STR("limited.firm.test");
+
+	begin(ACME_DEFAULT);
+	CHECK(issue("ann", good) && order("ann", limited));
+	fails(limited, "too many, retry after 2024-10-05 00:00:00 UTC");
+	for (int i = 0; i < 2; i++) {
+		struct str name = i ? good : limited;
+
+		reached(name);
+		retry(name);
+		CHECK(!order("ann", name));
+	}
+	fixture_close(&f);
+}

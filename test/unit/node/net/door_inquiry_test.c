@@ -55,3 +55,23 @@ TEST(a_round_asks_once_about_each_certificate_in_use)
 	routes.door.acme = STR_NONE;
 	CHECK_STR(round_names(&a, &round, &routes, 3 * INQUIRY_PAUSE_MS), "");
 }
+
+TEST(a_name_is_checked_between_its_failed_orders_until_it_has_passed)
+{
+	struct door_routes routes = { .common.door = { .enabled = true,
+		                                       .acme = STR(ACME_DEFAULT) } };
+	struct certificate *cert = &routes.common.of_api;
+	struct inquiry_round round = { 0 };
+	struct str name;
+
+	*cert = (struct certificate){ STR("api.test"), .attempts = 1, .ordered_by = STR("n1") };
+	CHECK(!self_check_next(&round, &routes, 1, &name));
+	cert->ordered_by = STR_NONE;
+	CHECK(self_check_next(&round, &routes, 1, &name) && str_is(name, "api.test"));
+	CHECK(!self_check_next(&round, &routes, 1, &name));
+	CHECK(!self_check_next(&round, &routes, SELF_CHECK_PAUSE_MS, &name));
+	cert->reached = true;
+	CHECK(!self_check_next(&round, &routes, 1 + SELF_CHECK_PAUSE_MS, &name));
+	cert->reached = false;
+	CHECK(self_check_next(&round, &routes, 1 + SELF_CHECK_PAUSE_MS, &name));
+}
