@@ -220,6 +220,7 @@ static int addition_reply(struct req *r, struct str user_id, struct err *e)
 		return -1;
 	out = summary_of(r, &d, user);
 	out.cloudapi = arena_printf(&r->arena, "https://%.*s", STR_ARG(api_of(r)->portal.address));
+	out.client = STR(CLIENT_PLATFORM);
 	out.ca_fingerprint = x509_fingerprint(&r->arena, ca);
 	return reply(r, 201, user_summary_fields, &out, e);
 }

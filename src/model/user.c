@@ -18,6 +18,7 @@ const struct field user_summary_fields[] = {
 	FIELD(7, user_summary, created, "created", 0),
 	FIELD(10, user_summary, added_keys, "added_keys", FIELD_OMIT_EMPTY),
 	FIELD(8, user_summary, cloudapi, "cloudapi", FIELD_OMIT_EMPTY),
+	FIELD(11, user_summary, client, "client", FIELD_OMIT_EMPTY),
 	FIELD(9, user_summary, ca_fingerprint, "ca_fingerprint", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

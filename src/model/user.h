@@ -11,6 +11,13 @@ struct user_request {
 };
 extern const struct field user_request_fields[];
 
+/* Of the program that a node hands out (cloud/client.h), as `uname -s` and `uname -m` say it. */
+#ifdef __aarch64__
+#define CLIENT_PLATFORM "Linux-aarch64"
+#else
+#define CLIENT_PLATFORM "Linux-x86_64"
+#endif
+
 struct user_summary {
 	struct str name, id, account;
 	struct strs roles, hosts;
@@ -18,6 +25,7 @@ struct user_summary {
 	struct strs added_keys; /* only of a removed user: those that it had given the account */
 	struct field_time created;
 	struct str cloudapi, ca_fingerprint; /* only of a new user, for `triton setup` */
+	struct str client;                   /* the same: the node's CLIENT_PLATFORM */
 };
 extern const struct field user_summary_fields[];
 DEFINE_LIST(user_summaries, struct user_summary);

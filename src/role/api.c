@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "cloud/client.h"
 #include "cloud/cloud.h"
 #include "codec/crypto/privkey.h"
 #include "codec/rec.h"
@@ -207,6 +208,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 	api->metrics_port = front_port("metrics");
 	api->ca_expires = expiry_of(api->ca_pem);
 	api->cert_expires = expiry_of(cert);
+	cloud_client_open();
 	api->view = view_open(state_dir, VIEW_TIMEOUT_MS, e);
 	if (!api->view || (uid && confine(&confine_api, uid, "", e)))
 		return -1;

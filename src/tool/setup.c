@@ -10,6 +10,7 @@
 #include "codec/crypto/ca_bundle.h"
 #include "codec/crypto/pem.h"
 #include "codec/crypto/x509.h"
+#include "codec/text.h"
 #include "model/account.h"
 #include "tool/setup.h"
 
@@ -26,6 +27,7 @@ const char setup_usage[] =
 	"Ed25519; PEM, PKCS#8 or OpenSSH format; a passphrase is asked for), or a .pub file or fingerprint of a key in\n"
 	"the ssh-agent. URL is CloudAPI's: https://HOST:8443, with #sha256:FINGERPRINT of the data center's authority\n"
 	"where you know it. Writes ~/.triton/docker/ACCOUNT; the SSH key itself is not copied.\n"
+	"With a fingerprint, URL may have several HOST:PORT with commas between them; the first that answers is used.\n"
 	"A user of an account gives the user's own key, and -a with the account.\n"
 	"\n";
 
@@ -69,6 +71,20 @@ static const char *from_env(const char *one, const char *two)
 
 /* --- the steps ---------------------------------------------------------------------------------------- */
 
+/* Takes the first of "ADDRESS,ADDRESS#FINGERPRINT", and leaves the rest in s->other_nodes. */
+static int node_choose(struct setup *s, const char *url, struct err *e)
+{
+	struct str first, addresses, pin;
+
+	s->other_nodes = STR_NONE;
+	if (!strchr(url, ','))
+		return cloudapi_init(&s->api, url, e);
+	str_cut(text_unwrap(&s->arena, str_of(url)), ',', &first, &s->other_nodes);
+	if (!str_cut(s->other_nodes, '#', &addresses, &pin) || !addresses.n || !pin.n)
+		return err_set(e, EINVAL, "%s: several addresses need the authority's fingerprint after the last", url);
+	return cloudapi_init(&s->api, arena_printf(&s->arena, "%.*s#%.*s", STR_ARG(first), STR_ARG(pin)).p, e);
+}
+
 /* The words of the command line, and what is said by the environment or an earlier setup. */
 static int choose(struct setup *s, int words, char **argv, struct err *e)
 {
@@ -90,7 +106,7 @@ static int choose(struct setup *s, int words, char **argv, struct err *e)
 		return err_set(e, EINVAL, "--days must be a number from 1 to 36500, or a duration such as 2w");
 	if (s->flags.account && account_login_check(str_of(s->flags.account), e))
 		return -1;
-	return cloudapi_init(&s->api, url, e);
+	return node_choose(s, url, e);
 }
 
 static bool trusted_before(struct setup *s)
@@ -274,8 +290,14 @@ int setup_sign_in(struct setup *s, int words, char **argv, struct err *e)
 		return -1;
 	say(s, "Setting up Docker client for triton using:\n    CloudAPI:  %.*s\n    Account:   %s\n    Key:       %.*s\n\n",
 	    STR_ARG(s->api.base), s->flags.account ? s->flags.account : "(the key's)", STR_ARG(s->key.shown));
-	if (trust(s, e) || cloudapi_ping(&s->api, e) || verify_account(s, e))
-		return -1;
+	while (trust(s, e) || cloudapi_ping(&s->api, e) || verify_account(s, e)) {
+		if (!s->other_nodes.n)
+			return -1;
+		fprintf(stderr, "triton setup: warning: %s; trying the next address\n", e->msg);
+		cloudapi_release(&s->api);
+		if (node_choose(s, arena_cstr(&s->arena, s->other_nodes), e))
+			return -1;
+	}
 	say(s, "Verified credentials for account %.*s.\n", STR_ARG(s->profile.account));
 	return 0;
 }

@@ -17,6 +17,7 @@ struct setup {
 	int64_t days;
 	struct setup_key key;
 	struct cloudapi api;
+	struct str other_nodes; /* the rest of a URL with several addresses */
 	struct profile profile;
 	struct str key_pem, cert_pem;
 	struct buf secret; /* holds key_pem */

@@ -89,6 +89,23 @@ test_hints_work_as_they_are_printed() {
 	has "$out" "triton alert test chat --as me"
 }
 
+test_the_program_comes_only_from_a_node_with_the_fingerprint() {
+	local line url
+	users_begin
+	key_make al
+	exits 0 user add al --role read-only --key "$TMP/al/key.pub"
+	line=$(grep -F /--client/ <<<"$out") url=$(grep -oP "'https://\K[^']*" <<<"$out")
+	refused "no node with this fingerprint" typed_by al "${line/grep -q /grep -q 0}"
+	refused "has triton for Plan9" typed_by al "uname() { echo Plan9; }; $line"
+	[ ! -e "$TMP/al/.local/bin/triton" ]
+	HOME=$TMP/al sh -c "${line/n in /n in 127.0.0.1:1 }"
+	cmp "$TRITON" "$TMP/al/.local/bin/triton"
+
+	refused "need the authority's fingerprint" typed_by al "triton setup -k key -a me 127.0.0.1:1,${url%#*}"
+	has "$(typed_by al "triton setup -k key -a me 'https://127.0.0.1:1,$url'" 2>&1)" "trying the next address"
+	typed_by al 'docker ps'
+}
+
 # limit test_a_deploy_that_lacks_a_right_changes_nothing 120
 test_a_deploy_that_lacks_a_right_changes_nothing() {
 	local job="cd ../live; DOCKER_CONFIG=$TMP/docker V=2 triton deploy --yes"
