@@ -6,6 +6,7 @@
 #include "image/address.h"
 #include "model/listeners.h"
 #include "model/managers.h"
+#include "model/node_address.h"
 
 static bool is_public(struct str text)
 {
@@ -17,6 +18,8 @@ static bool is_public(struct str text)
 /* Where nodes meet on a private network, clients are often outside it. */
 static struct str public_ip_of(const struct node *n)
 {
+	if (node_nat_ip(n).n)
+		return node_nat_ip(n);
 	for (size_t i = 0; i < n->other_ips.n; i++)
 		if (is_public(n->other_ips.v[i]))
 			return n->other_ips.v[i];

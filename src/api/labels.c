@@ -6,6 +6,7 @@
 #include "model/deploy.h"
 #include "model/failover.h"
 #include "model/firewall.h"
+#include "model/node_address.h"
 #include "model/node_ssh.h"
 #include "model/pool.h"
 #include "model/route_labels.h"
@@ -64,6 +65,14 @@ static int path_check(struct arena *a, struct pair label, struct err *e)
 	                       SHOWN(label.key));
 }
 
+static int public_ip_check(struct arena *a, struct pair label, struct err *e)
+{
+	(void)a;
+	if (address_is_public_ipv4(label.val))
+		return 0;
+	return err_set(e, EINVAL, "label " LABEL_PUBLIC_IP " must be a public IPv4 address");
+}
+
 static int ssh_check(struct arena *a, struct pair label, struct err *e)
 {
 	(void)a;
@@ -113,6 +122,7 @@ const struct label label_table[] = {
 
 	{ LABEL_VM, ON_NODE, vm_label_check, "how it runs VMs" },
 	{ LABEL_CNS_ADDRESS, ON_NODE, cns_label_check, "its addresses in DNS" },
+	{ LABEL_PUBLIC_IP, ON_NODE, public_ip_check, "its public address behind NAT" },
 	{ LABEL_SSH, ON_NODE, ssh_check, "the `USER@HOST` that `triton install` got" },
 	{ LABEL_SSH_KEY, ON_NODE, ssh_check, "the key file that it got with `-k`" },
 

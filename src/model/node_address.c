@@ -31,8 +31,17 @@ struct str node_ip(const struct node *n)
 	return host_port_cut(n->address, &host, &port) ? host : STR("");
 }
 
+struct str node_nat_ip(const struct node *n)
+{
+	struct str label = pairs_value(&n->labels, LABEL_PUBLIC_IP);
+
+	return address_is_public_ipv4(label) ? label : STR("");
+}
+
 struct str node_public_ip(const struct node *n)
 {
+	if (node_nat_ip(n).n)
+		return node_nat_ip(n);
 	for (size_t i = 0; !address_is_public_ipv4(node_ip(n)) && i < n->other_ips.n; i++)
 		if (address_is_public_ipv4(n->other_ips.v[i]))
 			return n->other_ips.v[i];

@@ -9,11 +9,32 @@
 
 #define OUTPUT_MAX (16 << 20)
 
+/* A snap reads no hidden folder of the home, such as ~/.triton, and has a /tmp of its own. */
+static int snap_refuse(struct arena *a, struct err *e)
+{
+	struct str rest = str_of(getenv("PATH")), dir;
+
+	while (str_next(&rest, ':', &dir)) {
+		struct str path = arena_printf(a, "%.*s/docker", STR_ARG(dir));
+
+		if (access(path.p, X_OK))
+			continue;
+		if (!str_ends(path, STR("/snap/bin/docker")))
+			return 0;
+		return err_set(
+			e, ENOTSUP,
+			"docker is a snap, which cannot read ~/.triton; put another first on your "
+			"PATH, "
+			"as from Ubuntu's packages docker.io, docker-compose-v2 and docker-buildx");
+	}
+	return 0;
+}
+
 int docker_command_aim(struct admin *c, struct err *e)
 {
 	struct profile p = { 0 };
 
-	if (c->as && profile_load(&c->arena, c->as, &p, e))
+	if (c->as && (snap_refuse(&c->arena, e) || profile_load(&c->arena, c->as, &p, e)))
 		return -1;
 	unsetenv("DOCKER_CONTEXT");
 	unsetenv("DOCKER_TLS");

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "codec/json_format.h"
+#include "model/architecture.h"
 #include "model/door.h"
 #include "model/messages.h"
 #include "tool/install/release.h"
@@ -16,9 +17,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define LABEL_RELEASE "org.opencontainers.image.version"
-#define LOOK_MS       10000
-#define FOLLOW_TRIES  3
+#define LOOK_MS      10000
+#define FOLLOW_TRIES 3
 
 struct listed_image {
 	struct str id;
@@ -79,6 +79,19 @@ enum standing {
 	IMAGE_OWN, /* it is the operator's, or for other nodes than this one */
 };
 
+/* It stays while a manager can run it. A node that is known only from a backup has no server. */
+static int standing_of_foreign(struct admin *c, struct str arch, struct err *e)
+{
+	struct node_details all = { 0 };
+
+	if (admin_get_list(c, STR("/triton/v1/nodes"), node_detail_fields, &all, e))
+		return -1;
+	for (const struct node_detail *d = all.v; d < all.v + all.n; d++)
+		if (d->node.server && !d->node.worker && architecture_runs(d->node.arch, arch))
+			return IMAGE_OWN;
+	return IMAGE_DUE;
+}
+
 /* An image without the label and without a bundled one beside it is from before either existed. */
 static int standing_of(struct admin *c, const char *image, struct err *e)
 {
@@ -99,7 +112,7 @@ static int standing_of(struct admin *c, const char *image, struct err *e)
 	              &platform, e))
 		return -1;
 	if (!str_eq(platform.arch, release_debian_arch(release_arch())))
-		return IMAGE_OWN;
+		return standing_of_foreign(c, platform.arch, e);
 	return str_eq(release, release_name(&c->arena)) && !c->force ? IMAGE_CURRENT : IMAGE_DUE;
 }
 

@@ -39,6 +39,10 @@ test_only_an_empty_device_is_formatted() {
 	mkfs.ext4 -q "$disk"
 	server 1 mount "$disk" /mnt
 	refused "$DISK is mounted at /mnt" triton_install --yes --data-disk $DISK $N1
+	has "$out" "it has no files" /etc/fstab "umount $DISK && wipefs -a $DISK"
+	server 1 touch /mnt/lost+found/precious
+	refused "$DISK is mounted at /mnt" triton_install --yes --data-disk $DISK $N1
+	[[ $out != *wipefs* ]] || fail "$out"
 	server 1 umount /mnt
 	refused "needs --yes" triton_install $N2
 	[[ $out != *unused* ]] || fail "$out"

@@ -410,7 +410,7 @@ int images_make(struct deploy *d, struct err *e)
 {
 	struct works all = works_list(d);
 
-	if (docker_command_aim(&d->admin, e))
+	if (all.n && docker_command_aim(&d->admin, e))
 		return -1;
 	/* The images are for the nodes' CPU, and are built there. */
 	unsetenv("DOCKER_DEFAULT_PLATFORM");

@@ -390,6 +390,8 @@ static int plan_images(struct install *i, struct err *e)
 			             "the door keeps its old image, since this program has no "
 			             "triton-door-%.*s.tar.gz beside it; give --from",
 			             STR_ARG(host_fact(first, "arch")));
+		if (!sent)
+			plan_door_renewal(i);
 		return 0;
 	}
 	EACH_HOST (h, i)
@@ -401,9 +403,11 @@ static int plan_images(struct install *i, struct err *e)
 		}
 	if (!sent && manager_call(i, &due, e, "system", "update", "--dry-run"))
 		return -1;
-	if (sent || due.n)
+	if (sent || due.n || door_loses_its_cpu(i))
 		plan_add(i, (struct step){ .run = images_update },
 		         "use this release's images for the door and for backups");
+	else
+		plan_door_renewal(i);
 	return 0;
 }
 

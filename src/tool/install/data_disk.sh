@@ -80,6 +80,21 @@ disks_unused() {
 		done
 }
 
+# A provider may hand a new disk over formatted and mounted. Only a mount of the whole file system
+# shows that it has no files.
+how_to_free() { # DEVICE
+	[ -b "$1" ] && [ "$(lsblk --noheadings "$1" | wc -l)" = 1 ] || return 0
+	case $(blkid --probe --output value --match-tag TYPE "$1") in ext4 | xfs) ;; *) return 0 ;; esac
+	point=$(column_of MOUNTPOINT "$1")
+	if [ -z "$point" ]; then
+		echo "; if it is a new disk without files, \`wipefs -a $1\` there erases it"
+	elif [ "$(findmnt --noheadings --output FSROOT --source "$1")" = / ] &&
+		files=$(find "$point" -mindepth 1 ! -path "$point/lost+found" -print -quit) && [ -z "$files" ]; then
+		echo "; it has no files, so you can free it there: delete its line in /etc/fstab," \
+			"and run \`umount $1 && wipefs -a $1\`"
+	fi
+} 2>/dev/null
+
 # Prints a line for each reason against it.
 disk_obstacles() { # SOURCE
 	have mkfs.xfs || echo "--data-disk needs mkfs.xfs; remedy: install the package xfsprogs"
@@ -92,7 +107,7 @@ disk_obstacles() { # SOURCE
 	fi
 	if [ "$1" != file ]; then
 		device_obstacle "$1" | while read -r why; do
-			echo "$1 $why; remedy: name an empty device (see \`lsblk -f\` there), or give --data-disk file"
+			echo "$1 $why; remedy: name an empty device (see \`lsblk -f\` there), or give --data-disk file$(how_to_free "$1")"
 		done
 	elif [ -e "$IMAGE" ] && ! is_unfinished "$IMAGE"; then
 		echo "$IMAGE exists, and may have the data of a former node; remedy: move it away"

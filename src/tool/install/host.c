@@ -125,7 +125,7 @@ static int send_program(struct install *i, struct host *h, struct err *e)
 		return err_set(
 			e, ENOENT,
 			"%s needs the program for Linux on %.*s; give --from the folder with "
-			"triton-linux-%.*s (`make dist`, or a release)",
+			"triton-linux-%.*s (`make laptop`, or a release)",
 			h->name, STR_ARG(arch), STR_ARG(arch));
 	unit = arena_printf(i->a, "%.*s/usr/local%s", prefix, unit.p,
 	                    unit.p + prefix + strlen("@PREFIX@"));
@@ -155,6 +155,12 @@ int host_stage(struct install *i, struct host *h, struct err *e)
 		               h->name, arena_cstr(i->a, table_clean(i->a, str_head(version, 60))),
 		               i->release.p);
 	return 0;
+}
+
+int host_stage_file(struct install *i, struct host *h, const char *name, const char *path,
+                    struct err *e)
+{
+	return host_stage(i, h, e) ?: send_file(i, h, name, STR_NONE, path, e);
 }
 
 /* A package has its own. */

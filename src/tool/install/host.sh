@@ -21,6 +21,7 @@ unit() { systemctl show --property "$1" --value triton.service; } # PROPERTY
 flags() { [ ! -e $DEFAULTS ] || sed -n 's/^TRITON_SERVE=//p' $DEFAULTS | tail -n 1 | tr -d "\"'"; }
 flag() { flags | sed -En "s/^(.* )?--$1[ =]+([^ ]+).*/\\2/p"; } # NAME
 flags_without_join() { flags | sed -E 's/--(join|token)[ =]+[^ ]+ *//g; s/ +$//'; }
+without_hosts() { sed -E 's/--hosts[ =]+[^ ]+ *//g'; }
 
 # The other lines stay. They may have a proxy's password, so only root can read the file.
 flags_write() { # FLAG...
@@ -177,6 +178,8 @@ put_images() {
 	done
 }
 
+door_renew() { triton system add $STAGE/door.tar.gz >/dev/null && triton door enable >/dev/null; }
+
 # Those of the old release must go even if no others came: the node would take them for its own.
 replace_images() {
 	[ $PREFIX = /usr ] || rm -rf "$PREFIX/lib/triton"
@@ -222,7 +225,10 @@ first_start() { # FLAG...
 	systemctl stop triton.service 2>/dev/null || :
 	put_program
 	put_images
-	flags_write $given "$@"
+	case " $* " in
+	*' --hosts '*) flags_write $(echo "$given" | without_hosts) "$@" ;;
+	*) flags_write $given "$@" ;;
+	esac
 	if ! systemctl start triton.service 2>/dev/null && [ ! -e "$DATA/ca/cert.pem" ]; then
 		systemctl disable --quiet --now triton.service
 		flags_write $given
@@ -257,6 +263,13 @@ await_answer() {
 # shellcheck disable=SC2046
 peer_move() { # ADDRESS
 	flags_write $(flags) --peer "$1"
+	systemctl restart triton.service
+	await_start
+}
+
+# shellcheck disable=SC2046
+hosts_set() { # NAMES
+	flags_write $(flags | without_hosts) --hosts "$1"
 	systemctl restart triton.service
 	await_start
 }

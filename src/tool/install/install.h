@@ -120,9 +120,10 @@ struct install {
 	struct unused_disks unused_disks;
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
-	bool has_new_nodes;
-	bool lacks_images;       /* that no backup could bring back */
-	bool firewalls_are_open; /* the plan has got that far */
+	bool has_new_nodes, has_new_addresses;
+	struct strs former_addresses; /* public ones, of managers that stay */
+	bool lacks_images;            /* that no backup could bring back */
+	bool firewalls_are_open;      /* the plan has got that far */
 	struct strs failures, warnings, done;
 	struct strs effects;   /* of the plan on data */
 	struct strs announced; /* those of all plans that were carried out */
@@ -165,6 +166,8 @@ bool hosts_have_note(const struct install *i, const char *name, struct str value
 /* Sends what the host needs of this release to INSTALL_STAGE, unless it is there. */
 int host_stage(struct install *i, struct host *h, struct err *e);
 int host_stage_images(struct install *i, struct host *h, struct err *e);
+int host_stage_file(struct install *i, struct host *h, const char *name, const char *path,
+                    struct err *e);
 /* The SHA-256 of the program that the host would get; empty if that is not at hand. */
 struct str host_program_hash(struct install *i, const struct host *h);
 bool host_has_package(const struct host *h);
@@ -277,6 +280,23 @@ const char *backup_key_path(struct install *i);
 int host_call_with_key(struct install *i, struct host *h, const char *const *call,
                        struct str *output, struct err *e);
 
+/* --- public_address.c --- */
+
+struct str host_public_ip(struct install *i, const struct host *h);
+struct str host_names(struct install *i, const struct host *h); /* what its --hosts should be */
+void plan_public_addresses(struct install *i);                  /* of the nodes that run */
+int public_address_label(struct install *i, const struct host *h, struct err *e); /* of a node */
+
+/* --- cpus.c: pure --- */
+
+bool door_loses_its_cpu(const struct install *i); /* no manager that stays can run its image */
+bool door_runs_on(const struct install *i, const struct host *h); /* by its CPU */
+void checks_cpus(struct install *i); /* once it is known who is to be a worker */
+
+/* --- door_image.c --- */
+
+void plan_door_renewal(struct install *i);
+
 /* --- ssh_labels.c --- */
 
 /* Labels the nodes with how this run has reached them, for the remedies of the status. */
@@ -296,7 +316,6 @@ int end_state_check(struct install *i, struct strs *unmet, struct err *e);
 /* Fails if servers were lost, and what ran on them does not run again. */
 int end_state_check_workloads(struct install *i, struct err *e);
 bool workloads_have_problems(const struct install *i); /* services or containers */
-struct str host_public_ip(struct install *i, const struct host *h);
 void summary_print(struct install *i, struct strs unmet);
 
 #endif

@@ -174,8 +174,8 @@ static int first_start(struct install *i, const struct step *step, struct err *e
 	if (h->peer_ip.n && h->addresses.n > 1 && !host_fact(h, "peer").n)
 		add_flag(i, &words, "--peer",
 		         arena_printf(i->a, "%s:%lld", h->peer_ip.p, (long long)h->peer_port));
-	if (!strs_has(&h->addresses, h->remote.host) && !host_fact(h, "hosts").n)
-		add_flag(i, &words, "--hosts", h->remote.host);
+	if (!str_eq(host_names(i, h), host_fact(h, "hosts")))
+		add_flag(i, &words, "--hosts", host_names(i, h));
 	if ((i->manager && add_token(i, h, &words, e)) || host_stage_images(i, h, e) ||
 	    (restores ? host_call_with_key : host_call)(i, h, subprocess_argv(i->a, words), NULL,
 	                                                e))
@@ -309,6 +309,7 @@ int plan_nodes(struct install *i, struct err *e)
 
 	roles_choose(i);
 	checks_door_ports(i);
+	checks_cpus(i);
 	if (plan_firewalls(i, e))
 		return -1;
 	before = i->plan.n;

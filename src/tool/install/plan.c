@@ -53,6 +53,7 @@ static int plan_changes(struct install *i, struct err *e)
 		i->plan_is_partial = true;
 	if (i->plan_is_partial)
 		return 0;
+	plan_public_addresses(i);
 	return plan_access(i, e) ?: plan_safeguards(i, e);
 }
 

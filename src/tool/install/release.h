@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 
+#define LABEL_RELEASE  "org.opencontainers.image.version" /* of its images: release_name() */
 #define RELEASE_IMAGES "door", "backup"
 
 /* Each returns a path, or NULL if there is no such file. They look in `dir`, or if that is NULL,

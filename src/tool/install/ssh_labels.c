@@ -37,10 +37,14 @@ void ssh_labels_update(struct install *i)
 {
 	EACH_HOST (h, i) {
 		const struct node *n = survey_node(i, h);
+		struct err e;
 
 		if (!n)
 			continue;
 		label_update(i, n, LABEL_SSH, str_of(h->name));
 		label_update(i, n, LABEL_SSH_KEY, key_path(i));
+		if (public_address_label(i, h, &e)) /* A new node has had no step for it. */
+			install_remark(i, "node %.*s lacks its public address: %s",
+			               STR_ARG(n->name), e.msg);
 	}
 }

@@ -3,12 +3,11 @@
 
 #include "base/ip.h"
 #include "model/alert.h"
+#include "model/architecture.h"
 #include "tool/admin.h"
 #include "tool/profile.h"
 #include "tool/table.h"
 
-#include <arpa/inet.h>
-#include <netdb.h>
 #include <unistd.h>
 
 static const struct field unused_disk_fields[] = {
@@ -45,42 +44,16 @@ static const struct field summary_fields[] = {
 	FIELD_END,
 };
 
-static struct str ssh_address(struct install *i, const struct host *h)
-{
-	struct addrinfo hints = { .ai_family = AF_INET, .ai_socktype = SOCK_STREAM }, *found;
-	char text[INET_ADDRSTRLEN];
-
-	if (getaddrinfo(h->remote.host.p, NULL, &hints, &found))
-		return h->peer_ip;
-	inet_ntop(AF_INET, &((struct sockaddr_in *)found->ai_addr)->sin_addr, text, sizeof text);
-	freeaddrinfo(found);
-	return arena_str(i->a, str_of(text));
-}
-
-/* Where this machine reaches the host is the best guess at where others do, unless that is over a
- * VPN. Without a public address, it is that guess all the same. */
-struct str host_public_ip(struct install *i, const struct host *h)
-{
-	const struct node *n = survey_node(i, h);
-	struct str guess = ssh_address(i, h);
-
-	if (address_is_public_ipv4(guess))
-		return guess;
-	if (address_is_public_ipv4(h->peer_ip))
-		return h->peer_ip;
-	return n && address_is_public_ipv4(node_public_ip(n)) ? node_public_ip(n) : guess;
-}
-
 /* When the doors have changed, the records of all domains must follow. */
 static struct strs domains_of(struct install *i)
 {
 	const struct pairs *known = &i->dc.domains.domains;
+	bool doors_change = i->has_new_nodes || i->leavers.n || i->has_new_addresses;
 	struct strs all = { 0 };
 
 	if (i->flags.domain)
 		strs_add(i->a, &all, str_of(i->flags.domain));
-	for (size_t k = 0; (i->has_new_nodes || i->leavers.n) && i->dc.door.enabled && k < known->n;
-	     k++)
+	for (size_t k = 0; doors_change && i->dc.door.enabled && k < known->n; k++)
 		if (!strs_has(&all, known->v[k].key))
 			strs_add(i->a, &all, known->v[k].key);
 	return all;
@@ -107,7 +80,7 @@ static void records_find(struct install *i, struct summary *s)
 		strs_add(i->a, &doors, i->dc.door.address);
 	else
 		EACH_HOST (h, i)
-			if (!h->worker)
+			if (!h->worker && door_runs_on(i, h))
 				strs_add(i->a, &doors, host_public_ip(i, h));
 	for (size_t k = 0; k < doors.n; k++) {
 		records_add(i, &s->records, doors.v[k]);
@@ -122,6 +95,9 @@ static void records_find(struct install *i, struct summary *s)
 	EACH_LEAVER (l, i)
 		if (l->address.n && !i->dc.door.address.n && !strs_has(&doors, l->address))
 			records_add(i, &s->old_records, l->address);
+	for (size_t k = 0; k < i->former_addresses.n && !i->dc.door.address.n; k++)
+		if (!strs_has(&doors, i->former_addresses.v[k]))
+			records_add(i, &s->old_records, i->former_addresses.v[k]);
 }
 
 /* `triton alert list` would show only those of root. */
@@ -188,12 +164,13 @@ static struct str setup_url(struct install *i)
 	return arena_printf(i->a, "%.*s#%.*s", STR_ARG(p.cloudapi), STR_ARG(i->manager->ca));
 }
 
-/* Their public addresses are not known here. */
+/* Their public addresses have not been checked. */
 static void print_unnamed_doors(struct install *i)
 {
 	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
 		if (!d->node.worker && !str_is(d->node.state, "lost") &&
-		    !survey_is_named(i, &d->node))
+		    !survey_is_named(i, &d->node) &&
+		    architecture_runs(d->node.arch, i->dc.door.image.architecture))
 			printf("  and the same for node %s\n",
 			       arena_cstr(i->a, table_clean(i->a, d->node.name)));
 }

@@ -146,3 +146,38 @@ TEST(a_removal_overrides_only_the_refusal_that_was_announced)
 	CHECK_STR(override_of(passes, other, true, true), "");
 	CHECK_STR(override_of(objects, other, true, true), "");
 }
+
+TEST(the_plan_says_what_another_kind_of_cpu_will_not_run)
+{
+	auto_arena a = ARENA_INIT;
+	struct host hosts[] = { { .name = "arm", .facts = facts_parse(&a, STR("arch=aarch64")) },
+		                { .name = "intel", .facts = facts_parse(&a, STR("arch=x86_64")) } };
+	struct node former = { .name = STR("n1"), .arch = STR("x86_64") };
+	struct install i = { .a = &a,
+		             .hosts = { hosts, 1 },
+		             .backup.nodes = { &former, 1 },
+		             .dc.door = { .enabled = true, .image.architecture = STR("amd64") } };
+
+	checks_cpus(&i);
+	REQUIRE(i.warnings.n == 1);
+	CHECK(str_contains(i.warnings.v[0], "the CPU of node n1, x86_64"));
+	CHECK(door_loses_its_cpu(&i) && door_runs_on(&i, &hosts[0]));
+
+	i.hosts.n = 2;
+	i.warnings.n = 0;
+	checks_cpus(&i);
+	REQUIRE(i.warnings.n == 1);
+	CHECK(str_starts(i.warnings.v[0], STR("arm: the door's image is not for its CPU")));
+	CHECK(!door_loses_its_cpu(&i) && door_runs_on(&i, &hosts[1]));
+}
+
+TEST(a_node_behind_nat_leaves_with_its_public_address)
+{
+	struct pair label = { STR(LABEL_PUBLIC_IP), STR("198.51.100.1") };
+	struct node n = { .address = STR("10.0.0.1:2377"), .labels = { &label, 1 } };
+	struct install i = { 0 };
+
+	CHECK_STR(leaver_make(&i, &n).address, "198.51.100.1");
+	label.val = STR("no address");
+	CHECK_STR(leaver_make(&i, &n).address, "10.0.0.1");
+}
