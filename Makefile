@@ -23,14 +23,14 @@ B     := build
 CROSS :=
 MUSL  := /usr/lib/$(ARCH)-linux-musl
 CC    := musl-gcc
-else ifeq ($(ARCH),aarch64)
+else ifneq ($(filter x86_64 aarch64,$(ARCH)),)
 B     := build/$(ARCH)
 CROSS := $(ARCH)-linux-gnu-
 MUSL  := $B/sysroot/usr/lib/$(ARCH)-linux-musl
 CC    := $(CROSS)gcc -specs $B/musl.specs
 $(foreach goal,$(filter-out all deb deps images install clean help $B/%,$(MAKECMDGOALS)),$(error run `make $(goal)` without ARCH))
 else
-$(error cannot build for ARCH=$(ARCH); the only cross-build is ARCH=aarch64)
+$(error cannot build for ARCH=$(ARCH); it must be x86_64 or aarch64)
 endif
 # The compiler takes its directory from here, and -ffile-prefix-map must match it.
 export PWD := $(CURDIR)
@@ -150,7 +150,7 @@ $(UNITS): private CFLAGS += -O0 -Wno-maybe-uninitialized -Wno-format-truncation
 
 $B/musl.specs:
 	@packaging/deps build cross
-	@packaging/foreign arm64 $B/sysroot musl-dev
+	@packaging/foreign $(if $(filter x86_64,$(ARCH)),amd64,arm64) $B/sysroot musl-dev
 	@sed 's,/usr/,$B/sysroot&,g' $(MUSL)/musl-gcc.specs >$@
 
 $(VENDOR): | $(if $(CROSS),$B/musl.specs)

@@ -51,6 +51,16 @@ door backup: images
 	@ln -sf triton-$@-$(ARCH).tar.gz build/triton-$@.tar.gz
 	@echo "Install it with: triton system add build/triton-$@.tar.gz"
 
+.PHONY: laptop
+MAC_CLIENT = $(MAC:%=build/client/triton-darwin-%)
+laptop: ## install what is missing, build, write build/laptop: all that `triton install` needs; MAC=arm64 adds that client
+	$(if $(filter-out arm64 x86_64,$(MAC)),$(error MAC must be arm64 or x86_64: what `uname -m` prints on the Mac))
+	@packaging/deps build cross
+	@+$(if $(MAC),$(MAKE) --no-print-directory $(JOBS) $(MAC_CLIENT))
+	@+$(MAKE) --no-print-directory images ARCH=x86_64
+	@+$(MAKE) --no-print-directory images ARCH=aarch64
+	@packaging/laptop $(MAC_CLIENT)
+
 .PHONY: vmm
 vmm: programs ## install what is missing, build, write build/triton-vmm.tar.gz: qemu, for VMs
 	@packaging/deps vmm

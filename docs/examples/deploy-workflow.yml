@@ -4,7 +4,7 @@
 #   secret    DEPLOY_KEY      the private key of a user with the role deploy
 #   secret    DB_PASSWORD     the value from your .env
 #   variable  DATA_CENTER     the URL that `triton user add` has printed, with its #sha256: part
-#   variable  TRITON_RELEASE  the URL of a folder with the files that triton's `make dist` writes
+#   variable  GET_TRITON      the long line that it has printed, with its parentheses
 name: Deploy
 
 on:
@@ -18,16 +18,15 @@ concurrency: deploy # triton refuses a second deploy while one runs
 
 jobs:
   deploy:
-    runs-on: ubuntu-latest # it has docker and Compose
+    runs-on: ubuntu-latest # it has docker and Compose; for arm64 servers, ubuntu-24.04-arm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
 
       - name: Install triton
         env:
-          TRITON_RELEASE: ${{ vars.TRITON_RELEASE }}
+          GET_TRITON: ${{ vars.GET_TRITON }}
         run: |
-          curl -fsSL -o "$RUNNER_TEMP/install.sh" "$TRITON_RELEASE/install.sh"
-          sh "$RUNNER_TEMP/install.sh" "$TRITON_RELEASE"
+          sh -c "$GET_TRITON"
           echo "$HOME/.local/bin" >>"$GITHUB_PATH"
 
       - name: Connect

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ANSWER_MAX (64 << 20)
@@ -24,7 +25,12 @@ static const struct field api_error_fields[] = { FIELD(1, api_error, message, "m
 static int choose_default(struct admin *c, struct err *e)
 {
 	struct strs logins = { 0 }, with_context = { 0 };
+	const char *chosen = getenv("TRITON_AS");
 
+	if (chosen && *chosen) {
+		c->as = chosen;
+		return 0;
+	}
 	if (CLIENT_BUILD || (access(ADMIN_RUN_DIR, W_OK) && access("/var/lib/triton/node", W_OK)))
 		logins = profile_list(&c->arena);
 	for (size_t i = 0; i < logins.n; i++)

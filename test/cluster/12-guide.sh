@@ -26,7 +26,11 @@ on_host() { on "$HOST" timeout -k 5 120 "$@"; }
 # A checkout with nothing left to install or compile; test/long/debian13 covers those steps.
 checkout_create() {
 	mkdir build packaging "$C/4"
-	cp "$ROOT"/packaging/{up,down} packaging
+	cp "$ROOT"/packaging/{up,down,compose} packaging
+	ln -s "$ROOT"/{docs,src} .
+	printf '#!/bin/sh\n[ ! -e offline ] && cp -rs %q "$1"\n' "${DEBIAN_PLUGINS%/libexec/*}" |
+		install /dev/stdin packaging/unpack-debian
+	export TRITON_PLUGINS=$HOME/.docker/cli-plugins
 	ln -s /bin/true packaging/deps
 	{ echo all: && sed -En '/^(up|down):/,/^$/p' "$ROOT/Makefile"; } >Makefile
 	export TRITON_DATA=$C/4/data TRITON_RUN=$RUN/4 TRITON_INSTANCE=cl$$-4
@@ -41,21 +45,37 @@ checkout_create() {
 	chmod +x build/triton
 }
 
+port_occupy() { # PORT
+	nsenter --net="/run/netns/$NS-4" timeout 600 busybox httpd -f -p "$1" &>/dev/null &
+	echo $! >>"$HOME/occupiers"
+	until_ok 10 on 4 bash -c "</dev/tcp/127.0.0.1/$1"
+}
+
 test_make_up() {
+	[ -d "$DEBIAN_PLUGINS" ] || skip "Debian 13's Compose is missing; run packaging/deps"
 	machines_create "$C/checkout" server
-	trap 'place_remove "${HOSTS[server]}"' EXIT
+	trap 'xargs kill <"$HOME/occupiers"; place_remove "${HOSTS[server]}"' EXIT
 	checkout_create
 	make() { on_host make "$@"; }
 	docker() { on_host docker "$@"; }
 	busybox() { on_host busybox "$@"; }
+	triton() { on_host triton "$@"; }
+	PATH=/usr/bin:$PATH # the distribution's own docker
+	port_occupy 8000
 	page_follow docs/guide/1-install.md "$LOCAL_SECTION!d"
 
 	local HOST=${HOSTS[server]}
-	is "$(busybox wget -qO- http://127.0.0.1:8080/)" hello "while triton is stopped"
-	make up
+	is "$(busybox wget -qO- http://127.0.0.1:8001/)" changed "while triton is stopped"
+	port_occupy 8443
+	rm -f "$TRITON_PLUGINS/docker-buildx"
+	install -D /bin/false "$TRITON_PLUGINS/docker-compose" # the user's own, which does not work
+	touch offline
+	has "$(make up)" "Hello from container" "Install Compose 2.20" "Portal  https://10.77.0.4:8445/"
+	cmp /bin/false "$TRITON_PLUGINS/docker-compose"
 	has "$(build/triton status)" "Data center  dc1, up "
 	is "$(docker run --rm -m 128m busybox grep MemTotal /proc/meminfo | xargs)" "MemTotal: 131072 kB"
-	is "$(docker rm -f web)" web
+	TRITON_AS=nobody refused nobody triton portal
+	docker stack rm hello
 	has "$(packaging/down --stop-containers)" "triton serve has stopped."
 }
 
@@ -93,16 +113,18 @@ switch_on() { # I
 	plain_project_stays
 }
 
+printed_download() { grep -F /--client/ "$C/output"; }
+
 joe_sends_his_key() {
 	person_create joe "$LAPTOP/joe"
-	triton_get joe
 	person_types joe "ssh-keygen -q -t ed25519 -N '' -f ~/key && mkdir .ssh && mv key .ssh/id_ed25519"
 	cp "$LAPTOP/joe/key.pub" "$LAPTOP/joe.pub"
 }
 
 ci_checks_out() {
 	person_create ci "$LAPTOP/ci"
-	triton_get ci
+	GET_TRITON=$(printed_download)
+	person_types ci "$GET_TRITON"
 	cp "$LAPTOP/deploy-key" "$LAPTOP/ci"
 	cp -r "$LAPTOP/shop" "$LAPTOP/ci/checkout"
 	person_types ci 'cd checkout'
@@ -124,7 +146,7 @@ workflow_runs() {
 			RUNNER_TEMP="$home/temp" GITHUB_PATH="$home/path" \
 			secrets_DEPLOY_KEY="$(<"$LAPTOP/deploy-key")" \
 			secrets_DB_PASSWORD="$(cut -d= -f2 "$LAPTOP/shop/.env")" \
-			vars_DATA_CENTER="${VALUES['<URL>']}" vars_TRITON_RELEASE="$RELEASE_URL" bash -e "$step"
+			vars_DATA_CENTER="${VALUES['<URL>']}" vars_GET_TRITON="$GET_TRITON" bash -e "$step"
 	done
 	is "$(owner 'curl https://shop.example.test')" "Poster Shop, version 3"
 }

@@ -18,7 +18,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+
+#ifndef __APPLE__
 #include <sys/syscall.h>
+#endif
 
 #define OUTSIDE      ""
 #define NO_FILE      "/dev/null"

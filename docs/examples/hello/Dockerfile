@@ -1,0 +1,3 @@
+FROM busybox
+COPY index.html /site/
+CMD ["httpd", "-f", "-h", "/site"]
