@@ -6,7 +6,7 @@ extern const char triton_version[];                   /* "0.1.0" */
 extern const char triton_revision[];                  /* of the source tree; "" when unknown */
 
 /* Kinds of records (state, log entries) that this build knows, as one number. What a newer number brought is written only when every node's
- * build knows it (docs/state.md). */
+ * build knows it (docs/internals/state.md). */
 enum {
 	RECORDS_FIRST = 1,
 	RECORDS_DONE  = 2,                            /* entries say which forwarded commands they did (store/txn.h) */
@@ -97,6 +97,7 @@ enum {
 	RECORDS_LATE_MD5 = 12,                        /* a snapshot's packs have no MD5: older leaders would refuse them */
 	RECORDS_AUTHORS = 12,                         /* every container and template names its author: older nodes send none */
 	RECORDS_VOLUME_ID = 13,                       /* an undelete keeps a volume's id: older nodes would delete its default snapshots */
+	RECORDS_EARLY_SWITCH = 13,                    /* ETIME for the switch of a restore: older nodes would give the restore up */
 	RECORDS_READ_BACK = 13,                       /* backup_status.scheduled: older leaders would not keep it up to date */
 	RECORDS_DRAFTS = 13,                          /* the packs of a failed default snapshot stay: older nodes would restore them */
 	RECORDS_PROJECTS = 13,                        /* keys project/ (model/project.h), and a volume for each project's bound data */

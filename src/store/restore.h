@@ -33,7 +33,7 @@ int restore_check_failover(struct command_env *c, struct volume_restore *r, bool
 /* Begins to restore their anonymous volumes on the lost node, which nobody knows by name. */
 int restore_anonymous_volumes(struct command_env *c, struct volume_restore *r, struct err *e);
 /* Holds them all, and takes to the target what can leave a lost node; r->notes names the rest.
- * EINPROGRESS: one that must not run twice may still be running there. */
+ * ETIME: one that must not run twice may still be running there. */
 int restore_hold_users(struct command_env *c, struct volume_restore *r, struct err *e);
 /* Of those that no other volume holds. */
 int restore_release_users(struct command_env *c, const struct volume_restore *r, struct err *e);

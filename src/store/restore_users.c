@@ -1,5 +1,6 @@
 #include "store/restore.h"
 
+#include "base/version.h"
 #include "model/backup.h"
 #include "model/reach.h"
 #include "model/share.h"
@@ -427,9 +428,10 @@ static int abandon(struct users *all, struct container *ct, struct err *e)
 	struct command_env *c = all->c;
 	int64_t left_ns = all->r->failover ? 0 : lease_left_ns(all, ct);
 
+	/* With EINPROGRESS, the leader itself repeats the command without a pause. */
 	if (left_ns && c->now_ns < all->r->created.ns + left_ns)
-		return err_set(e, EINPROGRESS, "container %.*s may still run on its lost node",
-		               STR_ARG(ct->name));
+		return err_set(e, records_known(c, RECORDS_EARLY_SWITCH) ? ETIME : EINPROGRESS,
+		               "container %.*s may still run on its lost node", STR_ARG(ct->name));
 	if ((ct->want == WANT_RUNNING || container_is_running(ct)) &&
 	    failover_abandon(c, ct, &all->dc, e))
 		return -1;

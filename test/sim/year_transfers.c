@@ -279,7 +279,7 @@ static void drive_restore(struct volume_restore *r)
 	} else if (!unpack(r, &writes)) {
 		restore_give_up(r);
 	} else if (!r->switched) {
-		if (!restore_step(r, "switch", STR("")) && year.e.code != EINPROGRESS)
+		if (!restore_step(r, "switch", STR("")) && year.e.code != ETIME)
 			restore_give_up(r);
 	} else if (have_stopped(r->containers)) {
 		if (restore_step(r, "release", STR("")))

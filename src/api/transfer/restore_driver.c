@@ -106,7 +106,7 @@ static int unpack(struct driver *d, struct err *e)
 static int switch_over(struct driver *d, struct err *e)
 {
 	while (step(d, "switch", NULL, e)) {
-		if (e->code != EINPROGRESS)
+		if (e->code != ETIME)
 			return -1;
 		clock_sleep_ms(LEASE_POLL_MS);
 	}

@@ -1,5 +1,6 @@
 #include "store/restore.h"
 
+#include "base/version.h"
 #include "model/failover.h"
 #include "unit/store/fixture.h"
 
@@ -174,10 +175,10 @@ TEST(a_restore_waits_for_the_lease_of_a_container_that_must_not_run_twice)
 {
 	struct volume_restore r;
 
-	open_datacenter(9);
+	open_datacenter(RECORDS_EARLY_SWITCH);
 	set_node(service(1, NULL, "stop").node, "lost");
 	REQUIRE_OK(begin("aa", &r), f.e);
-	CHECK(step(&r, "switch") == EINPROGRESS);
+	CHECK(step(&r, "switch") == ETIME);
 	f.now_ns += INT64_C(16000000000);
 	CHECK(step(&r, "switch") == 0);
 	fixture_close(&f);
