@@ -40,7 +40,7 @@ bool cidr_overlaps(struct cidr a, struct cidr b);
 /* May containers have addresses of it? An IPv6 prefix of /16 to /126 of global or unique local unicast. */
 bool cidr6_usable(struct cidr c);
 
-/* IPv4: the i-th subnet of `bits` inside `pool`; false when the pool has fewer. */
+/* The i-th subnet of `bits` inside `pool`; false when the pool has fewer. */
 bool cidr_split(struct cidr pool, uint8_t bits, uint32_t i, struct cidr *out);
 
 /* "02:42:ac:11:00:02"; only unicast addresses (the group bit is clear, not all zero). */

@@ -1,5 +1,5 @@
-/* Rotation of the CA and of the secrets key, which is derived from it (docs/rotation.md). A data
- * center that has its first CA has none of these records. Plain data; nothing blocks.
+/* Rotation of the CA and of the secrets key, which is derived from it (docs/access/rotation.md). A
+ * data center that has its first CA has none of these records. Plain data; nothing blocks.
  *
  *     authority/current         struct authority
  *     authority/certificates    (PEM) the CA's, then its cross-certificates

@@ -1,5 +1,5 @@
-/* What the data center knows of backups with data (docs/backup.md). A client does the work; the
- * state keeps deleted objects readable for it, and remembers the outcome. Plain data. */
+/* What the data center knows of backups with data (docs/failures/backup.md). A client does the
+ * work; the state keeps deleted objects readable for it, and remembers the outcome. Plain data. */
 #ifndef MODEL_BACKUP_H
 #define MODEL_BACKUP_H
 

@@ -1,5 +1,5 @@
-/* The records and messages of billing (docs/billing.md). A day is a count of UTC days since 1970.
- * A price is in millionths of the currency's unit per hour. */
+/* The records and messages of billing (docs/operating/billing.md). A day is a count of UTC days
+ * since 1970. A price is in millionths of the currency's unit per hour. */
 #ifndef MODEL_BILLING_H
 #define MODEL_BILLING_H
 

@@ -1,5 +1,5 @@
-/* An external S3 bucket as a holder of blobs (docs/s3.md). Its id comes from its URL and its record
- * is never removed, so no change of the setting can cut a blob off from its bytes. */
+/* An external S3 bucket as a holder of blobs (docs/data/s3.md). Its id comes from its URL and its
+ * record is never removed, so no change of the setting can cut a blob off from its bytes. */
 #ifndef MODEL_BUCKET_H
 #define MODEL_BUCKET_H
 

@@ -334,7 +334,7 @@ DECLARE(CMD_VOLUME_SNAPSHOT_REPORT, 195, "volume.snapshot-report", snapshot_plan
 DECLARE(CMD_VOLUME_RESTORED, 196, "volume.restored", volume, cmd_volume_restored, 0)
 /* volume_restore with volume, snapshot, taken and disk, or with volume, source and failover -> volume_restore (model/volume_restore.h) */
 DECLARE(CMD_RESTORE_BEGIN, 208, "restore.begin", volume_restore, cmd_restore_begin, 0)
-/* restore_step -> volume_restore, from its target. ESTALE: given up. EINPROGRESS: too early for the switch */
+/* restore_step -> volume_restore, from its target. ESTALE: given up. ETIME: too early for the switch */
 DECLARE(CMD_RESTORE_STEP, 209, "restore.step", restore_step, cmd_restore_step, 0)
 /* by_name, of a volume: keeps or replaces its standby (model/volume_standby.h) */
 DECLARE(CMD_STANDBY_REVIEW, 137, "standby.review", by_name, cmd_standby_review, FROM_NODE | MANAGERS_ONLY)

@@ -11,7 +11,7 @@ struct machine_disk {
 	struct str id; /* serial number, else WWN, else name */
 	struct str name, model;
 	int64_t bytes;
-	struct str use; /* the state of a mirror's member, or what is on it (docs/boot.md) */
+	struct str use; /* the state of a mirror's member, or what is on it (docs/setup/boot.md) */
 };
 DEFINE_LIST(machine_disks, struct machine_disk);
 extern const struct field machine_disk_fields[];

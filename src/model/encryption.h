@@ -1,5 +1,5 @@
-/* Encryption between nodes (docs/encryption.md): the stages of switching it, and what nodes report.
- * Pure.
+/* Encryption between nodes (docs/access/encryption.md): the stages of switching it, and what nodes
+ * report. Pure.
  *
  * In the data center's record, `encrypt` is what an operator has asked for, and `encryption_stage`
  * is what nodes are to do now. The leader moves that one stage at a time, when all nodes have

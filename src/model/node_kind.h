@@ -1,5 +1,5 @@
-/* Managers and workers (docs/workers.md). A worker holds neither the CA's key nor the secrets key,
- * takes no part in the log, and may do only what store/worker.h allows.
+/* Managers and workers (docs/operating/workers.md). A worker holds neither the CA's key nor the
+ * secrets key, takes no part in the log, and may do only what store/worker.h allows.
  *
  * In a node's record, `worker` is what an operator has decided, and limits the node at once.
  * `runs_as_worker` is the node's report that it is without the keys. They differ while it is

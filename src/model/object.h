@@ -1,5 +1,5 @@
-/* The records and commands of the object store (docs/manta.md). Names are in the replicated state.
- * Bytes are in blobs: files that never change, each on several holders.
+/* The records and commands of the object store (docs/data/manta.md). Names are in the replicated
+ * state. Bytes are in blobs: files that never change, each on several holders.
  *
  * A path is absolute and not escaped: "/LOGIN/stor/a/b". Every layer uses these error codes:
  *

@@ -1,5 +1,5 @@
 /* What containers used: figures of one run, what a node's roll-up says (CMD_USAGE_PUT), and the totals of the state that an operator
- * bills from (docs/state.md). Pure data; nothing blocks. */
+ * bills from (docs/internals/state.md). Pure data; nothing blocks. */
 #ifndef MODEL_USAGE_H
 #define MODEL_USAGE_H
 
