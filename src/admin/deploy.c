@@ -106,7 +106,8 @@ int admin_spec_plan(struct req *r, struct service_request *q, struct container *
 	struct container_create plan;
 
 	create.without_image = true;
-	create.config.cmd = (struct strs){ &STR("true"), 1 };
+	create.config.cmd = (struct strs){ 0 };
+	strs_add(&r->arena, &create.config.cmd, STR("true"));
 	create.config.hostname = q->hostname;
 	create.config.labels = labels_without_traffic(&r->arena, &create.config.labels);
 	if (FIND_BY(&q->networks, target, STR("host")))
