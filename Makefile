@@ -392,6 +392,7 @@ cli-docs: build/triton ## write docs/cli.md from the help texts
 screenshots: all harness ## write docs/portal.png, and every page of the portal to build/screenshots
 	@packaging/deps test screenshots
 	@test/portal/screenshots
+	@test/cluster/run --shard test/portal/shop.sh 1/1
 
 up: ## install what is missing, build, start a data center of one node here
 	@packaging/up

@@ -28,6 +28,7 @@
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
 #include "tool/deploy/command.h"
+#include "tool/project/command.h"
 #include "tool/ssh.h"
 #include "tool/sync.h"
 #include "tool/system_images.h"
@@ -68,6 +69,7 @@ static const struct applet applets[] = {
 	APPLET_GROUP("For everyday use, as in the guide"),
 	{ "install", tool_install, "set up, add, upgrade or replace servers, and set up backups", install_usage, install_options, false },
 	{ "deploy",  tool_deploy,  "deploy the Compose project of this folder, or roll it back", deploy_usage, deploy_options, false },
+	{ "project", tool_project, "list, show, snapshot, restore and remove whole applications", project_usage, project_options, false },
 	{ "status",  tool_status,  "what is wrong; for operators also nodes and processes", status_usage, status_options, false },
 	{ "service", tool_service, "run commands in a service, read its logs, and wait for it", service_usage, service_options, false },
 	{ "volume",  tool_volume,  "take and restore snapshots, and move volumes between nodes", volume_usage, volume_options, false },

@@ -7,7 +7,7 @@ ZIG_VERSION  := 0.15.2
 # The linker drops the functions that no command reaches, with their references to other files.
 CLIENT_SRC := triton.c $(filter-out \
 	$(patsubst %,src/%.c,base/relro tool/import/helper tool/install/probe tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
-	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/deploy/* tool/import/* tool/install/* tool/backup/schedule tool/backup/status \
+	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/deploy/* tool/import/* tool/install/* tool/project/* tool/backup/schedule tool/backup/status \
 	$(addprefix codec/,base64 csv field hex json* logline rec source tar* text uuid) \
 	$(addprefix codec/crypto/,bearkey ca_bundle der httpsig keyfile pem privkey* \
 		pubkey rsa_pss seal sha256 sshwire x509*) \

@@ -96,9 +96,8 @@ int admin_release_show(struct req *r, struct err *e)
 
 /* --- changing --- */
 
-/* `project` is a member of `payload`. */
-static int command_pass(struct req *r, int cmd, const struct field *f, void *payload,
-                        struct str *project, struct err *e)
+int admin_project_pass(struct req *r, int cmd, const struct field *f, void *payload,
+                       struct str *project, struct err *e)
 {
 	struct str body;
 
@@ -114,21 +113,21 @@ int admin_project_lock(struct req *r, struct err *e)
 {
 	struct project_lock q = { 0 };
 
-	return command_pass(r, CMD_PROJECT_LOCK, project_lock_fields, &q, &q.project, e);
+	return admin_project_pass(r, CMD_PROJECT_LOCK, project_lock_fields, &q, &q.project, e);
 }
 
 int admin_deploy_begin(struct req *r, struct err *e)
 {
 	struct deploy_begin q = { 0 };
 
-	return command_pass(r, CMD_DEPLOY_BEGIN, deploy_begin_fields, &q, &q.project, e);
+	return admin_project_pass(r, CMD_DEPLOY_BEGIN, deploy_begin_fields, &q, &q.project, e);
 }
 
 int admin_deploy_end(struct req *r, struct err *e)
 {
 	struct deploy_end q = { 0 };
 
-	return command_pass(r, CMD_DEPLOY_END, deploy_end_fields, &q, &q.project, e);
+	return admin_project_pass(r, CMD_DEPLOY_END, deploy_end_fields, &q, &q.project, e);
 }
 
 int admin_release_apply(struct req *r, struct err *e)
@@ -138,6 +137,7 @@ int admin_release_apply(struct req *r, struct err *e)
 		FIELD(0, release_return, service, "service", FIELD_REQUIRED),
 		FIELD(0, release_return, restart, "restart", 0),
 		FIELD(0, release_return, idle, "idle", 0),
+		FIELD(0, release_return, stopped, "stopped", 0),
 		FIELD_END,
 	};
 	struct service_stored done = { 0 };

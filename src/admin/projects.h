@@ -7,6 +7,22 @@
 
 /* Reads the name in the path, and checks that the caller may touch that project. */
 int admin_project_named(struct req *r, struct str *name, struct err *e);
+/* Sends the body as a command. `project` is the member of `payload` that gets that name. */
+int admin_project_pass(struct req *r, int cmd, const struct field *f, void *payload,
+                       struct str *project, struct err *e);
+
+/* --- projects.c: for `triton project` --- */
+
+int admin_projects(struct req *r, struct err *e);
+int admin_project_show(struct req *r, struct err *e);
+int admin_project_snapshot(struct req *r, struct err *e);
+int admin_project_snapshot_remove(struct req *r, struct err *e);
+int admin_project_restore_plan(struct req *r, struct err *e);
+int admin_project_stage(struct req *r, struct err *e);
+/* These two answer with "done", and are repeated until that is true. */
+int admin_project_switch(struct req *r, struct err *e);
+int admin_project_remove(struct req *r, struct err *e);
+int admin_project_copy(struct req *r, struct err *e);
 
 /* --- project_deploy.c: for `triton deploy` --- */
 

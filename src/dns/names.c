@@ -11,6 +11,7 @@
 #include "model/keys.h"
 #include "model/link.h"
 #include "model/listeners.h"
+#include "model/project.h"
 #include "model/service_endpoint.h"
 #include "overlay/plan.h"
 #include "store/view_records.h"
@@ -587,6 +588,7 @@ static const struct field network_named_fields[] = {  /* of network_fields */
 	FIELD(5,  network, subnet,   "subnet",   0),
 	FIELD(6,  network, gateway,  "gateway",  0),
 	FIELD(8,  network, internal, "internal", 0),
+	FIELD(10, network, labels,   "labels",   0),
 	FIELD(18, network, subnet6,  "subnet6",  0),
 	FIELD_END
 };
@@ -628,6 +630,7 @@ static int answer_on(struct ask *k, const struct container *asker, const struct 
 
 	if (got <= 0)
 		return got;
+	net.internal |= pairs_get(&net.labels, STR(LABEL_OFFLINE)) != NULL;
 	if (!net.internal)
 		*what = RESOLVER_UNKNOWN;
 	if (dns_reverse(q->name, &ip)) {

@@ -2,6 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/handler.h"
+#include "api/project/projects.h"
 #include "api/service/kept_logs.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
@@ -185,7 +186,8 @@ int services_get(struct req *r, struct err *e)
 		    !filters_match_prefix(&f, "name", s->spec.name) ||
 		    !filters_match(&f, "mode", str_of(modes[s->spec.mode])) ||
 		    !filters_match(&f, "runtime", STR("container")) ||
-		    !filters_match_labels(&f, &s->spec.labels))
+		    !filters_match_labels(&f, &s->spec.labels) ||
+		    !project_service_is_visible(r, &t, s))
 			continue;
 		if (render_listed(r, &t, s, json_array_next(&b), e))
 			return -1;

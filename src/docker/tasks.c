@@ -4,6 +4,7 @@
 #include "api/auth/resource.h"
 #include "api/handler.h"
 #include "api/problems.h"
+#include "api/project/projects.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
@@ -206,7 +207,7 @@ int tasks_get(struct req *r, struct err *e)
 		struct tasks tasks = { 0 };
 
 		if (filters_match_labels(&f, &s->spec.labels) &&
-		    service_tasks(&a, &t, s, &tasks, e))
+		    project_service_is_visible(r, &t, s) && service_tasks(&a, &t, s, &tasks, e))
 			return -1;
 		for (size_t k = 0; k < tasks.n && buf_ok(&b); k++)
 			if (is_listed(r, &t, &nodes, &f, s, &tasks.v[k]) &&

@@ -310,6 +310,16 @@ DECLARE(CMD_DEPLOY_END, 153, "deploy.end", deploy_end, cmd_deploy_end, 0)
 DECLARE(CMD_RELEASE_APPLY, 154, "release.apply", release_apply, cmd_release_apply, MAKES)
 /* -> volume_restore, if files must move there from the account's tree */
 DECLARE(CMD_PROJECT_VOLUME_ENSURE, 155, "project.volume", project_volume_ensure, cmd_project_volume_ensure, MAKES | TAKES)
+/* Lists the snapshots with this label as one of the project, or takes that off the list */
+DECLARE(CMD_PROJECT_SNAPSHOT, 156, "project.snapshot", project_snapshot_set, cmd_project_snapshot, 0)
+/* Begins restores that unpack, and then wait */
+DECLARE(CMD_PROJECT_STAGE, 157, "project.stage", project_restore, cmd_project_stage, 0)
+/* They all switch, and so does the current release. ETIME */
+DECLARE(CMD_PROJECT_SWITCH, 158, "project.switch", project_restore, cmd_project_switch, 0)
+/* Makes a new project a copy, and begins to fill its volumes. EEXIST */
+DECLARE(CMD_PROJECT_COPY, 159, "project.copy", project_copy, cmd_project_copy, MAKES | TAKES)
+/* -> project_remove. It is repeated until it is done */
+DECLARE(CMD_PROJECT_REMOVE, 149, "project.remove", project_remove, cmd_project_remove, 0)
 /* volume -> volume (the old one when it exists). Event create */
 DECLARE(CMD_VOLUME_CREATE, 50, "volume.create", volume, cmd_volume_create, MAKES | TAKES)
 /* volume with name and the options of its schedule that change -> volume. Event update */

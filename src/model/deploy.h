@@ -2,15 +2,30 @@
 #ifndef MODEL_DEPLOY_H
 #define MODEL_DEPLOY_H
 
+#include "base/str.h"
+
 /* On a service: the TCP port that shows when a task without a health check is ready. */
 #define LABEL_READY_PORT "triton.ready.port"
 
 /* On a service: its name in the Compose file. */
 #define LABEL_DEPLOY_SERVICE "deploy.triton.service"
 
-/* A snapshot whose name is this and so many digits is deleted after so many days. */
+/* A snapshot whose name is one of these and so many digits is deleted after so many days. */
 #define DEPLOY_SNAPSHOT        "before-deploy."
+#define RESTORE_SNAPSHOT       "before-restore."
+#define COPY_SNAPSHOT          "for-copy."
 #define DEPLOY_SNAPSHOT_DIGITS 17
 #define DEPLOY_SNAPSHOT_DAYS   7
+
+static inline bool snapshot_name_is_automatic(struct str name)
+{
+	struct str prefix = str_head(name, (size_t)(str_find(name, '.') + 1));
+	uint64_t number;
+
+	return (str_is(prefix, DEPLOY_SNAPSHOT) || str_is(prefix, RESTORE_SNAPSHOT) ||
+	        str_is(prefix, COPY_SNAPSHOT)) &&
+	       name.n == prefix.n + DEPLOY_SNAPSHOT_DIGITS &&
+	       str_to_u64(str_drop(name, prefix.n), &number);
+}
 
 #endif

@@ -14,6 +14,29 @@ const struct field release_entry_fields[] = {
 	FIELD_END,
 };
 
+static const struct field release_period_fields[] = {
+	FIELD(1, release_period, number, "number", 0),
+	FIELD(2, release_period, since, "since", 0),
+	FIELD_END,
+};
+
+const struct field project_snapshot_fields[] = {
+	FIELD(1, project_snapshot, label, "label", 0),
+	FIELD(2, project_snapshot, author, "author", 0),
+	FIELD(3, project_snapshot, created, "created", 0),
+	FIELD(4, project_snapshot, release, "release", 0),
+	FIELD(5, project_snapshot, volumes, "volumes", 0),
+	FIELD_END,
+};
+
+const struct field project_origin_fields[] = {
+	FIELD(1, project_origin, project, "project", 0),
+	FIELD(2, project_origin, snapshot, "snapshot", 0),
+	FIELD(3, project_origin, online, "online", 0),
+	FIELD(4, project_origin, filled, "filled", 0),
+	FIELD_END,
+};
+
 const struct field project_record_fields[] = {
 	FIELD(1, project_record, account, "account", 0),
 	FIELD(2, project_record, name, "name", 0),
@@ -31,6 +54,15 @@ const struct field project_record_fields[] = {
 	FIELD(13, project_record, has_volume, "has_volume", 0),
 	FIELD(14, project_record, left_tree, "left_tree", FIELD_OMIT_EMPTY),
 	FIELD(15, project_record, last_inputs, "last_inputs", FIELD_OMIT_EMPTY),
+	FIELD(16, project_record, former_services, "former_services", FIELD_NO_JSON),
+	FIELD_LIST(17, project_record, periods, "periods", FIELD_NO_JSON, release_period_fields,
+	           struct release_period),
+	FIELD_LIST(18, project_record, snapshots, "snapshots", 0, project_snapshot_fields,
+	           struct project_snapshot),
+	FIELD_OBJ(19, project_record, copy_of, "copy_of", 0, project_origin_fields),
+	FIELD(20, project_record, removing, "removing", FIELD_OMIT_EMPTY),
+	FIELD(21, project_record, removed, "removed", FIELD_OMIT_EMPTY),
+	FIELD(22, project_record, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
 	FIELD_END,
 };
@@ -78,6 +110,9 @@ const struct field deploy_begin_fields[] = {
 	FIELD(7, deploy_begin, as_before, "as_before", FIELD_OMIT_EMPTY),
 	FIELD(8, deploy_begin, as_now, "as_now", FIELD_OMIT_EMPTY),
 	FIELD(9, deploy_begin, author, "author", 0),
+	FIELD(10, deploy_begin, snapshot, "snapshot", FIELD_OMIT_EMPTY),
+	FIELD(11, deploy_begin, restored, "restored", FIELD_OMIT_EMPTY),
+	FIELD(12, deploy_begin, stops, "stops", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -102,6 +137,40 @@ const struct field project_volume_ensure_fields[] = {
 	FIELD(2, project_volume_ensure, holder, "holder", 0),
 	FIELD(3, project_volume_ensure, in_tree, "in_tree", 0),
 	FIELD_OBJ(4, project_volume_ensure, writer, "writer", 0, container_fields),
+	FIELD_END,
+};
+
+const struct field project_snapshot_set_fields[] = {
+	FIELD(1, project_snapshot_set, project, "project", FIELD_NO_JSON),
+	FIELD(2, project_snapshot_set, holder, "holder", 0),
+	FIELD(3, project_snapshot_set, label, "label", 0),
+	FIELD(4, project_snapshot_set, forget, "forget", FIELD_NO_JSON),
+	FIELD_END,
+};
+
+const struct field project_restore_fields[] = {
+	FIELD(1, project_restore, project, "project", FIELD_NO_JSON),
+	FIELD(2, project_restore, holder, "holder", 0),
+	FIELD(3, project_restore, snapshot, "snapshot", 0),
+	FIELD(4, project_restore, taken, "taken", 0),
+	FIELD(5, project_restore, volumes, "volumes", 0),
+	FIELD(6, project_restore, undo, "undo", 0),
+	FIELD_END,
+};
+
+const struct field project_copy_fields[] = {
+	FIELD(1, project_copy, project, "project", FIELD_NO_JSON),
+	FIELD(2, project_copy, holder, "holder", 0),
+	FIELD_OBJ(3, project_copy, of, "of", 0, project_origin_fields),
+	FIELD(4, project_copy, volumes, "volumes", 0),
+	FIELD_END,
+};
+
+const struct field project_remove_fields[] = {
+	FIELD(1, project_remove, project, "project", FIELD_NO_JSON),
+	FIELD(2, project_remove, holder, "holder", FIELD_OMIT_EMPTY),
+	FIELD(3, project_remove, volumes, "volumes", 0),
+	FIELD(4, project_remove, done, "done", 0),
 	FIELD_END,
 };
 
@@ -140,4 +209,28 @@ struct str volume_project(const struct volume *v)
 	struct str named = volume_name_project(v->name);
 
 	return named.n ? named : labels_project(&v->labels);
+}
+
+/* An undelete under another name takes the project's labels away, which makes it ordinary data. */
+bool volume_is_of_copy(const struct volume *v)
+{
+	struct str copy = pairs_value(&v->labels, LABEL_COPY);
+
+	return copy.n && str_eq(copy, volume_project(v));
+}
+
+bool release_is_kept(const struct project_record *p, int64_t number)
+{
+	for (size_t i = 0; i < p->releases.n; i++)
+		if (p->releases.v[i].number == number)
+			return p->releases.v[i].kept;
+	return false;
+}
+
+int64_t release_current_at(const struct project_record *p, int64_t ns)
+{
+	for (size_t i = p->periods.n; i-- > 0;)
+		if (p->periods.v[i].since.ns <= ns)
+			return p->periods.v[i].number;
+	return 0;
 }

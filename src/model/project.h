@@ -16,7 +16,11 @@
  * 4. What is missing on the laptop is no order to delete (tool/deploy/merge.c and inputs.c).
  * 5. The plan compares with the files, routes and ports that are there (tool/deploy/checkout.c).
  * 6. A key that is limited to host names touches only the projects of those names
- *    (store/gate/project.c). */
+ *    (store/gate/project.c).
+ * 7. A restore changes nothing until all its volumes are unpacked and verified. Then they and the
+ *    current release change in one transaction (store/project/restore.c).
+ * 8. A copy shares no volume and no network, publishes no port, runs no schedule, is in no backup,
+ *    and reaches nothing outside unless it is online (store/project/copy.c). */
 #ifndef MODEL_PROJECT_H
 #define MODEL_PROJECT_H
 
@@ -32,6 +36,9 @@
 #define RELEASES_LISTED      100
 #define RELEASE_SPECS_MAX    (1000 << 10) /* bytes of JSON */
 #define RELEASE_INPUTS_MAX   (64 << 10)
+#define PROJECT_VOLUMES_MAX  32 /* that a restore or a copy unpacks side by side */
+#define SNAPSHOTS_BY_HAND    50 /* of one project */
+#define SNAPSHOTS_AUTOMATIC  20
 #define DEPLOY_LEASE_SECONDS 15 /* for which a lock holds without a renewal */
 
 /* On the secrets and configs that a deploy has made. Their bytes never change. */
@@ -40,6 +47,10 @@
 #define LABEL_DEPLOY_FILES "deploy.triton.files"
 /* On an image that holds a version of a bound path: the project's name. */
 #define LABEL_FILES_OF "deploy.triton.files-of"
+/* On a volume of a copy: the copy's name. */
+#define LABEL_COPY "deploy.triton.copy"
+/* On a network: its containers answer the door, but open no connection to the outside. */
+#define LABEL_OFFLINE "deploy.triton.offline"
 
 /* A release names its images as PROJECT-SERVICE:deploy-ID and triton-files:PROJECT.ID. */
 #define PINNED_TAG       "deploy-"
@@ -60,6 +71,30 @@ struct release_entry {
 };
 extern const struct field release_entry_fields[];
 
+/* It has been the current release from that time until the next period. */
+struct release_period {
+	int64_t number;
+	struct field_time since;
+};
+
+/* VOLUME@LABEL of each of the volumes, and the release that ran on them. */
+struct project_snapshot {
+	struct str label, author;
+	struct field_time created;
+	int64_t release;
+	struct strs volumes;
+};
+extern const struct field project_snapshot_fields[];
+DEFINE_LIST(project_snapshots, struct project_snapshot);
+
+struct project_origin {
+	struct str project; /* empty: it is no copy */
+	struct str snapshot;
+	bool online;
+	bool filled; /* all of the data has arrived */
+};
+extern const struct field project_origin_fields[];
+
 struct project_record {
 	struct str account, name;
 	struct str creator; /* as in model/author.h */
@@ -75,7 +110,16 @@ struct project_record {
 
 	bool has_volume;
 	struct field_time left_tree; /* when its bound data moved there, if it was in the tree */
-	struct raw last_inputs;      /* of its last release, once its services have been removed */
+	struct raw last_inputs;      /* of its last deploy, unless the current release has them */
+	struct strs former_services; /* as the Compose file called them, for their images' sake */
+
+	LIST_OF(struct release_period) periods; /* oldest first */
+	struct project_snapshots snapshots;     /* likewise */
+	struct project_origin copy_of;
+
+	/* A removed project counts as absent until one of these volumes is undeleted. */
+	bool removing, removed;
+	struct strs removed_volumes;
 	struct str unknown;
 };
 extern const struct field project_record_fields[];
@@ -107,6 +151,10 @@ struct str service_project(const struct service_spec *spec);
 struct str labels_project(const struct pairs *labels);
 struct volume;
 struct str volume_project(const struct volume *v);
+bool volume_is_of_copy(const struct volume *v);
+
+bool release_is_kept(const struct project_record *p, int64_t number);
+int64_t release_current_at(const struct project_record *p, int64_t ns); /* 0: none, or unknown */
 
 /* --- payloads of commands; `holder` must be that of the project's lock --- */
 
@@ -125,7 +173,11 @@ struct deploy_begin {
 	/* Of a project without releases: the services that the deploy before the last one had, as
 	 * their previous specs or as they are. Those become release 1. */
 	struct strs as_before, as_now;
-	struct str author; /* set by the leader */
+	struct str snapshot; /* the label of those that it has taken first */
+	bool stops;          /* all services, since it is a restore */
+	/* Set by the leader. */
+	struct str author;
+	bool restored; /* the data has gone back, and `snapshot` has it as it was */
 };
 extern const struct field deploy_begin_fields[];
 
@@ -148,5 +200,34 @@ struct project_volume_ensure {
 	struct container writer; /* whose placement gives a new volume its home */
 };
 extern const struct field project_volume_ensure_fields[];
+
+struct project_snapshot_set {
+	struct str project, holder, label;
+	bool forget;
+};
+extern const struct field project_snapshot_set_fields[];
+
+struct project_restore {
+	struct str project, holder;
+	struct str snapshot;     /* a label; empty: the scheduled backup */
+	struct field_time taken; /* as the plan has said */
+	struct strs volumes;     /* likewise */
+	struct str undo;         /* at the switch: the label of the snapshots of what it replaces */
+};
+extern const struct field project_restore_fields[];
+
+struct project_copy {
+	struct str project, holder;
+	struct project_origin of;
+	struct pairs volumes; /* each new one, and its source */
+};
+extern const struct field project_copy_fields[];
+
+struct project_remove {
+	struct str project, holder;
+	struct strs volumes; /* that the plan has named */
+	bool done;           /* in the result; until then, its containers are stopping */
+};
+extern const struct field project_remove_fields[];
 
 #endif

@@ -31,6 +31,10 @@ struct volume_restore {
 	struct str backup; /* its name, unless a release up to 0.6.0 took it */
 	bool from_tree; /* its source is a project's files in the tree (store/project/bound_data.c)
 	                 */
+	/* In the restore of a project, it is `staged` and then waits for that to switch it, for as
+	 * long as `holder` has the project's lock. */
+	struct str project, holder;
+	bool staged;
 	bool source_lost, switched, installed;
 	struct str state; /* running, successful, failed */
 	struct str error;
@@ -69,7 +73,7 @@ bool restore_has_discarded(const struct volume_restore *before, const struct vol
 
 struct restore_step {
 	struct str volume, id;
-	struct str action; /* progress, switch, release, end */
+	struct str action; /* progress, stage, switch, release, end */
 	struct str error, snapshot;
 	struct field_time taken;
 	int64_t bytes_total, bytes_done;

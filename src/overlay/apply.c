@@ -314,7 +314,7 @@ void overlay_close(struct overlay *o)
 static bool same(const struct overlay_network *a, const struct overlay_network *b)
 {
 	return ip_eq(a->subnet.ip, b->subnet.ip) && a->subnet.bits == b->subnet.bits && ip_eq(a->gateway, b->gateway) &&
-	       a->vni == b->vni && a->internal == b->internal && a->isolated == b->isolated && a->mtu == b->mtu && ip_eq(a->self, b->self) &&
+	       a->vni == b->vni && a->internal == b->internal && a->offline == b->offline && a->isolated == b->isolated && a->mtu == b->mtu && ip_eq(a->self, b->self) &&
 	       ip_eq(a->subnet6.ip, b->subnet6.ip) && a->subnet6.bits == b->subnet6.bits && ip_eq(a->gateway6, b->gateway6) &&
 	       ip_eq(a->self6, b->self6) && a->masks_clients == b->masks_clients;
 }

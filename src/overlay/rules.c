@@ -413,12 +413,25 @@ static void own_nat(struct nft *n, const struct side *s)
 	nft_masquerade(n);
 }
 
+static void to_outside(struct nft *n)
+{
+	nft_rule(n, "forward");
+	nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
+	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
+}
+
 static void network_forward(struct nft *n, const struct side *s, const struct overlay_network *net)
 {
 	nft_chain(n, "forward", NFT_FILTER, NFT_FORWARD, FILTER, NFT_DROP);
 	nft_rule(n, "forward");
 	nft_ct_established(n);
 	nft_verdict(n, NFT_ACCEPT);
+	if (net->offline) {
+		to_outside(n);
+		nft_reject_tcp(n);
+		to_outside(n);
+		nft_verdict(n, NFT_DROP);
+	}
 	nft_rule(n, "forward");
 	nft_ct_marked(n, UINT32_MAX);                     /* FIREWALL_ALLOWED, or relayed */
 	nft_verdict(n, NFT_ACCEPT);
@@ -431,9 +444,7 @@ static void network_forward(struct nft *n, const struct side *s, const struct ov
 	}
 	if (net->internal)
 		return;
-	nft_rule(n, "forward");
-	nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
-	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
+	to_outside(n);
 	nft_ct_new(n);                                    /* NAT leaves all others alone: they would keep a sender that the account chose */
 	nft_verdict(n, NFT_ACCEPT);
 	nft_rule(n, "forward");

@@ -12,7 +12,8 @@ int restore_load(struct command_env *c, struct str volume, struct volume_restore
 /* `r` has what CMD_RESTORE_BEGIN takes, or for an undelete also its target, and becomes the record.
  */
 int restore_begin(struct command_env *c, struct volume_restore *r, struct err *e);
-int restore_forget(struct command_env *c, const struct volume *v, struct err *e); /* it is gone */
+int restore_switch(struct command_env *c, struct volume_restore *r, struct err *e); /* saves it */
+int restore_forget(struct command_env *c, const struct volume *v, struct err *e);   /* it is gone */
 /* Gives up those that have not switched to this node, lest they surprise anybody when it is back.
  */
 int restores_node_lost(struct command_env *c, struct str node, struct err *e);

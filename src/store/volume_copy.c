@@ -10,6 +10,7 @@
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/keys.h"
+#include "model/project.h"
 #include "model/removed_volume.h"
 #include "model/service.h"
 #include "model/volume_restore.h"
@@ -288,7 +289,8 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 	if (state_get(state, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
 		return -1;
 	own = backup_scheduled_good(&status);
-	if (status.scheduled.damage.n && status.last_good.ns == own.started.ns)
+	if (volume_is_of_copy(v) ||
+	    (status.scheduled.damage.n && status.last_good.ns == own.started.ns))
 		return 0;
 	if (own.started.ns && existed_at(v, own.started.ns) && !status.scheduled.damage.n &&
 	    !status.restoring.n)

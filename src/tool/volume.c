@@ -382,7 +382,7 @@ static const struct volume_snapshot *last_by_hand(const struct volume_snapshots 
 {
 	for (size_t i = all->n; i-- > 0;)
 		if (!all->v[i].by_default && !all->v[i].scheduled &&
-		    !str_starts(all->v[i].name, STR(DEPLOY_SNAPSHOT)))
+		    !snapshot_name_is_automatic(all->v[i].name))
 			return &all->v[i];
 	return NULL;
 }

@@ -55,7 +55,8 @@ int tree_restore_confirm(struct admin *c, const char *volume, const char *label,
 	qsort(projects.v, projects.n, sizeof *projects.v, str_order);
 	fprintf(stderr,
 	        "This takes the bound data of these projects back: %s.\n"
-	        "For one project alone, restore its own volume, " BIND_TREE ".PROJECT.\n",
+	        "For one project alone, use `triton project restore`, or restore its "
+	        "volume " BIND_TREE ".PROJECT.\n",
 	        table_clean(&c->arena, str_of(words_join(&c->arena, projects))).p);
 	if (!c->json && isatty(STDIN_FILENO) && tty_confirm("Restore them all?", e) == 0)
 		return err_set(e, ECANCELED, "nothing has changed");

@@ -86,3 +86,32 @@ part_bound() {
 	ours stack rm files >/dev/null
 	rm "$plugin"
 }
+
+project_timed() { # WHAT ARGUMENT...
+	as me /usr/bin/time -o "$E2E/deploy.time" -f "$1: %e s" "$TRITON" "${@:2}" >"$E2E/deploy.log" 2>&1 ||
+		{ tail "$E2E/deploy.log" && return 1; }
+	cat "$E2E/deploy.time"
+}
+
+# A restore and a copy of 100 MB, which each end 5 s after the service is up, and a list of 200.
+part_projects() {
+	local plugin=$E2E/docker/cli-plugins/docker-compose file=$E2E/whole/compose.yaml i
+	mkdir -p "${file%/*}" "${plugin%/*}"
+	ln -sf "$ROOT/build/cache/compose2/bin/docker-compose" "$plugin"
+	cat >"$file" <<-'END'
+		services: {web: {image: busybox, init: true, command: httpd -f, volumes: [data:/data], scale: "${N:-1}"}}
+		volumes: {data: }
+	END
+	project_timed "the first deploy" deploy --yes -f "$file" || return 1
+	as me "$TRITON" service exec whole_web -- dd if=/dev/urandom of=/data/file bs=1M count=100 2>/dev/null
+	project_timed "a snapshot of 100 MB" project snapshot whole first &&
+		project_timed "its restore" project restore whole first --yes &&
+		project_timed "a copy" deploy --yes -f "$file" -p whole2 --from whole || return 1
+	for i in {3..200}; do
+		as me env N=0 "$TRITON" deploy --yes -f "$file" -p "whole$i" >/dev/null &&
+			ours run --rm -v "whole${i}_data:/data" busybox true || return 1
+	done
+	for i in 1 2 3; do project_timed "a list of 200" project list || return 1; done
+	for i in '' {2..200}; do as me "$TRITON" project remove "whole$i" --yes >/dev/null; done
+	rm "$plugin"
+}

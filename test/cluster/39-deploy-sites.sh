@@ -48,6 +48,21 @@ test_a_site_that_answers_5xx_is_no_success_even_without_a_certificate() {
 	ASK=well refused "takes a path such as /health" project_deploy
 }
 
+test_an_offline_copy_answers_the_door_and_the_portal_shows_both() {
+	site_begin live
+	acme_begin
+	project_deploy --host live.example.test=app
+	project_deploy -p preview --from live --host preview.example.test=app
+	until_is 30 app get 1 preview.example.test
+	refused "bad address" at_home "$TRITON" service exec preview_app -- wget -q http://manta.dc1.triton.local/
+	if command -v chromium >/dev/null && [ -d "$ROOT/build/cache/npm-browser" ]; then
+		mkdir -p "$RUN/.tmp"
+		on 9 env HOME="$C/home" NODE_PATH="$ROOT/build/cache/npm-browser/node_modules" TRITON="$TRITON" \
+			TMPDIR="$RUN/.tmp" node "$ROOT/test/portal/projects.js"
+	fi
+	at_home "$TRITON" project remove preview --yes
+}
+
 site_problems() { get 1 alert.example.test >/dev/null && sleep 1 && { at_home "$TRITON" status || :; } | grep -c 5xx; }
 
 test_a_site_with_mostly_5xx_for_a_minute_is_a_problem() {

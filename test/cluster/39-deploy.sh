@@ -49,7 +49,7 @@ a_failed_migration() {
 	version_set 3
 	echo 'ALTER TABLE ordrs ADD paper text' >"$SHOP/app/migrations/003-paper.sql"
 	refused 'relation "ordrs" does not exist' shop_deploy
-	has "$out" "triton volume restore shop_db before-deploy."
+	has "$out" "triton project restore shop before-deploy."
 	is "$(site 1)" "Print Shop, version 2"
 	sed -i s/ordrs/orders/ "$SHOP/app/migrations/003-paper.sql"
 }

@@ -63,17 +63,3 @@ test_two_projects_keep_every_upload() {
 	is "$(version_of shop)" "1 1 of-shop"
 	is "$(uploads shop), $(uploads blog)" "new:order old:shop, new:post old:blog"
 }
-
-# The lives are those of test/projects/life.py. PROJECT_SEEDS and PROJECT_EVENTS choose others.
-lives_run() { # SEEDS EVENTS
-	local seed
-	people_begin
-	older_need
-	for seed in ${PROJECT_SEEDS:-$1}; do
-		ann import - bb:1 <"$C/busybox.tar"
-		on 1 env PEOPLE="$PEOPLE" TRITON="$TRITON" OLDER="$OLDER" LINK="$ROOT/build/harness/link"$'\n'"$C/link.sock" \
-			python3 -B test/projects/life.py "$seed" "${PROJECT_EVENTS:-$2}"
-	done
-}
-test_one_seeded_life() { lives_run 1 12; }
-test_many_seeded_lives() { lives_run "$(seq 2 11)" 30; }

@@ -6,6 +6,8 @@
 # shellcheck disable=SC1091
 . test/cluster/lib/power.sh
 # shellcheck disable=SC1091
+. test/cluster/lib/small_disk.sh
+# shellcheck disable=SC1091
 . test/cluster/shop/images.sh
 
 safety_begin() { # NODES: each test has a data center of its own
@@ -160,16 +162,6 @@ test_default_snapshots_follow_changes_cost_nothing_and_go_with_the_volume() {
 	is "$(count data)" 0
 	operator datacenter set default-snapshot 1s
 	until_is 30 true eval 'stored_kib | jq ". < 2048"'
-}
-
-small_disk() { # NODE MIB
-	mkdir -p "$C/$1/data"
-	mkfs.ext4 -q -m 0 -b 4096 "$C/disk" "$2M"
-	mount -o loop "$C/disk" "$C/$1/data" || skip "this kernel cannot mount a file"
-	rm "$C/disk"
-}
-leave_free() { # NODE MIB
-	fallocate -l $(($(df -m --output=avail "$C/$1/data" | tail -n 1) - $2))M "$C/$1/data/filler"
 }
 
 test_on_one_server_they_keep_to_their_share_and_give_way() {

@@ -95,7 +95,7 @@ test_a_failure_takes_the_whole_stack_back() {
 
 	echo 'echo out of order; exit 7' >code/start
 	V=2 exits 1 deploy --profile extra
-	has "$out" "web | out of order*triton volume restore back_data before-deploy.*back is back at"
+	has "$out" "web | out of order*triton project restore back before-deploy.*back is back at"
 	is "$(in_service db 'echo $V; wc -l </data/runs' | xargs)" "1 3"
 	is "$(in_service web 'cat /code/start')" "sleep 1000"
 	"$TRITON" service wait back_web
@@ -296,6 +296,32 @@ test_builds_private_images_networks_and_modes() {
 	is "$(deploy --json | jq -r .outcome)" unchanged
 	sed -i 's/RUN echo base/RUN false/' compose.yaml
 	refused "the image of base could not be built; no service has changed" deploy
+}
+
+# The registry gets a newer image under the tag, while the account keeps the older one.
+test_pull_updates_tags_and_base_images_with_a_way_back() {
+	local tag version
+	need_registry
+	folder_begin pull
+	ln -sf "$ROOT/build/cache/clients/bin/docker-buildx" "$DOCKER_CONFIG/cli-plugins/"
+	echo secret | docker login -u pusher --password-stdin "$REGISTRY"
+	for version in 1 2; do printf 'FROM busybox\nENV V=%s\n' $version | docker build -q -t pull-v$version -; done
+	for tag in "$REGISTRY"/deploy/{plain,base}:1; do
+		for version in 1 2; do docker tag pull-v$version "$tag" && docker push -q "$tag"; done
+		docker tag pull-v1 "$tag"
+	done
+	compose_file <<-END
+		services:
+		  plain: {<<: *idle, image: "$REGISTRY/deploy/plain:1", volumes: [/data]}
+		  built: {<<: *idle, image: pull-built, build: {dockerfile_inline: "FROM $REGISTRY/deploy/base:1"}}
+	END
+	versions() { echo "$(in_service plain 'echo $V') $(in_service built 'echo $V')"; }
+	deploy
+	is "$(versions)" "1 1"
+	has "$(deploy --pull)" "Snapshots first: pull_plain_"
+	is "$(versions)" "2 2"
+	deploy --rollback
+	is "$(versions)" "1 1"
 }
 
 test_only_the_folders_own_project_gets_the_data_that_compose_has_left() {

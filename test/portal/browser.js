@@ -84,7 +84,8 @@ async function withBrowser(options, use) {
     args: ['--disable-gpu', '--disable-quic', '--disable-sync', '--no-proxy-server',
       '--disable-background-networking', '--disable-component-update',
       '--disable-software-rasterizer', '--disable-smooth-scrolling',
-      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 10.77.0.1, EXCLUDE 127.0.0.1'],
+      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 10.77.0.1, EXCLUDE 127.0.0.1,' +
+        'EXCLUDE 198.51.100.*'],
   });
   const context =
     await browser.newContext({ ignoreHTTPSErrors: true, reducedMotion: 'reduce', ...options });

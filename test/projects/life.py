@@ -2,9 +2,10 @@
 
 Usage: life.py SEED COUNT|EVENT,...
 
-test/cluster/39-projects.sh sets it up. $PEOPLE has the home directories `owner`, `ci` (a deploy key)
+test/cluster/39-project-lives.sh sets it up. $PEOPLE has the home directories `owner`, `ci` (a deploy key)
 and `guest` (one that is limited to another host name), $OLDER is the client of 0.6.0, and $LINK the
-command for the wire between the nodes. It goes on after a finding, and lists them all.
+command for the wire between the nodes. $CLUSTER has their disks, and $RUN their sockets. It goes on
+after a finding, and lists them all.
 """
 import json
 import os
@@ -182,15 +183,18 @@ def older_client_deploys(project):
     older_deploy(project)
 
 
+def interrupt(process, at):
+    next((line for line in process.stdout if at in line), None)
+    process.kill()
+    process.communicate()
+
+
 @event(2)
 def deploy_is_interrupted(project):
     edit(project)
     named = deploy_attempt(owner, project.folder, "--dry-run")["deleted"]
-    process = owner.start("deploy", "--yes", cwd=project.folder.path)
-    at = draw.choice(["Sending", "Taking", "updating"])
-    next((line for line in process.stdout if at in line), None)
-    process.kill()
-    process.communicate()
+    interrupt(owner.start("deploy", "--yes", cwd=project.folder.path),
+              draw.choice(["Sending", "Taking", "updating"]))
     deploy(project, owner, project.folder, named=named)
 
 
@@ -243,10 +247,15 @@ def guest_tries(project):
         guest.attempt("bind", "remove", "--force", path + "/files/data/uploads"),
         guest.docker("config", "create", f"{name}.deploy-history", "/etc/passwd"),
         guest.docker("create", "-l", f"com.docker.compose.project={name}", "bb:1", "true"),
+        guest.docker("create", "--network", f"{name}_default", "bb:1", "true"),
+        guest.docker("service", "create", "-d", "--network", f"{name}_default", "bb:1", "true"),
+        guest.attempt("project", "show", name),
+        guest.attempt("deploy", "--yes", "-p", "stolen", "--from", name, cwd=project.folder.path),
         guest.docker("create", "-v", f"{project.volume(owner)['name']}:/v", "bb:1", "true"),
         *(guest.docker("create", "--mount", f"type={m['Type']},src={m['Source']},dst=/m", "bb:1", "true")
           for m in mounts),
     ]
+    check(name not in guest.docker("service", "ls").stdout, "the guest can list the variables")
     for done in attempts:
         check(done.returncode and ("usehostname" in done.stderr or "host names" in done.stderr),
               f"the guest may {done.args[-5:]}: {done.stderr}")
@@ -291,13 +300,152 @@ def node_is_lost(project):
     volume = own_volume(project)
     if project.volume(owner)["node"] != "n3":
         owner.triton("volume", "move", volume, "n3")
-    owner.triton("volume", "snapshot", volume)
+    label = word()
+    owner.triton("project", "snapshot", project.name, label)
     wire(1)
     eventually(lambda: owner.attempt("volume", "list").returncode == 0 and state() == "unreachable")
-    owner.triton("volume", "restore", volume, "--if-down")
+    if SEED % 2:
+        owner.triton("volume", "restore", volume, "--if-down")
+    else:
+        restore(project, project.remember(), label)
     check(project.look(owner) == project.seen, "the loss has cost more than its snapshot")
     wire(0)
     eventually(lambda: "Down" not in (owner.docker("node", "ls").stdout or "Down"))
+
+
+# --- whole projects ---
+
+def shown(name):
+    return json.loads(owner.triton("project", "show", name, "--json"))
+
+
+def snapshot_and_move_on(project):
+    """Returns the label, and what the project had then."""
+    own_volume(project)
+    label, before = word(), project.remember()
+    draw.choice([owner, ci]).triton("project", "snapshot", project.name, label)
+    for other in projects:
+        container_writes(other)
+    owner_deploys(project)
+    return label, before
+
+
+def restore(project, memory, *words):
+    result = json.loads(owner.triton("project", "restore", project.name, *words, "--yes", "--json"))
+    project.recall(memory)
+    check(project.look(owner) == project.seen, "the restore has given other code or data")
+    return result["undo"]
+
+
+@event(2)
+def project_is_restored(project):
+    label, before = snapshot_and_move_on(project)
+    after = project.remember()
+    undo = restore(project, before, label)
+    if draw.random() < 0.5:
+        restore(project, after, undo)
+
+
+@event(2)
+def restore_is_interrupted(project):
+    label, before = snapshot_and_move_on(project)
+    for at in draw.sample(["Unpacking", "Stopping", "Taking", "updating"], 2):
+        interrupt(owner.start("project", "restore", project.name, label, "--yes"), at)
+        if shown(project.name)["health"] == "unfinished":
+            check("triton deploy --rollback" in owner.attempt("status").stdout, "the status is silent")
+            owner.triton("deploy", "--rollback", "--yes", "-p", project.name)
+        now = project.look(owner)
+        check(now in (project.seen, before[0]), f"interrupted at '{at}', code and data are mixed")
+        if now != project.seen:
+            project.recall(before)
+    restore(project, before, label)
+
+
+@event(1)
+def disk_is_full(project):
+    own_volume(project)
+    project.inside(owner, "dd if=/dev/urandom of=/data/ballast bs=1M count=40")
+    label, before = snapshot_and_move_on(project)
+    disk = os.path.join(os.environ["CLUSTER"], project.volume(owner)["node"][1:], "data")
+    with open(os.path.join(disk, "filler"), "w") as filler:
+        os.remove(filler.name)
+        os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (20 << 20))
+        done = owner.attempt("project", "restore", project.name, label, "--yes")
+        copy = deploy_attempt(owner, project.folder, "-p", f"full{SEED}", "--from", f"{project.name}@{label}")
+    if done.returncode == 0:  # the node has given up removed volumes for room
+        project.recall(before)
+    else:
+        check("nothing" in done.stderr, f"a full disk has changed something: {done.stderr}")
+    check(project.look(owner) == project.seen, "a full disk has mixed code and data")
+    print(f"  {done.stderr.strip()}\n  {copy.get('error')}")
+    owner.attempt("project", "remove", f"full{SEED}", "--yes")
+    eventually(lambda: owner.docker("run", "--rm", "-v", f"/deploy/{project.name}:/v", "bb:1", "true").returncode == 0)
+    restore(project, before, label)
+    project.inside(owner, "rm /data/ballast")
+
+
+def backup_take():
+    def schedule(*words):
+        return owner.triton("backup", "schedule", *words, "--run-dir", os.environ["RUN"] + "/1")
+
+    def last():
+        return json.loads(schedule("--json")).get("last_good")
+
+    dest, before = os.path.join(os.environ["CLUSTER"], "dest"), last()
+    if os.listdir(dest):
+        schedule("--now")
+    else:
+        schedule(dest, "--key", os.path.join(os.environ["CLUSTER"], "key"))
+    eventually(lambda: last() != before, 180)
+
+
+@event(1)
+def backup_is_restored(project):
+    own_volume(project)
+    before = project.remember()
+    backup_take()
+    for other in projects:
+        container_writes(other)
+    owner_deploys(project)
+    restore(project, before, "--backup")
+
+
+def copy_make_and_remove(project, at):
+    deploy(project, owner, project.folder)
+    copy = project.copy(f"{project.name}-copy")
+    flags = ("-p", copy.name, "--from", project.name)
+    if at:
+        interrupt(ci.start("deploy", "--yes", *flags, cwd=project.folder.path), at)
+    result = deploy_attempt(ci, project.folder, *flags)
+    if check(result["outcome"] == "deployed", f"no copy: {result['said']}"):
+        check(copy.look(owner) == project.seen, "the copy has other files")
+        container_writes(copy)
+    check(ci.attempt("project", "remove", project.name, "--yes").returncode, "CI removes the original")
+    if at:
+        interrupt(ci.start("project", "remove", copy.name, "--yes"), "Waiting")
+    ci.attempt("project", "remove", copy.name, "--yes")
+    check(copy.name not in owner.triton("volume", "list") + owner.triton("project", "list"),
+          "the copy is still there")
+
+
+@event(2)
+def project_is_copied(project):
+    copy_make_and_remove(project, None)
+
+
+@event(1)
+def copy_is_interrupted(project):
+    copy_make_and_remove(project, draw.choice(["Taking", "Copying", "starting"]))
+
+
+@event(1)
+def project_is_removed_and_comes_back(project):
+    volume = own_volume(project)
+    deploy(project, owner, project.folder, "--pull")
+    owner.triton("project", "remove", project.name, "--yes")
+    owner.triton("volume", "undelete", volume)
+    deploy(project, owner, project.folder, "--host", f"{project.host}=web:80")
+    project.page_before = None
 
 
 def step(name, project):

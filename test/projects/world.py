@@ -1,4 +1,5 @@
 """The people, folders and projects of life.py, and the model of what each project must have."""
+import copy
 import json
 import os
 import shutil
@@ -15,7 +16,7 @@ COMPOSE = """services:
     deploy: {update_config: {monitor: 100ms}}
 """
 LOOK = """echo "page $(cat /static/index.html)"; echo "secret $SECRET"
-cd /data && find . -type f | while read -r f; do echo "$f $(cat "$f")"; done"""
+cd /data && find . -type f ! -name ballast | while read -r f; do echo "$f $(cat "$f")"; done"""
 
 
 class Person:
@@ -131,3 +132,13 @@ class Project:
     def recall_data(self, memory):
         seen, self.written, self.erased = memory
         self.seen = {**seen, "page": self.seen["page"]}
+
+    def recall(self, memory):
+        """Its code has gone back too, which need not be a change of the page."""
+        self.page_before = None
+        self.seen, self.written, self.erased = copy.deepcopy(memory)
+
+    def copy(self, name):
+        twin = copy.deepcopy(self)
+        twin.name = name
+        return twin

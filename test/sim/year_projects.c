@@ -1,7 +1,10 @@
 /* Two projects are deployed in a copy of the state that a history has left. Their deploys succeed,
- * fail, are abandoned, overlap and go back, while images are pruned. */
+ * fail, are abandoned, overlap and go back, while images are pruned. Then one is restored, copied
+ * and removed. */
 #include "sim/year.h"
 
+#include "api/transfer/volume_snapshots.h"
+#include "base/find.h"
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/project.h"
@@ -11,7 +14,7 @@
 struct deployed {
 	struct app app; /* only its name, which is also that of the project */
 	struct str holder;
-	struct str images[2 * DEPLOYS + 1]; /* that each release had when it was first seen */
+	struct str images[3 * DEPLOYS + 1]; /* that each release had when it was first seen */
 };
 
 static struct project_record record_of(const struct deployed *s)
@@ -133,6 +136,113 @@ static void check_releases(struct deployed *s)
 		year_fail("the bound data of %s is not in its own volume", s->app.name.p);
 }
 
+/* --- whole projects; no tick passes, so the steps of the restores are sent from here --- */
+
+static bool restore_step(struct str volume, const char *action)
+{
+	struct volume_restores all = { 0 };
+	const struct volume_restore *r;
+
+	READ_ALL(KEY_RESTORE, volume_restore, all);
+	r = FIND_BY(&all, volume, volume);
+	return r && AS_OWNER(host_named(r->target), CMD_RESTORE_STEP, restore_step,
+	                     { volume, r->id, .action = str_of(action) });
+}
+
+static void snapshot_take(const struct deployed *s, struct str volume, struct str label)
+{
+	auto_request r = request_begin(OWNER);
+
+	if (AS_OWNER(NULL, CMD_PROJECT_SNAPSHOT, project_snapshot_set,
+	             { s->app.name, s->holder, .label = label }))
+		year_fail("a project's snapshot lacks a volume");
+	must(AS_OWNER(home_of(volume), CMD_OBJECT_PUT, object_change,
+	              { .path = volume_snapshot_path(r, volume, label),
+	                .parents = true,
+	                .object = { .md5 = STR("0123456789abcdef"), .copies = 1 } }),
+	     "a volume's snapshot");
+	must(AS_OWNER(NULL, CMD_PROJECT_SNAPSHOT, project_snapshot_set,
+	              { s->app.name, s->holder, .label = label }),
+	     "a project's snapshot");
+}
+
+/* The lock may be lost at the last moment, and then nothing must change. */
+static void restore(struct deployed *s, struct str volume)
+{
+	struct project_record p = record_of(s);
+	const struct project_snapshot *from = p.snapshots.v;
+	const struct project_restore q = { p.name, s->holder, from->label, from->created,
+		                           .volumes = from->volumes };
+	bool is_interrupted = year_chance(3) == 0, has_switched;
+
+	must(year_send(NULL, OWNER, CMD_PROJECT_STAGE, project_restore_fields, &q), "a restore");
+	must(AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin,
+	              { p.name, s->holder, .release = from->release, .stops = true }),
+	     "the release of a snapshot");
+	if (year_send(NULL, OWNER, CMD_PROJECT_SWITCH, project_restore_fields, &q))
+		year_fail("a project switches to files that are not verified");
+	must(restore_step(volume, "stage"), "a staged volume");
+	if (is_interrupted)
+		must(lock_set(s, STR_NONE) && lock_set(s, s->holder = STR("next")), "the lock");
+	if (restore_step(volume, "switch"))
+		year_fail("a volume switches without its project");
+	has_switched = year_send(NULL, OWNER, CMD_PROJECT_SWITCH, project_restore_fields, &q);
+	if (has_switched == is_interrupted || has_switched != (volume_named(volume).hold.n > 0) ||
+	    record_of(s).current != (has_switched ? from->release : p.current))
+		year_fail("code and data of %s do not go back together", s->app.name.p);
+}
+
+static void remove_with(const struct deployed *s, struct str volume)
+{
+	if (AS_OWNER(NULL, CMD_PROJECT_REMOVE, project_remove,
+	             { s->app.name, .holder = s->holder }))
+		year_fail("a removal takes a volume that its plan has not named");
+	must(AS_OWNER(NULL, CMD_PROJECT_REMOVE, project_remove,
+	              { s->app.name, s->holder, .volumes = { &volume, 1 } }),
+	     "a removal");
+	if (volume_named(volume).name.n ||
+	    year_scan(key_prefix(&year.tick, KEY_RELEASE, STR(OWNER), s->app.name)).n)
+		year_fail("%s has left its data or its releases", s->app.name.p);
+}
+
+static void copy_and_remove(const struct deployed *source, struct str volume, struct str label)
+{
+	const struct deployed s = { .app.name = STR("site-copy"), .holder = STR("copier") };
+	struct pair copied = { project_volume_name(&year.lasting, s.app.name), volume };
+
+	must(lock_set(&s, s.holder), "the lock");
+	if (!told(AS_OWNER(NULL, CMD_PROJECT_COPY, project_copy,
+	                   { s.app.name,
+	                     s.holder,
+	                     { source->app.name, .snapshot = label },
+	                     { &copied, 1 } })))
+		return; /* the account's limits may have no room for it */
+	if (AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin, { s.app.name, .holder = s.holder }))
+		year_fail("a copy starts without its data");
+	remove_with(&s, copied.key);
+}
+
+static void whole_life(struct deployed *s, const struct deployed *other)
+{
+	struct str volume = project_volume_name(&year.lasting, s->app.name), label = STR("whole");
+	struct node home = home_of(volume) ? node_of(home_of(volume)) : (struct node){ 0 };
+
+	if (!home.id.n || str_is(home.state, "lost") || record_of(s).lock_holder.n)
+		return;
+	must(lock_set(s, s->holder), "the lock");
+	snapshot_take(s, volume, label);
+	for (int i = 0; i <= RELEASES_KEPT && !year.failed; i++) {
+		must(lock_set(s, STR_NONE), "the lock's release");
+		deploy(s, other, arena_printf(&year.lasting, "sha256:e%063d", i));
+		check_releases(s);
+	}
+	if (year.failed)
+		return;
+	copy_and_remove(s, volume, label);
+	restore(s, volume);
+	remove_with(s, volume);
+}
+
 static void projects_live(const void *unused)
 {
 	struct deployed sites[2] = { { .app.name = STR("site-one") },
@@ -154,6 +264,8 @@ static void projects_live(const void *unused)
 		if (!year.failed)
 			check_releases(&sites[at]);
 	}
+	if (!year.failed)
+		whole_life(&sites[0], &sites[1]);
 }
 
 void check_projects(void)

@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "model/alert.h"
 #include "model/drbd_volume.h"
+#include "model/project.h"
 #include "model/remedy.h"
 #include "model/service.h"
 #include "model/volume_snapshot.h"
@@ -49,6 +50,8 @@ static const struct problem_type {
 	{ "label", .find = find_label_problems, .for_accounts = true },
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
 	{ "site", .find = find_failing_sites, .for_accounts = true },
+	{ "restore", .check_record = check_project_restore,
+	  RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "copies", .check_record = check_copies,
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },
 	{ "snapshot", .check_record = check_snapshots,

@@ -75,6 +75,8 @@ problem_finder find_lost_writes, find_backup_problems, find_object_problems, fin
 bool problem_is_of_paused_backups(struct problem_search *s, const struct problem *p);
 /* default_snapshots.c */
 problem_finder find_default_snapshot_problems;
+/* projects.c */
+record_check check_project_restore;
 /* pauses.c */
 record_check check_pause;
 /* unprotected.c */

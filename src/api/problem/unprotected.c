@@ -3,6 +3,7 @@
 
 #include "api/object/blobs.h"
 #include "base/version.h"
+#include "model/project.h"
 #include "model/volume_default.h"
 #include "model/volume_restore.h"
 #include "store/lasting.h"
@@ -40,7 +41,7 @@ static bool is_expected_to_have_copy(const struct exposure *x, struct arena *a,
 	struct volume_restore last = { 0 };
 	struct node home = { 0 };
 
-	if (x->s->now_ns - v->created.ns < UNPROTECTED_NS || volume_has_opted_out(v) ||
+	if (x->s->now_ns - v->created.ns < UNPROTECTED_NS || volume_has_opted_out(v) || volume_is_of_copy(v) ||
 	    (x->declined && volume_follows_default(v)) || !volume_is_lasting(x->lasting, v))
 		return false;
 	view_get(x->s->t, a, key_make(a, KEY_NODE, v->node), node_fields, &home, NULL);

@@ -31,6 +31,22 @@ int project_authorize(struct req *r, struct view_txn *t, struct str name, struct
 	return judge_project(&j, name, e);
 }
 
+bool project_service_is_visible(struct req *r, struct view_txn *t, const struct service *s)
+{
+	struct policy_request q;
+	auto_arena a = ARENA_INIT;
+	struct err refused;
+	struct judge j;
+
+	if (!who(r)->user.n)
+		return true;
+	j = api_judge(r, t, &a);
+	q = j.request;
+	q.action = STR("listservices");
+	q.resource.path = arena_printf(&a, "/%.*s/services", STR_ARG(j.account));
+	return judge_project_within(&j, &q, service_project(&s->spec), &refused) == 0;
+}
+
 int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,
                             struct err *e)
 {
@@ -89,6 +105,26 @@ bool releases_need_network(struct req *r, struct str id)
 
 /* --- going back --- */
 
+/* A global service has no number of tasks, so it gets a constraint that no node meets. */
+static void spec_stop(struct arena *a, struct json *spec, int64_t mode)
+{
+	struct json *lists[] = { json_at(spec, "Labels"),
+		                 json_at(spec, "TaskTemplate/ContainerSpec/Labels") };
+
+	for (size_t i = 0; i < sizeof lists / sizeof(void *); i++)
+		JSON_EACH (label, json_copy(a, lists[i]))
+			if (str_starts(str_of(label->name), STR(LABEL_SCALE)))
+				json_set(a, lists[i], label->name, NULL);
+	if (mode_is_global(mode))
+		json_append(a, spec, "TaskTemplate/Placement/Constraints",
+		            json_string(a, "node.id==none"));
+	else
+		json_put(a, spec,
+		         mode_is_job(mode) ? "Mode/ReplicatedJob/TotalCompletions"
+		                           : "Mode/Replicated/Replicas",
+		         json_number(a, 0));
+}
+
 static int request_make(struct arena *a, const struct release_return *q,
                         const struct release_service *stored, const struct service *present,
                         struct service_request *out, struct err *e)
@@ -101,6 +137,8 @@ static int request_make(struct arena *a, const struct release_return *q,
 	json_put(a, spec, "TaskTemplate/ForceUpdate", json_number(a, now.force + q->restart));
 	if (q->idle && stored->spec.mode == MODE_REPLICATED_JOB)
 		json_put(a, spec, "Mode/ReplicatedJob/TotalCompletions", json_number(a, 0));
+	if (q->stopped)
+		spec_stop(a, spec, stored->spec.mode);
 	if (service_decode(a, json_print(a, spec), out, e))
 		return -1;
 	out->released = stored;

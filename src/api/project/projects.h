@@ -11,6 +11,8 @@ struct judge api_judge(struct req *r, struct view_txn *t, struct arena *a);
 
 /* EPERM for a user who is limited to other host names. */
 int project_authorize(struct req *r, struct view_txn *t, struct str name, struct err *e);
+/* Whether a list may show the service, whose spec has its variables. */
+bool project_service_is_visible(struct req *r, struct view_txn *t, const struct service *s);
 /* An image that holds a project's files needs the right to those. */
 int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,
                             struct err *e);
@@ -27,6 +29,7 @@ struct release_return {
 	int64_t release;
 	bool restart; /* even if its tasks are those of the release */
 	bool idle;    /* a job is given nothing to complete, since any update would run it */
+	bool stopped; /* it gets no task at all */
 };
 /* Gives a service the spec, the image and the author that it has in a release. */
 int api_release_apply(struct req *r, const struct release_return *q, struct strs *warnings,

@@ -14,11 +14,7 @@
 
 bool deploy_snapshot_has_expired(const struct volume_snapshot *s, int64_t now_ns)
 {
-	struct str digits = str_drop(s->name, strlen(DEPLOY_SNAPSHOT));
-	uint64_t number;
-
-	return str_starts(s->name, STR(DEPLOY_SNAPSHOT)) && digits.n == DEPLOY_SNAPSHOT_DIGITS &&
-	       str_to_u64(digits, &number) &&
+	return snapshot_name_is_automatic(s->name) &&
 	       now_ns - s->created.ns > DEPLOY_SNAPSHOT_DAYS * NS_PER_DAY;
 }
 

@@ -12,6 +12,7 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "model/binds.h"
+#include "model/project.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -105,6 +106,8 @@ static int unpack(struct driver *d, struct err *e)
 
 static int switch_over(struct driver *d, struct err *e)
 {
+	if (d->restore.project.n && step(d, "stage", NULL, e))
+		return -1;
 	while (step(d, "switch", NULL, e)) {
 		if (e->code != ETIME)
 			return -1;
@@ -214,14 +217,32 @@ static void drive(struct req *r, struct str volume)
 	arena_release(&d.record);
 }
 
+/* Those of a project wait for each other, so they have threads apart from the others. */
+static void drive_with_project(struct req *r, struct str volume)
+{
+	drive(r, volume);
+}
+
 /* An update of the standby is waited for: if it were cut short, all would be unpacked again. */
 void restores_scan(struct api *api, struct view_txn *t)
 {
 	auto_records all = view_records(t, STR(KEY_RESTORE "/"), volume_restore_fields, NULL);
+	const struct background_limits of_projects = { .all = 4 * (size_t)PROJECT_VOLUMES_MAX,
+		                                       .per_account =
+		                                               2 * (size_t)PROJECT_VOLUMES_MAX };
 	struct volume_restore it;
 
-	while (RECORDS_NEXT(&all, &it))
-		if (restore_is_running(&it) && background_node_is_ours(api, t, it.target) &&
-		    !(it.staging.n && background_is_running(standby_update, it.account, it.volume)))
+	while (RECORDS_NEXT(&all, &it)) {
+		if (!restore_is_running(&it) || !background_node_is_ours(api, t, it.target) ||
+		    (it.staging.n &&
+		     background_is_running(standby_update, it.account, it.volume)) ||
+		    background_is_running(it.project.n ? drive : drive_with_project, it.account,
+		                          it.volume))
+			continue;
+		if (it.project.n)
+			background_run_within(api, drive_with_project, it.account, it.volume,
+			                      of_projects);
+		else
 			background_run(api, drive, it.account, it.volume);
+	}
 }

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "ipc/rundir.h"
+#include "model/project.h"
 #include "node/net/sync.h"
 #include "node/net/door.h"
 #include "node/net/remotes.h"
@@ -178,6 +179,7 @@ static void options(const struct network *net, struct overlay_network *o)
 	int64_t n;
 
 	o->isolated = icc && str_is(*icc, "false");
+	o->offline = pairs_get(&net->labels, STR(LABEL_OFFLINE));
 	if (mtu && str_to_i64(*mtu, &n))
 		o->mtu = (int)n;
 }

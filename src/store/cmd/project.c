@@ -15,12 +15,13 @@
 #define HOLDER_MAX 128
 #define COMMIT_MAX 80
 
-int project_save(struct command_env *c, const struct project_record *p, struct err *e)
+int project_save(struct command_env *c, struct project_record *p, struct err *e)
 {
+	release_periods_follow(c, p);
 	return txn_put(c->t, project_key(c->a, p->account, p->name), project_record_fields, p, e);
 }
 
-static struct str deploying_key(struct command_env *c, struct str project)
+struct str deploying_key(struct command_env *c, struct str project)
 {
 	return key_make(c->a, KEY_DEPLOYING, c->account, project);
 }
@@ -40,8 +41,7 @@ struct str sender_login(struct command_env *c)
 
 bool project_is_locked(const struct command_env *c, const struct project_record *p)
 {
-	return p->lock_holder.n &&
-	       c->now_ns - p->lock_renewed.ns < DEPLOY_LEASE_SECONDS * NS_PER_SECOND;
+	return project_lock_holds(p, c->now_ns);
 }
 
 int project_refuse_busy(struct str name, struct str holder, struct err *e)
@@ -62,6 +62,27 @@ int project_load_locked(struct command_env *c, struct str name, struct str holde
 	               STR_ARG(str_head(name, PROJECT_NAME_MAX)));
 }
 
+/* Gives up the oldest record that only remembers flags. Returns 1 if there was one, 0, or -1. */
+static int retired_evict(struct command_env *c, struct err *e)
+{
+	auto_scan all = scan_readable(c, key_prefix(c->a, KEY_PROJECT, c->account),
+	                              project_record_fields, e);
+	int64_t oldest_ns = INT64_MAX;
+	struct project_record p, seen;
+	struct str key = STR("");
+
+	while (SCAN_NEXT(&all, &p)) {
+		if (p.current || p.lock_holder.n || p.lock_renewed.ns >= oldest_ns ||
+		    txn_has(c->t, deploying_key(c, p.name)) ||
+		    project_get(command_state(c), c->account, p.name, &seen, e) < 0 ||
+		    seen.has_volume || seen.copy_of.project.n)
+			continue;
+		oldest_ns = p.lock_renewed.ns;
+		key = arena_str(c->a, all.key);
+	}
+	return all.rc ?: key.n ? txn_del(c->t, key, e) ?: 1 : 0;
+}
+
 static int create(struct command_env *c, struct str name, struct project_record *p, struct err *e)
 {
 	struct strs all;
@@ -73,36 +94,42 @@ static int create(struct command_env *c, struct str name, struct project_record 
 	if (account_there(c, e) || txn_keys(c->t, c->a, key_prefix(c->a, KEY_PROJECT, c->account),
 	                                    PROJECTS_PER_ACCOUNT, &all, e))
 		return -1;
-	if (all.n >= PROJECTS_PER_ACCOUNT)
-		return err_set(
-			e, EPERM,
-			"account %.*s has %d projects, which is the limit; reuse the name of "
-			"one, or deploy in another account",
-			STR_ARG(c->account), PROJECTS_PER_ACCOUNT);
+	if (all.n >= PROJECTS_PER_ACCOUNT && retired_evict(c, e) <= 0)
+		return err_set(e, EPERM,
+		               "account %.*s has %d projects, which is the limit; remove one with "
+		               "`triton project remove`",
+		               STR_ARG(c->account), PROJECTS_PER_ACCOUNT);
 	*p = (struct project_record){ c->account, name, .creator = author_of(gate_sender(c)) };
 	return 0;
 }
 
-/* Without services, the record stays only to lead to the project's volume. It keeps the inputs, or
- * the next deploy would run that data with the variables of another env file. */
-static int save_or_retire(struct command_env *c, struct project_record *p, struct err *e)
+/* It keeps the inputs, or the next deploy would run with the variables of another env file. */
+int project_retire(struct command_env *c, struct project_record *p, struct err *e)
 {
 	struct release_record last;
 	struct err damaged;
-	struct stack_members members;
+	struct strs names;
 
-	if (stack_members_read(command_state(c), c->account, p->name, &members, e))
-		return -1;
-	if (members.n)
-		return project_save(c, p, e);
-	if (p->current &&
+	if (p->current && !p->last_inputs.json.n &&
 	    release_get(command_state(c), c->account, p->name, p->current, &last, &damaged) == 0)
 		p->last_inputs = last.inputs;
+	if (project_service_names(c, p->name, &names, &damaged) == 0 && names.n)
+		p->former_services = names;
 	p->current = p->previous = 0;
-	if (releases_trim(c, p, 0, e) || txn_del(c->t, deploying_key(c, p->name), e))
+	return releases_trim(c, p, 0, e) ?: txn_del(c->t, deploying_key(c, p->name), e);
+}
+
+static int save_or_retire(struct command_env *c, struct project_record *p, struct err *e)
+{
+	struct stack_members members;
+
+	if (stack_members_read(command_state(c), c->account, p->name, &members, e) ||
+	    (!members.n && project_retire(c, p, e)))
 		return -1;
-	return p->has_volume ? project_save(c, p, e)
-	                     : txn_del(c->t, project_key(c->a, c->account, p->name), e);
+	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
+	    p->removing)
+		return project_save(c, p, e);
+	return txn_del(c->t, project_key(c->a, c->account, p->name), e);
 }
 
 COMMAND(cmd_project_lock)
@@ -190,15 +217,20 @@ COMMAND(cmd_deploy_begin)
 	struct release_record target;
 	struct project_record p;
 
-	if (sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e))
+	if (sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e) ||
+	    copy_confirm_filled(c, &p, e))
 		return -1;
 	if (!txn_has(c->t, deploying_key(c, p.name)) &&
-	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e)))
+	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e) ||
+	     (q->snapshot.n && p.current && project_snapshot_add(c, &p, q->snapshot, e))))
 		return -1;
 	if (q->release && release_get(command_state(c), c->account, p.name, q->release, &target, e))
 		return -1;
 	q->author = sender_login(c);
-	q->as_before.n = q->as_now.n = 0;
+	q->as_before.n = q->as_now.n = q->snapshot.n = 0;
+	q->restored = false;
+	p.removing = p.removed = false;
+	p.removed_volumes.n = 0;
 	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, q, e)
 	               ?: project_save(c, &p, e);
 }
@@ -208,6 +240,7 @@ static int success_record(struct command_env *c, struct project_record *p,
                           const struct stack_members *members, const struct deploy_begin *deploy,
                           bool changed, struct err *e)
 {
+	p->last_inputs = deploy->inputs;
 	if (deploy->release ? deploy->release == p->current : !changed && p->current)
 		return 0;
 	p->previous = p->current;

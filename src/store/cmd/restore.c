@@ -55,6 +55,17 @@ static int check_volume(struct command_env *c, const struct volume *v, struct er
 	return volume_check_single(v, e) ? -1 : migrations_make_way(c, v->name, e);
 }
 
+/* It waits for a client that is gone. */
+static bool is_abandoned(struct command_env *c, const struct volume_restore *r)
+{
+	struct project_record p;
+	struct err unlocked;
+
+	return r->project.n && !r->switched &&
+	       (project_load_locked(c, r->project, r->holder, &p, &unlocked) ||
+	        !project_is_locked(c, &p));
+}
+
 /* What an earlier restore leaves to this one. */
 static int inherit(struct command_env *c, const struct volume *v, struct volume_restore *r,
                    struct err *e)
@@ -64,7 +75,8 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 
 	if (restore_load(c, v->name, &old, e) < 0 || node_get(c, old.target, &target, e) < 0)
 		return -1;
-	if (restore_is_running(&old) && target.id.n && !str_is(target.state, "lost"))
+	if (restore_is_running(&old) && target.id.n && !str_is(target.state, "lost") &&
+	    !is_abandoned(c, &old))
 		return err_set(e, r->failover ? EALREADY : EBUSY,
 		               "volume %.*s is being restored already; see `triton volume list`",
 		               STR_ARG(v->name));
@@ -105,6 +117,8 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		.from_backup = q->from_backup,
 		.backup = q->backup,
 		.from_tree = q->from_tree,
+		.project = q->project,
+		.holder = q->holder,
 		.disk = q->disk,
 		.removed = q->removed,
 		.switched = q->switched,
@@ -149,7 +163,7 @@ COMMAND(cmd_restore_begin)
 {
 	struct volume_restore *r = in;
 
-	r->removed = STR_NONE;
+	r->removed = r->project = STR_NONE;
 	r->switched = r->from_tree = false;
 	if (restore_begin(c, r, e))
 		return -1;
@@ -236,8 +250,14 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 static int step(struct command_env *c, struct volume_restore *r, const struct restore_step *q,
                 struct err *e)
 {
-	if (str_is(q->action, "progress"))
+	if (is_abandoned(c, r) && !str_is(q->action, "end"))
+		return err_set(e, EBUSY, "the restore of project %.*s was given up",
+		               STR_ARG(r->project));
+	r->staged |= str_is(q->action, "stage");
+	if (str_is(q->action, "progress") || str_is(q->action, "stage"))
 		return 0;
+	if (str_is(q->action, "switch") && r->project.n && !r->switched)
+		return err_set(e, ETIME, "it waits for the rest of its project");
 	if (str_is(q->action, "switch"))
 		return r->switched ? 0 : step_switch(c, r, e);
 	if (str_is(q->action, "release") && r->switched)
@@ -271,6 +291,11 @@ COMMAND(cmd_restore_step)
 }
 
 /* --- for other commands --- */
+
+int restore_switch(struct command_env *c, struct volume_restore *r, struct err *e)
+{
+	return step_switch(c, r, e) ?: save(c, r, &(struct str){ 0 }, e);
+}
 
 int restore_forget(struct command_env *c, const struct volume *v, struct err *e)
 {

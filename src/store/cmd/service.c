@@ -268,6 +268,7 @@ COMMAND(cmd_service_put)
 	if (records_require(c, RECORDS_SERVICES, "a service", e))
 		return -1;
 	if (secrets_pin(c, q, e) || project_binds_route(c, &q->template.container.mounts, e) < 0 ||
+	    copy_check_service(c, q, e) ||
 	    project_claims_check(command_state(c), c->account, &q->spec, &q->template.container,
 	                         &change.warnings, e))
 		return -1;

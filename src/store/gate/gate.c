@@ -1,5 +1,6 @@
 #include "store/gate/gate.h"
 
+#include "base/find.h"
 #include "codec/rec.h"
 #include "model/author.h"
 #include "model/binds.h"
@@ -85,7 +86,10 @@ static int record_check(struct gate *g, const struct change *change, struct err 
 	if (g->cmd == CMD_SERVICE_REMOVE) /* the record only follows it */
 		return 0;
 	str_cut(change_of(change, KEY_PROJECT), '/', &account, &name);
-	return (j = judge_of(g, e)) ? judge_deploy(j, name, e) : -1;
+	if (!(j = judge_of(g, e)))
+		return -1;
+	return g->cmd == CMD_PROJECT_REMOVE ? judge_project_removal(j, name, e)
+	                                    : judge_deploy(j, name, e);
 }
 
 /* The client of 0.6.0 finds its history and its lock by their names. */
@@ -143,6 +147,17 @@ static int names_check(struct gate *g, struct pairs had, struct pairs has, struc
 	return (j = judge_of(g, e)) ? judge_names(j, &added, service, e) : -1;
 }
 
+/* On a project's network, its database may trust whoever asks. */
+static int network_check(struct gate *g, struct str id, struct err *e)
+{
+	struct network n = { 0 };
+
+	if (state_get(g->judge.state, key_make(&g->all->a, KEY_NETWORK, g->c->account, id),
+	              network_fields, &n, e) < 0)
+		return -1;
+	return labels_check(g, &n.labels, e);
+}
+
 /* The right to remove a container or a service is that to end all its effects, except a route. */
 static int container_removal_check(struct gate *g, const struct container *ct, struct err *e)
 {
@@ -166,6 +181,10 @@ static int container_check(struct gate *g, const struct change *change, struct e
 	if (!after.task.id.n && names_check(g, names_of_container(&g->all->a, &before),
 	                                    names_of_container(&g->all->a, &after), STR_NONE, e))
 		return -1;
+	for (size_t i = 0; i < after.endpoints.n && !after.task.service.n; i++)
+		if (!FIND_BY(&before.endpoints, network_id, after.endpoints.v[i].network_id) &&
+		    network_check(g, after.endpoints.v[i].network_id, e))
+			return -1;
 	if (was)
 		return difference_check(g, &before, &after, e);
 	g->made_container = true;
@@ -284,6 +303,10 @@ static int service_check(struct gate *g, const struct change *change, struct err
 	    names_of_service(g->judge.state, &s.after, &s.has, &has_names, e) ||
 	    names_check(g, had_names, has_names, s.after.id, e))
 		return -1;
+	for (size_t i = 0; i < s.after.spec.networks.n; i++)
+		if (!FIND_BY(&s.before.spec.networks, id, s.after.spec.networks.v[i].id) &&
+		    network_check(g, s.after.spec.networks.v[i].id, e))
+			return -1;
 	if (!s.before.id.n)
 		return written_check(g, &s.has, e);
 	if (!only_secrets_differ(&s.before, &s.after) &&
@@ -376,6 +399,9 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 		return -1;
 	if (!was)
 		return judge_collection(j, "createvolume", "volumes", e);
+	if ((g->cmd == CMD_PROJECT_REMOVE || g->cmd == CMD_PROJECT_COPY) &&
+	    volume_is_of_copy(&before) && judge_has_made_copy(j, volume_project(&before)))
+		return 0;
 	if (judge_volume_loss(j, &before, e) == 0)
 		return 0;
 	if (!is)
@@ -385,6 +411,23 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 	                "stack file's driver_opts or the mount's volume-opt",
 	                STR_ARG(before.name), snapshot_schedule_text(&g->all->a, &before.options).p,
 	                snapshot_schedule_text(&g->all->a, &after.options).p);
+}
+
+/* Who copies a volume needs the rights of one who mounts it. */
+static int copy_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct effect source = { .kind = EFFECT_VOLUME };
+	struct volume_restore after = { 0 };
+	const struct judge *j;
+	struct str label;
+
+	if (g->cmd != CMD_PROJECT_COPY)
+		return 0;
+	if (change_after(g->all, change, volume_restore_fields, &after, e) < 0)
+		return -1;
+	if (!str_cut(after.snapshot, '@', &source.object, &label))
+		return 0;
+	return (j = judge_of(g, e)) ? judge_added(j, &(struct effects){ &source, 1 }, e) : -1;
 }
 
 static int undelete_check(struct gate *g, const struct change *change, struct err *e)
@@ -440,6 +483,7 @@ static const struct check sender_checks[] = {
 	{ KEY_SERVICE, service_check },
 	{ KEY_CONTAINER, container_check },
 	{ KEY_VOLUME, volume_check }, /* after the containers, which may have made some */
+	{ KEY_RESTORE, copy_check },
 	{ KEY_RESTORE, undelete_check },
 	{ KEY_REMOVED, purge_check }, /* after the volumes */
 	{ NULL, NULL },

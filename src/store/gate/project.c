@@ -93,3 +93,19 @@ int judge_deploy(const struct judge *j, struct str name, struct err *e)
 			return -1;
 	return 0;
 }
+
+bool judge_has_made_copy(const struct judge *j, struct str name)
+{
+	struct project_record p;
+	struct err unknown;
+
+	return project_get(j->state, j->account, name, &p, &unknown) > 0 && p.copy_of.project.n &&
+	       str_eq(p.creator, j->user_id);
+}
+
+int judge_project_removal(const struct judge *j, struct str name, struct err *e)
+{
+	if (!judge_has_made_copy(j, name) && judge_collection(j, "deletevolume", "volumes", e))
+		return err_wrap(e, "%.*s is no copy that this key has made", STR_ARG(name));
+	return judge_deploy(j, name, e);
+}

@@ -16,4 +16,8 @@ int judge_tree_path(const struct judge *j, struct str path, struct err *e);
 /* To deploy, any user also needs the right to update each of its services. */
 int judge_deploy(const struct judge *j, struct str name, struct err *e);
 
+bool judge_has_made_copy(const struct judge *j, struct str name);
+/* Any other project needs the right to delete volumes, even if it has none. */
+int judge_project_removal(const struct judge *j, struct str name, struct err *e);
+
 #endif

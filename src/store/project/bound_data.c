@@ -171,6 +171,10 @@ COMMAND(cmd_project_volume_ensure)
 	     (e->code != ENOENT || volume_ensure(c, &tree, e))))
 		return -1;
 	v = volume_like(c, &tree, p.name);
+	if (p.copy_of.project.n) {
+		v.options.n = 0;
+		pairs_add(c->a, &v.labels, STR(LABEL_COPY), p.name);
+	}
 	if (restore_load(c, v.name, &last, e) < 0)
 		return -1;
 	if (p.has_volume ? is_unfinished(&last) : q->in_tree) {

@@ -72,6 +72,12 @@ static int secrets_remove(struct command_env *c, struct str project, struct err 
 	return all.rc;
 }
 
+static bool is_pinned(const struct image_tag *tag, struct str start)
+{
+	return str_eq(str_drop(tag->ref, start.n),
+	              str_head(str_drop(tag->image_id, strlen("sha256:")), PINNED_DIGITS));
+}
+
 /* The images that they were built from stay, as the cache of the next build. */
 static int tags_remove(struct command_env *c, struct str start, const struct pairs *needed,
                        struct err *e)
@@ -84,31 +90,69 @@ static int tags_remove(struct command_env *c, struct str start, const struct pai
 		const struct image_remove q = {
 			.image_id = tag.image_id, .ref = tag.ref, .force = true, .no_prune = true
 		};
-		struct str digits =
-			str_head(str_drop(tag.image_id, strlen("sha256:")), PINNED_DIGITS);
 
-		if (str_eq(str_drop(tag.ref, start.n), digits) &&
-		    !pairs_get(needed, tag.image_id) &&
+		if (is_pinned(&tag, start) && !pairs_get(needed, tag.image_id) &&
 		    command_nest(c, CMD_IMAGE_REMOVE, image_remove_fields, &q, NULL, e))
 			return -1;
 	}
 	return all.rc;
 }
 
+/* How the names of its pinned images begin. */
+static struct strs pinned_starts(struct arena *a, struct str project, const struct strs *names)
+{
+	struct strs all = { 0 };
+
+	for (size_t i = 0; i < names->n; i++)
+		strs_add(a, &all,
+		         arena_lower(a, arena_printf(a, "%.*s-%.*s:" PINNED_TAG, STR_ARG(project),
+		                                     STR_ARG(names->v[i]))));
+	strs_add(a, &all, arena_printf(a, FILES_REPOSITORY ":%.*s.", STR_ARG(project)));
+	return all;
+}
+
 int project_collect_garbage(struct command_env *c, struct str project, const struct strs *names,
                             struct err *e)
 {
+	struct strs starts = pinned_starts(c->a, project, names);
 	struct pairs needed = { 0 };
 
 	if (secrets_remove(c, project, e) || service_images_txn(c->t, c->a, c->account, &needed, e))
 		return -1;
-	for (size_t i = 0; i < names->n; i++) {
-		struct str start = arena_printf(c->a, "%.*s-%.*s:" PINNED_TAG, STR_ARG(project),
-		                                STR_ARG(names->v[i]));
-
-		if (tags_remove(c, arena_lower(c->a, start), &needed, e))
+	for (size_t i = 0; i < starts.n; i++)
+		if (tags_remove(c, starts.v[i], &needed, e))
 			return -1;
+	return 0;
+}
+
+/* The command refuses the last name of an image that is in use, and a name that another image has.
+ */
+static int names_remove(struct command_env *c, struct str start, struct err *e)
+{
+	auto_scan all = scan_copies(c, key_make(c->a, KEY_IMAGE_TAG, c->account, start),
+	                            image_tag_fields, e);
+	struct str latest = arena_printf(c->a, "%.*s:latest", (int)str_find(start, ':'), start.p);
+	struct image_tag tag;
+	struct err stays;
+
+	while (SCAN_NEXT(&all, &tag)) {
+		struct image_remove q = { .image_id = tag.image_id, .ref = latest };
+
+		if (!is_pinned(&tag, start))
+			continue;
+		command_nest(c, CMD_IMAGE_REMOVE, image_remove_fields, &q, NULL, &stays);
+		q.ref = tag.ref;
+		command_nest(c, CMD_IMAGE_REMOVE, image_remove_fields, &q, NULL, &stays);
 	}
-	return tags_remove(c, arena_printf(c->a, FILES_REPOSITORY ":%.*s.", STR_ARG(project)),
-	                   &needed, e);
+	return all.rc;
+}
+
+int project_remove_images(struct command_env *c, const struct project_record *p, struct err *e)
+{
+	struct strs starts = pinned_starts(c->a, p->name, &p->former_services);
+
+	for (size_t i = 0; i < starts.n; i++)
+		if (names_remove(c, starts.v[i], e))
+			return -1;
+	return secrets_remove(c, p->name, e);
 }

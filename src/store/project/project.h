@@ -11,14 +11,17 @@
 
 /* --- cmd/project.c --- */
 
-int project_save(struct command_env *c, const struct project_record *p, struct err *e);
+int project_save(struct command_env *c, struct project_record *p, struct err *e);
 /* EBUSY unless `holder` has its lock. */
 int project_load_locked(struct command_env *c, struct str name, struct str holder,
                         struct project_record *out, struct err *e);
 bool project_is_locked(const struct command_env *c, const struct project_record *p);
 int project_refuse_busy(struct str name, struct str holder, struct err *e);
 struct str sender_login(struct command_env *c);
+struct str deploying_key(struct command_env *c, struct str project);
 
+/* Ends its releases, and the deploy that is under way. */
+int project_retire(struct command_env *c, struct project_record *p, struct err *e);
 /* A project's releases end with its last service, as after `docker stack rm`. */
 int project_follow_removal(struct command_env *c, const struct service *s, struct err *e);
 
@@ -40,7 +43,10 @@ int release_add_drift(struct command_env *c, struct project_record *p, struct er
 /* Notes these services as those that a deploy has left. */
 void project_settle(struct command_env *c, struct project_record *p,
                     const struct stack_members *members);
-/* Gives up all releases but the current one, the previous one, and the newest `kept`. */
+/* Begins a period if the current release has changed. */
+void release_periods_follow(struct command_env *c, struct project_record *p);
+/* Gives up all releases but the current one, the previous one, the newest `kept`, and those that a
+ * restore would need. With `kept` 0, nothing is kept for a restore. */
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e);
 
 /* EINVAL if a kept release needs this secret or config, which a deploy has made. */
@@ -52,6 +58,8 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
  * are the services whose images count, as the Compose file calls them. */
 int project_collect_garbage(struct command_env *c, struct str project, const struct strs *names,
                             struct err *e);
+/* The same for a project that is removed, with the images' usual names and the build's cache. */
+int project_remove_images(struct command_env *c, const struct project_record *p, struct err *e);
 /* Those of the services that run, and of the kept releases. */
 int project_service_names(struct command_env *c, struct str project, struct strs *out,
                           struct err *e);
@@ -63,6 +71,19 @@ int project_service_names(struct command_env *c, struct str project, struct strs
 int project_binds_route(struct command_env *c, struct mount_points *mounts, struct err *e);
 /* At the switch of the restore that takes a project's files out of the tree. */
 int project_leave_tree(struct command_env *c, const struct volume_restore *r, struct err *e);
+
+/* --- snapshots.c --- */
+
+/* Lists those of its volumes that have a snapshot with this label, with the current release. */
+int project_snapshot_add(struct command_env *c, struct project_record *p, struct str label,
+                         struct err *e);
+
+/* --- copy.c --- */
+
+/* EBUSY for a copy whose data has not arrived. */
+int copy_confirm_filled(struct command_env *c, struct project_record *p, struct err *e);
+/* EPERM if this is a service of a copy, and would reach beyond it. */
+int copy_check_service(struct command_env *c, const struct service_put *q, struct err *e);
 
 /* --- older_client.c --- */
 

@@ -1,6 +1,8 @@
 #include "store/project/read.h"
 
+#include "base/clock.h"
 #include "model/binds.h"
+#include "model/image.h"
 #include "model/keys.h"
 #include "model/route_labels.h"
 
@@ -17,11 +19,27 @@ static int record_get(struct object_tree state, const char *kind, struct str acc
 	return found < 0 ? err_wrap(e, "the record of project %.*s", STR_ARG(name)) : found;
 }
 
+static int any_is_undeleted(struct object_tree state, const struct project_record *p, struct err *e)
+{
+	int found = 0;
+
+	for (size_t i = 0; !found && i < p->removed_volumes.n; i++)
+		found = state_get(
+			state, key_make(state.a, KEY_VOLUME, p->account, p->removed_volumes.v[i]),
+			volume_size_fields, &(struct volume){ 0 }, e);
+	return found;
+}
+
 int project_get(struct object_tree state, struct str account, struct str name,
                 struct project_record *out, struct err *e)
 {
+	int found;
+
 	*out = (struct project_record){ 0 };
-	return record_get(state, KEY_PROJECT, account, name, project_record_fields, out, e);
+	found = record_get(state, KEY_PROJECT, account, name, project_record_fields, out, e);
+	if (found > 0 && out->removed && !(found = any_is_undeleted(state, out, e)))
+		*out = (struct project_record){ 0 };
+	return found;
 }
 
 int deploying_get(struct object_tree state, struct str account, struct str name,
@@ -29,6 +47,40 @@ int deploying_get(struct object_tree state, struct str account, struct str name,
 {
 	*out = (struct deploy_begin){ 0 };
 	return record_get(state, KEY_DEPLOYING, account, name, deploy_begin_fields, out, e);
+}
+
+bool project_lock_holds(const struct project_record *p, int64_t now_ns)
+{
+	return p->lock_holder.n &&
+	       now_ns - p->lock_renewed.ns < DEPLOY_LEASE_SECONDS * NS_PER_SECOND;
+}
+
+int project_unfinished(struct object_tree state, const struct project_record *p, struct str *out,
+                       struct err *e)
+{
+	struct deploy_begin deploy;
+
+	*out = STR("");
+	if (deploying_get(state, p->account, p->name, &deploy, e) < 0)
+		return -1;
+	if (p->removing)
+		*out = arena_printf(
+			state.a, "its removal was interrupted; repeat `triton project remove %.*s`",
+			STR_ARG(p->name));
+	else if (p->copy_of.project.n && !p->copy_of.filled)
+		*out = arena_printf(
+			state.a,
+			"the copy was not completed; repeat `triton deploy -p %.*s --from %.*s`",
+			STR_ARG(p->name), STR_ARG(p->copy_of.project));
+	else if (deploy.stops)
+		*out = arena_printf(
+			state.a,
+			"a restore was interrupted %s the data went back; start the release that "
+			"belongs to the data with `triton deploy --rollback -p %.*s`",
+			deploy.restored ? "after" : "before", STR_ARG(p->name));
+	else if (deploy.project.n)
+		*out = STR("its last deploy has not come to its end; deploy it again");
+	return 0;
 }
 
 int release_get(struct object_tree state, struct str account, struct str project, int64_t number,
@@ -42,8 +94,8 @@ int release_get(struct object_tree state, struct str account, struct str project
 	                  release_record_fields, out, e);
 	if (found == 0)
 		return err_set(e, ENOENT,
-		               "release %lld of %.*s is not kept; a project keeps %d releases",
-		               (long long)number, STR_ARG(project), RELEASES_KEPT);
+		               "release %lld of %.*s is not kept; see `triton project show`",
+		               (long long)number, STR_ARG(project));
 	return found < 0 ? -1 : 0;
 }
 

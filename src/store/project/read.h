@@ -12,6 +12,11 @@ int project_get(struct object_tree state, struct str account, struct str name,
 int deploying_get(struct object_tree state, struct str account, struct str name,
                   struct deploy_begin *out, struct err *e);
 
+bool project_lock_holds(const struct project_record *p, int64_t now_ns);
+/* The change that has begun and not ended, with its remedy if it was interrupted; or nothing. */
+int project_unfinished(struct object_tree state, const struct project_record *p, struct str *out,
+                       struct err *e);
+
 /* ENOENT unless the release is kept. */
 int release_get(struct object_tree state, struct str account, struct str project, int64_t number,
                 struct release_record *out, struct err *e);

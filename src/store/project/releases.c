@@ -3,7 +3,9 @@
 
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
+#include "model/backup.h"
 #include "model/binds.h"
+#include "model/deploy.h"
 
 #include <errno.h>
 
@@ -99,6 +101,8 @@ int release_add(struct command_env *c, struct project_record *p,
 	struct str bytes;
 
 	r.number = p->releases.n ? p->releases.v[p->releases.n - 1].number + 1 : 1;
+	if (!r.inputs.json.n)
+		r.inputs = p->last_inputs;
 	if (!r.inputs.json.n && p->current) {
 		if (release_get(command_state(c), c->account, p->name, p->current, &before, e))
 			return -1;
@@ -134,12 +138,40 @@ int release_add_drift(struct command_env *c, struct project_record *p, struct er
 	return release_add(c, p, &members, &(struct deploy_begin){ 0 }, e);
 }
 
+void release_periods_follow(struct command_env *c, struct project_record *p)
+{
+	const struct release_period *old = p->periods.v;
+	size_t count = p->periods.n;
+
+	if (release_current_at(p, INT64_MAX) == p->current)
+		return;
+	p->periods.v = NULL;
+	p->periods.n = 0;
+	for (size_t i = count < RELEASES_LISTED ? 0 : 1; i < count; i++)
+		ARENA_APPEND(c->a, &p->periods, old[i]);
+	ARENA_APPEND(c->a, &p->periods, (struct release_period){ p->current, { c->now_ns } });
+}
+
+/* The snapshots of deploys do not count, or a busy project would keep a week's images. */
+static bool restore_needs(struct command_env *c, const struct project_record *p, int64_t number)
+{
+	struct backup_status backups = { 0 };
+
+	for (size_t i = 0; i < p->snapshots.n; i++)
+		if (p->snapshots.v[i].release == number &&
+		    !str_starts(p->snapshots.v[i].label, STR(DEPLOY_SNAPSHOT)))
+			return true;
+	txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &backups, NULL);
+	return number == release_current_at(p, backup_scheduled_good(&backups).started.ns);
+}
+
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e)
 {
 	for (size_t i = 0; i + kept < p->releases.n; i++) {
 		struct release_entry *it = &p->releases.v[i];
 
-		if (!it->kept || it->number == p->current || it->number == p->previous)
+		if (!it->kept || it->number == p->current || it->number == p->previous ||
+		    (kept && restore_needs(c, p, it->number)))
 			continue;
 		it->kept = false;
 		if (txn_del(c->t, release_key(c->a, c->account, p->name, it->number), e))

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/disk_restore.h"
 #include "model/keys.h"
+#include "model/project.h"
 #include "object/flat.h"
 #include "store/backup.h"
 
@@ -53,7 +54,7 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 
 		if (rec_decode(keep, arena_str(keep, val), volume_fields, &v, e))
 			return -1;
-		if (v.node.n && !pairs_get(&v.options, STR("type")))
+		if (v.node.n && !pairs_get(&v.options, STR("type")) && !volume_is_of_copy(&v))
 			add_tree(out,
 			         (struct state_tree){
 					 .account = v.account, .id = v.name, .volume = v },

@@ -342,6 +342,8 @@ int checkout_apply(struct deploy *d, const char *version, const char *live, stru
 	struct folder *f = checkout_find(d, live);
 	int rc;
 
+	if (d->restores_files)
+		return 0;
 	if (!f && !d->returning) /* this machine lacks it, or ignores it */
 		return 0;
 	if (!f || !str_is(str_of(f->version), version))

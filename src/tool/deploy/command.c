@@ -1,24 +1,21 @@
 /* The command line, and the order of a deploy's stages. */
 #include "tool/deploy/command.h"
 
-#include "base/clock.h"
 #include "base/find.h"
 #include "model/binds.h"
 #include "model/door.h"
 #include "tool/deploy/deploy.h"
 #include "tool/deploy/model.h"
 #include "tool/deploy/sites.h"
-#include "tool/docker_context.h"
 #include "tool/profile.h"
 #include "tool/sync.h"
-#include "tool/tty.h"
 
 #include <errno.h>
 #include <signal.h>
-#include <unistd.h>
 
 const char deploy_usage[] =
 	"usage: triton deploy [-f FILE]... [-p NAME] [--host NAME=SERVICE[:PORT]]... [FLAGS]\n"
+	"       triton deploy -p NAME --from PROJECT[@LABEL] [--online] [--host NAME=SERVICE]\n"
 	"       triton deploy --rollback [--to N] [-p NAME]\n"
 	"\n"
 	"Deploys the Compose project of this directory as a stack. It builds the images, shows a\n"
@@ -38,6 +35,12 @@ const struct option deploy_options[] = {
 	             "read in place of .env; may be repeated"),
 	OPTION_VALUE(deploy, repeated, "host", 0, "NAME=SERVICE",
 	             "serve it at https://NAME from now on; NAME= ends that"),
+	OPTION_SWITCH(deploy, pull, "pull", 0,
+	              "update the images' tags, and the base images of builds"),
+	OPTION_VALUE(deploy, copy.from, "from", 0, "PROJECT",
+	             "make a new project with a copy of its data, or of PROJECT@LABEL"),
+	OPTION_SWITCH(deploy, project.online, "online", 0,
+	              "with --from: let the copy reach the outside"),
 	OPTION_SWITCH(deploy, rollback, "rollback", 0, "return to the deploy before"),
 	OPTION_VALUE(deploy, to, "to", 0, "N", "with --rollback: return to this release"),
 	OPTION_SWITCH(deploy, prune, "prune", 0,
@@ -63,70 +66,6 @@ struct result {
 
 /* --- what to deploy --- */
 
-static int account_choose(struct admin *c, struct err *e)
-{
-	struct strs logins = profile_list(&c->arena);
-
-	for (size_t i = 0; i < logins.n && !c->as; i++)
-		if (docker_uses_login(&c->arena, logins.v[i]))
-			c->as = logins.v[i].p;
-	return c->as ? 0 : sync_choose_account(c, e);
-}
-
-static int project_read(struct deploy *d, struct err *e)
-{
-	if (!project_name_is_valid(str_of(d->project.name)))
-		return err_set(e, EINVAL,
-		               "a project's name has up to %d letters, digits, '-' and '_'; choose "
-		               "one with -p",
-		               PROJECT_NAME_MAX);
-	if (account_choose(&d->admin, e) || stack_read(d, e) || !(d->history = history_read(d, e)))
-		return -1;
-	if (json_has(d->history, "record/has_volume"))
-		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
-	return 0;
-}
-
-/* Compose says which project this is, but may be unable to read it without the flags of the last
- * deploy, which only the project's record has. */
-static int folder_read(struct deploy *d, struct err *e)
-{
-	int unread = compose_read(d, e), recalled;
-	struct err unknown;
-
-	d->top = unread || d->files.n || !d->files_read.n ||
-	                         !str_starts(d->files_read.v[0], STR("../"))
-	                 ? "."
-	                 : d->directory;
-	if (unread)
-		d->project.name = compose_default_name(d);
-	if (project_read(d, unread ? &unknown : e))
-		return -1;
-	if (d->rollback)
-		return unread && !json_has(d->history, "inputs/file") &&
-		                       !json_has(d->history, "inputs/env-file")
-		               ? err_wrap(e, "name the stack with -p")
-		               : 0;
-	if ((recalled = inputs_recall(d, e)) <= 0)
-		return recalled ?: unread;
-	d->name = d->project.name;
-	d->findings = (struct findings){ .a = d->a };
-	return compose_read(d, e);
-}
-
-static int survey(struct deploy *d, struct err *e)
-{
-	int rc;
-
-	d->project.name = d->name;
-	if (d->rollback && d->name)
-		return project_read(d, e);
-	rc = folder_read(d, e) ?: d->rollback ? 0 : inputs_check(d, e);
-	if (rc || !d->rollback)
-		fputs(lines_clean(d->a, d->compose_said).p, stderr);
-	return rc;
-}
-
 static bool images_have_routes(const struct deploy *d)
 {
 	JSON_EACH (image, d->project.images)
@@ -144,13 +83,14 @@ static struct json *release_of_folder(struct deploy *d, struct err *e)
 
 	if (model_fit(d, e) || files_survey(d, e) || images_look(d, e))
 		return NULL;
+	copy_model_fit(&d->project, &d->findings);
 	release = release_make(&d->project, &d->stack, &d->findings);
 	if (release_check(d, release, e))
 		return NULL;
 	if (d->findings.refusals.n)
 		return release;
 	had_routes = images_have_routes(d);
-	if (!d->dry_run && (images_make(d, e) || project_read(d, e)))
+	if (!d->dry_run && (images_make(d, e) || deploy_project_read(d, e)))
 		return NULL;
 	files_compare(d);
 	release = release_make(&d->project, &d->stack, &d->findings);
@@ -170,7 +110,7 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 		                    d->project.name);
 	d->findings = (struct findings){ .a = d->a };
 	note(&d->findings, "no migration runs, and what containers have written stays as it is; "
-	                   "see `triton volume snapshots`");
+	                   "`triton project restore` takes the data back too");
 	JSON_EACH (spec, release) {
 		const char *image = json_text(spec, CONTAINER "Image");
 
@@ -208,7 +148,7 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 			strs_add(d->a, &plan.snapshots, str_of(d->stack.bound_volume));
 		plan.changes = true;
 	}
-	if (d->no_snapshot)
+	if (d->no_snapshot || d->project.is_copy) /* a snapshot would be in the backups */
 		plan.snapshots.n = 0;
 	if (json_at(d->history, "base")) {
 		note(&d->findings,
@@ -223,86 +163,6 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 
 /* --- changing the stack --- */
 
-static int confirm(struct deploy *d, struct err *e)
-{
-	int answer = d->yes ? 1 : tty_confirm(d->rollback ? "Roll back?" : "Deploy?", e);
-
-	if (answer < 0)
-		return err_set(e, ENOTTY, "there is no terminal to ask; add --yes");
-	return answer ? 0 : err_set(e, ECANCELED, "nothing has changed");
-}
-
-static void interrupted(int sig)
-{
-	static const char advice[] =
-		"\ntriton deploy: interrupted; repeat it to finish, or go back with --rollback\n";
-
-	(void)!write(STDERR_FILENO, advice, sizeof advice - 1);
-	_exit(128 + sig);
-}
-
-static int services_refresh(struct deploy *d, struct err *e)
-{
-	struct json *now = stack_read_services(d, d->a, e);
-
-	d->stack.services = now ?: d->stack.services;
-	return now ? 0 : -1;
-}
-
-/* The lock is not held while the user reads the plan. A number of replicas may follow the load. */
-static int plan_verify(struct deploy *d, struct err *e)
-{
-	const struct json *was = d->stack.services, *history = history_read(d, e);
-	bool same;
-
-	if (!history || stack_read(d, e))
-		return -1;
-	same = history_is_same(d, history) && json_count(was) == json_count(d->stack.services);
-	JSON_EACH (service, d->stack.services)
-		same &= json_alike(json_at(service, "Spec/TaskTemplate"),
-		                   json_at(json_member(was, service->name), "Spec/TaskTemplate"));
-	d->history = json_copy(d->a, history);
-	if (same)
-		return 0;
-	return err_set(e, EBUSY, "another deploy has changed %s since the plan was made; try again",
-	               d->project.name);
-}
-
-/* The data center finishes a deploy that was interrupted after its last request. That version may
- * have served for weeks, so the next failure must not go back beyond it. */
-static bool has_reached_its_goal(struct deploy *d)
-{
-	JSON_EACH (service, d->stack.services)
-		if (!json_has(service, "Progress/settled") &&
-		    !json_has(service, "Progress/schedule"))
-			return false;
-	return !json_first(d->stack.containers) &&
-	       !release_plan(d->a, &d->stack, json_at(d->history, "goal"), false).changes;
-}
-
-static int undo(struct deploy *d, const struct plan *failed, struct err *e)
-{
-	struct plan back;
-
-	deploy_say(d, "Going back");
-	if (stack_lock_check(d, e) || services_refresh(d, e))
-		return -1;
-	d->returning = true;
-	d->release = json_int(d->history, "record/current");
-	back = release_plan(d->a, &d->stack, json_at(d->history, "base"), true);
-	if (deploy_roll_out(d, &back, ROLLOUT_UNDO, e))
-		return -1;
-	for (size_t i = 0; i < failed->steps.n; i++) {
-		const struct json *spec = failed->steps.v[i].spec;
-
-		if (!spec_is_job(spec) &&
-		    !json_member(json_at(d->history, "base"), json_text(spec, "Name")) &&
-		    compose_containers_do(d, spec, "POST", "/start", e))
-			return -1;
-	}
-	return history_end(d, false, e);
-}
-
 /* `e` has the failure, and gets what has become of the stack. */
 static int recover(struct deploy *d, struct result *r, struct err *e)
 {
@@ -314,7 +174,7 @@ static int recover(struct deploy *d, struct result *r, struct err *e)
 		                     "A first deploy stays as it is; see `triton service logs %s`",
 		                     name)
 		                .p;
-	} else if (undo(d, &r->plan, &why)) {
+	} else if (deploy_undo(d, &r->plan, &why)) {
 		deploy_say(d, "Going back has failed: %s", why.msg);
 		state = "Going back has failed too; deploy again, or try --rollback";
 	} else {
@@ -339,11 +199,45 @@ static int commit(struct deploy *d, const struct plan *plan, struct err *e)
 	return 0;
 }
 
+static int refusals_show(struct deploy *d, struct result *r, const char *state, struct err *e)
+{
+	if (!d->findings.refusals.n)
+		return 0;
+	r->outcome = "refused";
+	show_refusals(d);
+	return err_set(e, EINVAL, "%s", state);
+}
+
+/* The plan could only compare the folder with an empty project. */
+static const struct json *release_on_copied_data(struct deploy *d, struct result *r, struct err *e)
+{
+	size_t noted = d->findings.notes.n;
+
+	d->project.sources.n = d->checkouts.n = 0;
+	if (copy_volumes_fill(d, e) || deploy_project_read(d, e) || files_survey(d, e))
+		return NULL;
+	files_compare(d);
+	if (refusals_show(d, r, "the copy has not started; repeat the command", e))
+		return NULL;
+	for (size_t i = 0; i < d->deletions.n; i++)
+		deploy_say(d, "In the copy, it %s", d->deletions.v[i].p);
+	show_notes(d, noted);
+	return release_make(&d->project, &d->stack, &d->findings);
+}
+
+/* A deploy that changes nothing else still leaves its flags for the next one. */
+static int inputs_remember(struct deploy *d, const struct json *release, struct err *e)
+{
+	if (!d->has_record || d->rollback || !inputs_have_new_flags(d))
+		return 0;
+	return deploy_lock_confirmed(d, NULL, e)
+	               ?: history_begin(d, release, e) ?: history_end(d, true, e);
+}
+
 static int apply(struct deploy *d, const struct json *release, struct result *r, struct err *e)
 {
-	if (confirm(d, e) || stack_lock_take(d, e) || plan_verify(d, e))
-		return -1;
-	if (json_at(d->history, "base") && has_reached_its_goal(d) && history_end(d, true, e))
+	if (deploy_lock_confirmed(d, d->rollback ? "Roll back?" : "Deploy?", e) ||
+	    (d->copy.source && !(release = release_on_copied_data(d, r, e))))
 		return -1;
 	if (deploy_prepare(d, release, e))
 		return err_wrap(e, "no service has changed");
@@ -351,16 +245,17 @@ static int apply(struct deploy *d, const struct json *release, struct result *r,
 		release = release_make(&d->project, &d->stack, &d->findings);
 	r->plan = plan_make(d, release, &r->plan);
 	r->plan.changes = true;
-	if (snapshots_take(d, r->plan.snapshots, e) || history_begin(d, release, e))
+	if (snapshots_take(d, r->plan.snapshots, snapshot_label(d->a, DEPLOY_SNAPSHOT), e))
+		return err_wrap(e, "no service has changed (--no-snapshot deploys without)");
+	if (history_begin(d, release, e))
 		return err_wrap(e, "no service has changed");
-	signal(SIGINT, interrupted);
-	signal(SIGTERM, interrupted);
+	deploy_on_interruption(
+		"\ntriton deploy: interrupted; repeat it to finish, or go back with --rollback\n");
 	if (deploy_roll_out(d, &r->plan, d->resumes ? ROLLOUT_RESUMED : ROLLOUT_FRESH, e))
 		return recover(d, r, e);
 	if (commit(d, &r->plan, e))
 		return err_wrap(e, "the new version runs, but repeat the command to finish");
-	signal(SIGINT, SIG_DFL);
-	signal(SIGTERM, SIG_DFL);
+	deploy_on_interruption(NULL);
 	return 0;
 }
 
@@ -368,21 +263,19 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 {
 	const struct json *release;
 
-	if (survey(d, e) ||
+	if (deploy_survey(d, e) ||
 	    !(release = d->rollback ? release_before(d, e) : release_of_folder(d, e)))
 		return -1;
-	if (d->findings.refusals.n) {
-		r->outcome = "refused";
-		show_refusals(d);
-		return err_set(e, EINVAL, "nothing has changed");
-	}
+	copy_plan(d, release);
+	if (refusals_show(d, r, "nothing has changed", e))
+		return -1;
 	r->plan = plan_make(d, release, NULL);
 	show_plan(d, &r->plan);
 	if (d->dry_run) {
 		r->outcome = "planned";
 		return 0;
 	}
-	if (r->plan.changes && apply(d, release, r, e))
+	if (r->plan.changes ? apply(d, release, r, e) : inputs_remember(d, release, e))
 		return -1;
 	r->outcome = r->plan.changes ? "deployed" : "unchanged";
 	if (sites_verify(d, &r->plan, e)) {
@@ -408,7 +301,6 @@ static struct str path_as_shown(struct arena *a, struct str path)
 /* The order of the files counts, so both spellings are made one first. */
 static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 {
-	int64_t timeout_ns;
 	int words;
 
 	for (int i = 1; i < argc; i++)
@@ -433,13 +325,14 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 		               argv[1]);
 	if (d->rollback && (d->project.hosts.n || d->profiles.n))
 		return err_set(e, EINVAL, "--rollback takes neither --host nor --profile");
+	if (d->rollback && (d->pull || d->copy.from))
+		return err_set(e, EINVAL, "--rollback takes neither --pull nor --from");
+	if (d->copy.from ? !d->name : d->project.online)
+		return err_set(e, EINVAL, "a copy needs both -p NAME and --from PROJECT");
 	if (d->to && (!d->rollback || !str_to_i64(str_of(d->to), &d->release) || d->release < 1))
 		return err_set(e, EINVAL,
 		               "--to goes with --rollback, and takes the number of a release");
-	if (!clock_parse_span(str_of(d->timeout), &timeout_ns) || timeout_ns < NS_PER_SECOND)
-		return err_set(e, EINVAL, "--timeout takes a time such as 90s or 10m");
-	d->timeout_ms = timeout_ns / NS_PER_MS;
-	return 0;
+	return deploy_timeout_read(d, e);
 }
 
 int tool_deploy(int argc, char **argv)

@@ -14,7 +14,7 @@ struct deploy {
 	struct arena *a; /* that of `admin` */
 	struct strs files, profiles, env_files, overwrites;
 	const char *name, *timeout, *to, *repeated;
-	bool dry_run, yes, rollback, no_snapshot, prune;
+	bool dry_run, yes, rollback, no_snapshot, prune, pull;
 	int64_t timeout_ms;
 
 	const char *directory;  /* the project's */
@@ -24,6 +24,7 @@ struct deploy {
 	struct stack stack;
 	struct findings findings;
 	struct strs snapshots; /* that were taken, as VOLUME@NAME */
+	const char *snapshot;  /* that name */
 	bool connected;
 	bool has_tree; /* an operator's account has none */
 
@@ -45,6 +46,14 @@ struct deploy {
 	bool resumes;         /* it takes the place of a deploy that has not ended */
 	bool returning;       /* the plan at hand goes back, and with a record to `release` */
 	int64_t release;
+	bool restores;       /* it takes the data back too */
+	bool restores_files; /* the bound data among it, so no version is checked out */
+	struct {
+		const char *from, *label; /* as given to --from; its part after '@', or NULL */
+		const struct json
+			*source;      /* as `triton project show` has it, if it is to be copied */
+		struct json *volumes; /* the source of each new one */
+	} copy;
 	struct {
 		const char *token;
 		pid_t keeper;
@@ -56,6 +65,27 @@ struct deploy {
 		bool is_known, has_project;
 	} tree;
 };
+
+/* --- stages.c --- */
+
+int deploy_timeout_read(struct deploy *d, struct err *e);
+int deploy_account_choose(struct admin *c, struct err *e);
+int deploy_project_read(struct deploy *d, struct err *e); /* its stack and its record */
+/* That, for d->name or the folder's project. Unless it is a rollback, it also reads the folder. */
+int deploy_survey(struct deploy *d, struct err *e);
+int services_refresh(struct deploy *d, struct err *e);
+/* Asks unless `question` is NULL, takes the lock, and checks that the plan still holds. */
+int deploy_lock_confirmed(struct deploy *d, const char *question, struct err *e);
+void deploy_on_interruption(const char *advice); /* NULL: it ends silently again */
+/* Returns to the current release, and ends the deploy. */
+int deploy_undo(struct deploy *d, const struct plan *failed, struct err *e);
+
+/* --- copy.c; nothing happens for a project that is no copy --- */
+
+/* Reads the source, and takes its inputs. */
+int copy_survey(struct deploy *d, struct err *e);
+void copy_plan(struct deploy *d, const struct json *release);
+int copy_volumes_fill(struct deploy *d, struct err *e);
 
 /* --- compose.c --- */
 
@@ -78,6 +108,7 @@ int compose_variable(struct deploy *d, const char *name, const char **value, str
 int inputs_recall(struct deploy *d, struct err *e);
 /* Fills d->inputs, and refuses a folder that lacks variables or services. */
 int inputs_check(struct deploy *d, struct err *e);
+bool inputs_have_new_flags(const struct deploy *d);
 void env_file_names(struct arena *a, struct str text, struct strs *names);
 
 const char *git_commit(struct deploy *d); /* "" without one */
@@ -108,6 +139,8 @@ struct str project_target(struct deploy *d, const char *below);
 const struct json *history_release_before(struct deploy *d, struct err *e);
 /* Has the data center give the service what it has in d->release. */
 int history_service_return(struct deploy *d, const struct step *step, bool restart, struct err *e);
+/* Gives it what it has in the current release, but no task. */
+int history_service_stop(struct deploy *d, const char *service, struct err *e);
 int history_begin(struct deploy *d, const struct json *goal, struct err *e);
 int history_end(struct deploy *d, bool succeeded, struct err *e);
 /* The text of all specs that may run again, or NULL if some are not known. */
@@ -176,7 +209,13 @@ void tree_versions_tidy(struct deploy *d);
 bool deploy_needs_proof(struct deploy *d);
 /* Creates what the release refers to. */
 int deploy_prepare(struct deploy *d, const struct json *release, struct err *e);
-int snapshots_take(struct deploy *d, struct strs volumes, struct err *e);
+
+/* --- volumes.c --- */
+
+const char *snapshot_label(struct arena *a, const char *prefix); /* with the time */
+int snapshots_take(struct deploy *d, struct strs volumes, const char *label, struct err *e);
+/* Waits until the restore of each volume has "staged" or "installed". */
+int restores_await(struct deploy *d, struct strs volumes, const char *goal, struct err *e);
 
 /* --- rollout.c --- */
 
@@ -202,8 +241,10 @@ void differences_note(struct deploy *d, const struct plan *plan);
  */
 __attribute__((format(printf, 2, 3))) void deploy_say(const struct deploy *d, const char *format,
                                                       ...);
+struct strs words_of(struct arena *a, const struct json *list);
 const char *words_join(struct arena *a, struct strs words); /* with commas */
 void show_refusals(struct deploy *d);
+void show_notes(struct deploy *d, size_t shown); /* but for the first so many */
 void show_plan(struct deploy *d, const struct plan *plan);
 /* Shows the lines of a task's log but for the first `*shown`, and counts them. */
 void show_log(struct deploy *d, const char *key, const struct json *task, const char *tail,

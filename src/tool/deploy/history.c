@@ -61,7 +61,7 @@ struct json *history_read(struct deploy *d, struct err *e)
 	if (!(current = release_read(d, json_int(history, "record/current"), e)))
 		return NULL;
 	json_set(d->a, history, "inputs",
-	         json_at(history, "deploying/inputs") ?: json_at(current, "inputs") ?: json_at(history, "record/last_inputs"));
+	         json_at(history, "deploying/inputs") ?: json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));
 	if (is_under_way(history)) {
 		json_set(d->a, history, "base", json_at(current, "specs"));
 		json_set(d->a, history, "goal", json_at(history, "deploying/goal"));
@@ -179,6 +179,15 @@ int history_service_return(struct deploy *d, const struct step *step, bool resta
 	return deploy_send(d, "POST", release_target(d, d->release, "/apply"), body, e) ? 0 : -1;
 }
 
+int history_service_stop(struct deploy *d, const char *service, struct err *e)
+{
+	const struct json *body = json_make(d->a, "{'holder':'%s','service':'%s','stopped':true}",
+	                                    d->lock.token, service);
+	struct str target = release_target(d, json_int(d->history, "record/current"), "/apply");
+
+	return deploy_send(d, "POST", target, body, e) ? 0 : -1;
+}
+
 /* --- beginning and ending --- */
 
 static int record_change(struct deploy *d, const char *action, struct json *body, struct err *e)
@@ -211,6 +220,8 @@ int history_begin(struct deploy *d, const struct json *goal, struct err *e)
 	json_set(d->a, body, "goal", goal);
 	json_set(d->a, body, "inputs", d->inputs);
 	json_set(d->a, body, "release", json_number(d->a, d->release));
+	json_set(d->a, body, "snapshot", json_string(d->a, d->snapshot ?: ""));
+	json_set(d->a, body, "stops", json_make(d->a, "%s", JSON_BOOL_ARG(d->restores)));
 	json_set(d->a, body, "commit", json_string(d->a, d->rollback ? "" : git_commit(d)));
 	return record_change(d, "/begin", body, e);
 }

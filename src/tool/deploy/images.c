@@ -145,12 +145,20 @@ static const char *dockerfile_of(struct arena *a, const struct json *build)
 	return *file == '/' ? file : arena_printf(a, "%s/%s", context, file).p;
 }
 
+/* A loaded image has no registry, and a digest has nothing newer. */
+static bool can_be_updated(const struct json *service, const struct json *image)
+{
+	return json_has(image, "RepoDigests") && !strchr(json_text(service, "image"), '@') &&
+	       !json_is(service, "pull_policy", "never");
+}
+
 static bool needs_pull(struct deploy *d, const struct json *service)
 {
 	struct str policy = str_of(json_text(service, "pull_policy"));
 	const struct json *image = json_member(d->project.images, service->name);
 
 	return !image || json_has(image, "Config/Labels/" LABEL_CONTENT) ||
+	       (d->pull && can_be_updated(service, image)) ||
 	       (policy.n && !str_lists(STR("missing if_not_present never build"), ' ', policy));
 }
 
@@ -172,6 +180,11 @@ int images_look(struct deploy *d, struct err *e)
 			       "%s: the image %s is missing, and pull_policy is never; pull or "
 			       "load it",
 			       service->name, name);
+		if (d->pull && !built && !needs_pull(d, service))
+			note(&d->findings,
+			     "%s: %s is not pulled, since it has a digest, is from no registry, or "
+			     "has pull_policy never",
+			     service->name, name);
 		if (d->dry_run && (built || needs_pull(d, service)))
 			note(&d->findings, "a dry run neither builds nor pulls, so a deploy may "
 			                   "find more new images");
@@ -258,6 +271,15 @@ static const struct json *context_service(struct deploy *d, const struct json *c
 	               : NULL;
 }
 
+/* No registry has that image. */
+static bool builds_on_a_service(struct deploy *d, const struct json *build)
+{
+	JSON_EACH (context, json_at(build, "additional_contexts"))
+		if (context_service(d, context))
+			return true;
+	return false;
+}
+
 static int build_arguments(struct deploy *d, struct work *w, const struct json *build,
                            struct err *e)
 {
@@ -273,6 +295,8 @@ static int build_arguments(struct deploy *d, struct work *w, const struct json *
 		         image_name(d, json_member(services_of(d), w->keys.v[i].p)));
 	for (size_t i = 0; i < sizeof build_flags / sizeof *build_flags; i++)
 		flags_add(d, w, build_flags[i].flag, json_at(build, build_flags[i].key));
+	if (d->pull && !builds_on_a_service(d, build))
+		ARGUMENT(d, w, "--pull");
 	JSON_EACH (argument, json_at(build, "args"))
 		if (argument->type != JSON_NULL)
 			build_argument_add(d, w, argument);

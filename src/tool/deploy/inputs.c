@@ -359,3 +359,11 @@ int inputs_check(struct deploy *d, struct err *e)
 	env_files_check(d);
 	return services_check(d, e);
 }
+
+bool inputs_have_new_flags(const struct deploy *d)
+{
+	for (const char *const *flag = ARGV("file", "env-file", "profile"); *flag; flag++)
+		if (!json_alike(json_at(d->inputs, *flag), json_at(last_inputs(d), *flag)))
+			return true;
+	return false;
+}

@@ -68,6 +68,7 @@ struct project {
 		*images; /* by the file's service: the image, with its lasting name in "Pinned" */
 	struct json *users; /* by the file's service: "uid" and "gid", where files need them */
 	struct strs hosts;  /* as given to --host */
+	bool is_copy, online;
 	LIST_OF(struct source_file) sources;
 };
 
@@ -92,6 +93,15 @@ struct compose_keys {
 extern const struct compose_keys compose_keys[]; /* ends with the section NULL */
 
 void keys_review(const struct json *compose, struct findings *f);
+
+/* --- translate_copy.c --- */
+
+/* Gives a copy volumes and networks of its own in p->compose. */
+void copy_model_fit(struct project *p, struct findings *f);
+/* By the name of each volume of the release: that of `volumes`, as `triton project show` lists
+ * them, which has its data. */
+struct json *copy_volumes_match(const struct project *p, const struct json *release,
+                                const struct json *volumes, struct findings *f);
 
 /* --- release.c --- */
 

@@ -1,17 +1,12 @@
 /* What comes before the services change. */
 #include "tool/deploy/deploy.h"
 
-#include "base/clock.h"
 #include "codec/base64.h"
 #include "model/deploy.h"
 
 #include <errno.h>
-#include <time.h>
 
 #define DOCKER_SOCKET "docker.sock"
-#define NO_SNAPSHOT   "no snapshot of %s (--no-snapshot deploys without)"
-#define POLL_MS       50
-#define PROGRESS_MS   5000
 
 bool deploy_needs_proof(struct deploy *d)
 {
@@ -108,87 +103,6 @@ static int content_create(struct deploy *d, const struct source_file *s, struct 
 	if (!deploy_send(d, "POST", secret ? STR("/secrets/create") : STR("/configs/create"), body,
 	                 e))
 		return err_wrap(e, "%s", s->shown);
-	return 0;
-}
-
-/* --- snapshots --- */
-
-static const char *snapshot_name(struct arena *a)
-{
-	int64_t now_ns = clock_wall_ns();
-	char digits[DEPLOY_SNAPSHOT_DIGITS];
-	struct tm now;
-
-	strftime(digits, sizeof digits, "%Y%m%d%H%M%S",
-	         gmtime_r(&(time_t){ now_ns / NS_PER_SECOND }, &now));
-	return arena_printf(a, DEPLOY_SNAPSHOT "%s%03d", digits, (int)(now_ns / NS_PER_MS % 1000))
-	        .p;
-}
-
-static struct str snapshot_target(struct deploy *d, const char *volume)
-{
-	return admin_path(&d->admin, "/triton/v1/volumes/", volume, "/snapshot");
-}
-
-/* With `name` NULL, it waits for any that is being taken, such as an interrupted deploy's. */
-static int snapshot_await(struct deploy *d, const char *volume, const char *name, struct err *e)
-{
-	struct str target = snapshot_target(d, volume);
-
-	for (int64_t said_ms = clock_mono_ms();; clock_sleep_ms(POLL_MS)) {
-		auto_arena a = ARENA_INIT;
-		const struct json *status = deploy_get(d, &a, target, e);
-
-		if (!status)
-			return -1;
-		if (name && !json_is(status, "name", name))
-			return err_set(e, EIO, "another snapshot has begun");
-		if (name && json_has(status, "error"))
-			return err_set(e, EIO, "%s", json_text(status, "error"));
-		if (!json_has(status, "pending"))
-			return 0;
-		if (clock_mono_ms() - said_ms < PROGRESS_MS)
-			continue;
-		said_ms = clock_mono_ms();
-		deploy_say(d, "%s: %s of %s", volume,
-		           table_size(&a, json_int(status, "bytes_done")).p,
-		           table_size(&a, json_int(status, "bytes_total")).p);
-	}
-}
-
-/* That of the account's tree leaves the other projects out. */
-static int snapshot_begin(struct deploy *d, const char *volume, const char *name, struct err *e)
-{
-	struct str target = admin_query(&d->admin, snapshot_target(d, volume), "name", name);
-
-	deploy_say(d, "Taking a snapshot of %s", volume);
-	if (d->has_record)
-		target = admin_query(&d->admin, target, "alone", "1");
-	return snapshot_await(d, volume, NULL, e) || !deploy_send(d, "POST", target, NULL, e) ? -1
-	                                                                                      : 0;
-}
-
-/* They are taken side by side, so that they show nearly the same moment. */
-int snapshots_take(struct deploy *d, struct strs volumes, struct err *e)
-{
-	const char *name = snapshot_name(d->a);
-	const struct json *homes = NULL;
-	struct strs begun = { 0 };
-
-	if (volumes.n && !(homes = deploy_get(d, d->a, STR("/triton/v1/volumes"), e)))
-		return -1;
-	for (size_t i = 0; i < volumes.n; i++) {
-		if (!json_has(json_find(homes, "name", volumes.v[i].p), "node"))
-			continue; /* no container has used it */
-		if (snapshot_begin(d, volumes.v[i].p, name, e))
-			return err_wrap(e, NO_SNAPSHOT, volumes.v[i].p);
-		strs_add(d->a, &begun, volumes.v[i]);
-	}
-	for (size_t i = 0; i < begun.n; i++) {
-		if (snapshot_await(d, begun.v[i].p, name, e))
-			return err_wrap(e, NO_SNAPSHOT, begun.v[i].p);
-		strs_add(d->a, &d->snapshots, arena_printf(d->a, "%s@%s", begun.v[i].p, name));
-	}
 	return 0;
 }
 

@@ -169,6 +169,7 @@ static void translate(struct translation *t)
 	translate_mode(t);
 	translate_mounts(t);
 	translate_networks(t);
+	translate_copy(t);
 	translate_ports(t);
 	translate_policies(t);
 	translate_rules(t);

@@ -29,6 +29,15 @@ void deploy_say(const struct deploy *d, const char *format, ...)
 	fflush(to);
 }
 
+struct strs words_of(struct arena *a, const struct json *list)
+{
+	struct strs all = { 0 };
+
+	JSON_EACH (word, list)
+		strs_add(a, &all, str_of(word->text));
+	return all;
+}
+
 const char *words_join(struct arena *a, struct strs words)
 {
 	auto_buf b = BUF_INIT(SIZE_MAX);
@@ -43,6 +52,12 @@ void show_refusals(struct deploy *d)
 	fprintf(stderr, "%s cannot be deployed:\n", d->project.name);
 	for (size_t i = 0; i < d->findings.refusals.n; i++)
 		fprintf(stderr, "  %s\n", table_clean(d->a, d->findings.refusals.v[i]).p);
+}
+
+void show_notes(struct deploy *d, size_t shown)
+{
+	for (size_t i = shown; i < d->findings.notes.n; i++)
+		deploy_say(d, "Note: %s", d->findings.notes.v[i].p);
 }
 
 /* --- the plan --- */
@@ -255,6 +270,9 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		strs_add(d->a, &volumes, volume_shown(d->a, plan, plan->snapshots.v[i]));
 	if (volumes.n)
 		deploy_say(d, "Snapshots first: %s", words_join(d->a, volumes));
+	JSON_EACH (copied, d->copy.volumes)
+		deploy_say(d, "%s gets a copy of %s%s%s", copied->name, copied->text,
+		           d->copy.label ? "@" : "", d->copy.label ?: "");
 	if (reached.n)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, reached));
 	pauses_note(d, plan);
@@ -263,8 +281,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	tree_note(d, plan);
 	for (size_t i = 0; i < plan->steps.n; i++)
 		left_data_note(d, &plan->steps.v[i]);
-	for (size_t i = 0; i < d->findings.notes.n; i++)
-		deploy_say(d, "Note: %s", d->findings.notes.v[i].p);
+	show_notes(d, 0);
 }
 
 /* --- logs --- */
@@ -341,14 +358,18 @@ void show_failed_check(struct deploy *d, const char *key, const struct json *tas
 void show_snapshots(struct deploy *d, const struct plan *plan)
 {
 	struct strs paths = shared_paths(d, plan);
+	bool is_listed = d->snapshot &&
+	                 json_find(json_at(d->history, "record/snapshots"), "label", d->snapshot);
 	struct str volume, name;
 
 	if (d->snapshots.n)
 		deploy_say(d, "Data is not rolled back. To get it as it was before this deploy, "
 		              "without later writes:");
+	if (is_listed)
+		deploy_say(d, "  triton project restore %s %s", d->project.name, d->snapshot);
 	for (size_t i = 0; i < d->snapshots.n; i++) {
 		str_cut(d->snapshots.v[i], '@', &volume, &name);
-		if (!str_is(volume, BIND_TREE))
+		if (!str_is(volume, BIND_TREE) && !is_listed)
 			deploy_say(d, "  triton volume restore %s %s", shell_quote(d->a, volume).p,
 			           name.p);
 		for (size_t k = 0; k < paths.n && str_is(volume, BIND_TREE); k++)
@@ -454,6 +475,8 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 		json_strings(a, addresses).p);
 
 	json_set(a, all, "deleted", json_parse(a, json_strings(a, d->deleted), NULL));
+	json_set(a, all, "snapshot", json_string(a, d->snapshot ?: ""));
+	json_set(a, all, "copied", d->copy.volumes);
 	json_set(a, all, "release", json_number(a, json_int(d->history, "record/current")));
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];

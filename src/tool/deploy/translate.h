@@ -37,6 +37,7 @@ void translate_container(struct translation *t);
 void translate_mode(struct translation *t);
 void translate_mounts(struct translation *t);
 void translate_networks(struct translation *t);
+void translate_copy(struct translation *t);
 void translate_ports(struct translation *t);
 void translate_policies(struct translation *t);
 void translate_rules(struct translation *t);

@@ -145,6 +145,8 @@ static void volume_label(struct translation *t, struct json *mount, const struct
 
 	json_put(t->a, mount, "VolumeOptions/Labels/" STACK_LABEL, project);
 	json_put(t->a, mount, "VolumeOptions/Labels/" COMPOSE_PROJECT, project);
+	if (t->project->is_copy)
+		json_put(t->a, mount, "VolumeOptions/Labels/" LABEL_COPY, project);
 	JSON_EACH (label, labels)
 		json_set(t->a, json_at(mount, "VolumeOptions/Labels"), label->name, label);
 }

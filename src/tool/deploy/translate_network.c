@@ -343,7 +343,7 @@ void translate_ports(struct translation *t)
 	JSON_EACH (route, routes)
 		route_add(t, route->name, route->text);
 	JSON_EACH (port, json_at(t->from, "ports"))
-		if (!yields_to_routes(t, port, routes))
+		if (!t->project->is_copy && !yields_to_routes(t, port, routes))
 			port_translate(t, port);
 	ready_port_choose(t);
 }

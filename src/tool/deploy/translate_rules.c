@@ -81,6 +81,7 @@ void translate_rules(struct translation *t)
 	JSON_EACH (on, json_at(t->from, "depends_on"))
 		if (json_is(on, "condition", "service_healthy"))
 			list_extend(t, SPEC_AWAITS, on->name);
-	json_put(t->a, t->spec, "Labels/" LABEL_DEPLOY_CONTAINER,
-	         json_at(t->from, "container_name"));
+	if (!t->project->is_copy) /* in `docker exec`, that name means the original */
+		json_put(t->a, t->spec, "Labels/" LABEL_DEPLOY_CONTAINER,
+		         json_at(t->from, "container_name"));
 }

@@ -209,7 +209,7 @@ int tree_open(struct deploy *d, struct err *e)
 	if (d->tree.is_known || !tree_exists(d))
 		return 0;
 	if (tree_list(d, list, own_entry_note, d, e) ||
-	    (!d->tree.origin && !d->rollback && origin_find(d, e)))
+	    (!d->tree.origin && !d->rollback && !d->project.is_copy && origin_find(d, e)))
 		return -1;
 	origin = str_of(d->tree.origin);
 	if (origin.p &&

@@ -32,7 +32,7 @@ static bool is_expendable(struct str path, const struct volume_homes *volumes)
 		return str_starts(rest, STR("reports/logs/"));
 	return str_cut(str_drop(rest, snapshots.n), '/', &volume, &name) &&
 	       (volume_exists(volumes, login, volume) || is_dated(name, STR("default-")) ||
-	        is_dated(name, STR(DEPLOY_SNAPSHOT)));
+	        snapshot_name_is_automatic(name));
 }
 
 int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e)

@@ -13,6 +13,7 @@ const PATHS = {
   file: 'M6 3h8l4 4v14H6zM13 3v5h5',
   folder: 'M3 5h6l2 3h10v11H3z',
   globe: 'M3 12a9 9 0 0 0 18 0 9 9 0 0 0-18 0h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18',
+  grid: 'M4 4h7v7H4zM13 4h7v7h-7zM4 13h7v7H4zM13 13h7v7h-7z',
   key: 'M4 16a4 4 0 0 0 8 0 4 4 0 0 0-8 0m7-3 9-9m-3 3 3 3',
   layers: 'm12 3 9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5',
   lock: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2',

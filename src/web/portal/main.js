@@ -1,5 +1,7 @@
 // Signing in, navigation, and the frame around every page. A page's module loads on first use.
-import { SESSION, borrowSession, hasStatus, hasToken, isNewTab, signIn, signOut } from './api.js';
+import {
+  ADMIN, SESSION, borrowSession, get, hasStatus, hasToken, isNewTab, signIn, signOut,
+} from './api.js';
 import { icon } from './icons.js';
 import {
   h, html, render, useEffect, useErrorBoundary, useLayoutEffect, useRef, useState,
@@ -12,6 +14,7 @@ import { button, command, empty, href, iconButton, loaded, muted, notice } from 
 
 /** The page `name` is the default export of tenant/name.js. @type {Page[]} */
 const TENANT = [
+  ['projects', 'Projects', 'grid', 'd'],
   ['instances', 'Instances', 'box', 'i'],
   ['services', 'Services', 'copy', 's'],
   ['secrets', 'Secrets', 'lock', 't'],
@@ -96,13 +99,25 @@ function Content({ page, ...props }) {
     button('Reload', () => location.reload()));
 }
 
+/** The page to open on, once it is known. It stays, even if the first project appears meanwhile.
+ * @param {Session} session */
+function useHome(session) {
+  const [home, setHome] = useState(/** @type {Page | undefined} */ (undefined));
+  useLayoutEffect(() => {
+    (session.quorum ? get(`${ADMIN}/projects`).catch(() => []) : Promise.resolve([])).then(
+      (all) => setHome(all.length ? TENANT[0] : session.operator ? OPERATOR[0] : TENANT[1]));
+  }, []);
+  return home;
+}
+
 /** @param {PageProps & {error?: Error}} props */
 function Frame({ session, error, path: [name, ...path] }) {
   const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef(/** @type {HTMLElement | null} */ (null));
-  const page = PAGES.find((p) => p[0] === name) ?? (session.operator ? OPERATOR : TENANT)[0];
+  const home = useHome(session);
+  const page = PAGES.find((p) => p[0] === name) ?? home;
   useEffect(() => {
-    document.title = `${page[1]} · ${session.datacenter} · triton`;
+    if (page) document.title = `${page[1]} · ${session.datacenter} · triton`;
     main.current?.focus();
     scrollTo(0, 0);
   }, [page, path[0]]);
@@ -131,7 +146,7 @@ function Frame({ session, error, path: [name, ...path] }) {
       ${error ? notice('bad', 'No connection.', `${error.message}. This page keeps trying.`)
         : !session.quorum && notice('bad', 'No quorum.', `This node cannot reach a majority of the
           voters. Nothing can be changed until they are back, and what you see may be old.`)}
-      ${h(Content, { key: `${page[0]}/${path[0]}`, page, session, path })}
+      ${page && h(Content, { key: `${page[0]}/${path[0]}`, page, session, path })}
     </main>`;
 }
 

@@ -258,3 +258,57 @@ TEST(deploy_takes_a_snapshot_of_the_tree_for_a_volume_that_is_a_bind)
 	plan = release_plan(&a, &s, release, false);
 	CHECK_STR(strs_join(&a, &plan.snapshots, ' '), "triton-binds");
 }
+
+/* --- copies --- */
+
+static struct project copy_of(const struct json *services)
+{
+	struct project p = { .name = "c", .is_copy = true };
+
+	found = (struct findings){ .a = &a };
+	p.compose = parsed("{'networks':{'default':{'name':'proxy','external':true}},"
+	                   "'volumes':{'data':{'name':'data','external':true}}}");
+	json_set(&a, p.compose, "services", services);
+	copy_model_fit(&p, &found);
+	return p;
+}
+
+TEST(deploy_keeps_any_copy_to_itself)
+{
+	for (int round = 0; round < ROUNDS; round++, arena_release(&a)) {
+		struct json *services = any_services();
+		struct project p;
+
+		json_put(&a, services->first, "labels/triton.schedule", json_string(&a, "@daily"));
+		p = copy_of(services);
+		JSON_EACH (spec, release_make(&p, &empty, &found)) {
+			CHECK(!json_has(spec, "EndpointSpec/Ports") &&
+			      !json_has(spec, "Labels/triton.schedule"));
+			JSON_EACH (on, json_at(spec, "TaskTemplate/Networks"))
+				CHECK(json_is(on, "Target", "c_default"));
+			JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
+				CHECK(!json_has(mount, "Source") ||
+				      (str_starts(str_of(json_text(mount, "Source")), STR("c_")) &&
+				       json_is(mount, "VolumeOptions/Labels/" LABEL_COPY, "c")));
+		}
+		CHECK_INT(found.refusals.n, 0);
+	}
+}
+
+TEST(deploy_gives_a_copy_only_the_names_of_its_flags)
+{
+	struct project p = copy_of(parsed(
+		"{'web':{'labels':{'triton.http.host':'a.test','triton.http.users':'staff','triton."
+		"http.redirect':'www.a.test'}},"
+		"'api':{'labels':{'triton.http.host':'a.test','triton.http.path':'/api'}},"
+		"'admin':{'labels':{'triton.http.host':'b.test','triton.http.port':'81'}}}"));
+	const struct json *release;
+
+	strs_add(&a, &p.hosts, STR("c.test=web"));
+	release = release_make(&p, &empty, &found);
+	CHECK(!str_contains(json_print(&a, release), "a.test"));
+	CHECK(json_is(release, "c_web/Labels/triton.http.users", "staff"));
+	CHECK(json_is(release, "c_api/Labels/triton.http.host", "c.test"));
+	CHECK(json_is(release, "c_api/Labels/triton.http.path", "/api"));
+	CHECK(!str_contains(json_print(&a, json_at(release, "c_admin")), "triton.http"));
+}

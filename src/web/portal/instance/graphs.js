@@ -73,7 +73,7 @@ async function createPlot(box, { series, format, least }, hover) {
 }
 
 /** @param {ChartProps} props */
-function Chart(props) {
+export function Chart(props) {
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   const [plot, setPlot] = useState(/** @type {Plot | null} */ (null));
   const [hovered, setHovered] = useState(-1);

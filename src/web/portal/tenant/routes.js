@@ -5,7 +5,7 @@ import { table } from '../table.js';
 import { lines, number, timestamp } from '../text.js';
 import { badge, card, command, empty, mono, muted } from '../ui.js';
 
-const PERIOD_MS = 10_000; // each load reads the log of every door
+export const LOG_PERIOD_MS = 10_000; // each load reads the log of every door
 const RECENT_MS = 5 * 60_000;
 
 /**
@@ -21,7 +21,7 @@ const loadDoor = () => getIfAllowed(`${ADMIN}/door`)
   .catch((error) => hasStatus(error, 404) ? null : Promise.reject(error));
 
 /** @returns {Promise<Entry[]>} the newest first */
-async function loadLog() {
+export async function loadLog() {
   const text = await (await request(`${ADMIN}/door/log`)).text();
   return lines(text).reverse().map((line) => {
     const [time, , route, client, status, ms, , ...rest] = line.split(' ');
@@ -71,7 +71,7 @@ const certificateOf = (r) => r.secret ? `secret ${r.secret}`
 /** @param {{session: Session}} props */
 export function Routes({ session }) {
   const door = useLoad(loadDoor).data;
-  const log = useLoad(loadLog, '', PERIOD_MS).data ?? [];
+  const log = useLoad(loadLog, '', LOG_PERIOD_MS).data ?? [];
   if (!door?.enabled) return null;
   const host = `www.${door.domains?.[0] ?? 'example.com'}`;
   /** @type {import('../table.js').Column<Route>[]} */

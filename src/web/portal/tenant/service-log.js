@@ -4,17 +4,17 @@ import { html, useState } from '../lib.js';
 import { sh } from '../text.js';
 import { card, command, loaded, muted } from '../ui.js';
 
-/** @param {{service: Service}} props */
-export function ServiceLog({ service: { ID, Spec } }) {
+/** @param {{id: string, name: string, tty?: boolean}} props */
+export function ServiceLog({ id, name, tty }) {
   const [{ match, searches }, setSearch] = useState({ match: '', searches: 0 });
   const query = new URLSearchParams({ match, tail: match ? 'all' : '100' });
-  const log = useLog(`services/${ID}/logs?${query}`, !Spec.TaskTemplate.ContainerSpec.TTY, searches);
+  const log = useLog(`services/${id}/logs?${query}`, !tty, searches);
   /** @param {SubmitEvent & {target: HTMLFormElement}} event */
   const submit = (event) => {
     event.preventDefault();
     setSearch({ match: String(new FormData(event.target).get('match')), searches: searches + 1 });
   };
-  const read = sh`docker service logs -t ${Spec.Name}`;
+  const read = sh`docker service logs -t ${name}`;
   return [
     card('Log', loaded(log, (lines) => html`<div class="screen log" role="log" tabindex="0">
       ${lines.length ? [...lines].reverse().map(row) : muted('No lines so far.')}</div>`),

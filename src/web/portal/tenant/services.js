@@ -219,7 +219,7 @@ const Detail = ({ id }) =>
     tiles(['Tasks', tasksOf(s), modeOf(s)], ['Last update', rolloutOf(s)?.[0] ?? muted('none')],
       ['Changed', time(s.UpdatedAt)], ['Created', time(s.CreatedAt)]),
     card('Tasks', tasksTable(tasks, names)),
-    h(ServiceLog, { service: s }),
+    h(ServiceLog, { id: s.ID, name: s.Spec.Name, tty: s.Spec.TaskTemplate.ContainerSpec.TTY }),
     card('Settings', settingsOf(s)),
   ]);
 

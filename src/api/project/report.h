@@ -1,0 +1,51 @@
+/* What `triton project` and the portal show of the caller's projects. Nothing blocks. */
+#ifndef API_PROJECT_REPORT_H
+#define API_PROJECT_REPORT_H
+
+#include "api/api.h"
+#include "model/project.h"
+
+struct project_service_report {
+	struct str name, service, id, image; /* `name`: in the Compose file */
+	struct str state, message;
+	int64_t running, desired;
+	int64_t alive; /* tasks that have a process, or are about to, on nodes that are up */
+	bool tty;
+};
+
+struct project_volume_report {
+	struct str name, key, node; /* `key`: in the Compose file */
+	struct str state;           /* ready, empty, busy or unreachable */
+	struct str at_risk, shared_with;
+	struct strs mounts;
+	bool own;
+	bool bound; /* it has the writable binds of the folder */
+};
+
+struct project_report {
+	struct str name;
+	struct str health, message;
+	struct strs hosts, ports;
+	int64_t release;
+	struct str commit, author;
+	struct field_time deployed;
+	struct str at_risk; /* the most that the loss of one node would cost */
+	struct str copy_of;
+	bool online;
+
+	LIST_OF(struct project_service_report) services;
+	LIST_OF(struct project_volume_report) volumes;
+	struct strs shared_paths; /* of the account's tree, to which it writes */
+	struct project_snapshots snapshots;
+	LIST_OF(struct release_entry) releases;
+	struct str removal_refusal, keep_removed;
+};
+extern const struct field project_summary_fields[], project_report_fields[];
+DEFINE_LIST(project_reports, struct project_report);
+
+/* Those that have services or data, and that the caller may touch, sorted by their names. */
+int project_reports_read(struct req *r, struct project_reports *out, struct err *e);
+int project_report_read(struct req *r, struct str name, struct project_report *out,
+                        struct err *e); /* ENOENT */
+
+#endif

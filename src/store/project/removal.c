@@ -1,0 +1,128 @@
+/* Removes a project in two steps: its services, and the rest when their containers have gone. */
+#include "store/project/project.h"
+
+#include "codec/rec.h"
+#include "store/project/data.h"
+#include "store/service/task.h"
+
+#include <errno.h>
+
+/* Only the volumes that the plan has named go, and only while nobody else has come to use them. */
+static int volumes_condemn(struct command_env *c, struct project_record *p,
+                           const struct strs *named, struct err *e)
+{
+	struct project_volumes all;
+
+	if (project_volumes_get(command_state(c), p, &all, e))
+		return -1;
+	p->removed_volumes = (struct strs){ 0 };
+	for (const struct project_volume *it = all.v; it < all.v + all.n; it++) {
+		if (it->is_own != strs_has(named, it->volume.name))
+			return err_set(
+				e, EBUSY,
+				"the use of volume %.*s has changed since the plan was made; "
+				"try again",
+				STR_ARG(it->volume.name));
+		if (it->is_own)
+			strs_add(c->a, &p->removed_volumes, it->volume.name);
+	}
+	p->removing = true;
+	return 0;
+}
+
+static int services_remove(struct command_env *c, struct project_record *p, struct err *e)
+{
+	struct stack_members members;
+
+	if (stack_members_read(command_state(c), c->account, p->name, &members, e) ||
+	    project_retire(c, p, e))
+		return -1;
+	for (size_t i = 0; i < members.n; i++)
+		if (command_nest(c, CMD_SERVICE_REMOVE, by_id_fields,
+		                 &(struct by_id){ members.v[i].service.id }, NULL, e))
+			return -1;
+	return 0;
+}
+
+static bool mounts_any(const struct container *ct, const struct strs *volumes)
+{
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (strs_has(volumes, ct->mounts.v[i].name))
+			return true;
+	return false;
+}
+
+/* Removes those of `triton service run`. Returns how many have yet to go from nodes that are up. */
+static int containers_remove(struct command_env *c, const struct project_record *p, struct err *e)
+{
+	auto_scan all =
+		scan_all(c, key_prefix(c->a, KEY_CONTAINER, c->account), container_fields, e);
+	struct strs runs = { 0 };
+	struct container ct;
+	int left = 0;
+
+	while (SCAN_NEXT(&all, &ct)) {
+		bool is_own = ct.task.service.n &&
+		              str_eq(pairs_value(&ct.config.labels, LABEL_STACK), p->name);
+
+		if (is_own && !ct.task.id.n && ct.want != WANT_REMOVED)
+			strs_add(c->a, &runs, arena_str(c->a, ct.id));
+		left += (is_own ||
+		         (container_is_running(&ct) && mounts_any(&ct, &p->removed_volumes))) &&
+		        !place_lost(c, ct.node);
+	}
+	for (size_t i = 0; !all.rc && i < runs.n; i++)
+		if (command_nest(c, CMD_CONTAINER_REMOVE, container_remove_fields,
+		                 &(struct container_remove){ runs.v[i], .force = true }, NULL, e))
+			return -1;
+	return all.rc ?: left;
+}
+
+/* The command refuses one that somebody else has joined. */
+static int networks_remove(struct command_env *c, struct str project, struct err *e)
+{
+	auto_scan all =
+		scan_copies(c, key_prefix(c->a, KEY_NETWORK, c->account), network_fields, e);
+	struct err joined;
+	struct network n;
+
+	while (SCAN_NEXT(&all, &n))
+		if (str_eq(labels_project(&n.labels), project))
+			command_nest(c, CMD_NETWORK_REMOVE, by_id_fields, &(struct by_id){ n.id },
+			             NULL, &joined);
+	return all.rc;
+}
+
+/* A node volume goes before its volume with scope=node. What stays of the record is what a deploy
+ * onto undeleted data needs. */
+static int rest_remove(struct command_env *c, struct project_record *p, struct err *e)
+{
+	for (size_t i = p->removed_volumes.n; i-- > 0;)
+		if (volume_drop(c, c->account, p->removed_volumes.v[i], e))
+			return -1;
+	if (networks_remove(c, p->name, e) || project_remove_images(c, p, e) ||
+	    older_client_forget(c, p->name, e))
+		return -1;
+	p->removing = false;
+	p->removed = true;
+	p->lock_holder = STR_NONE;
+	p->lock_version++;
+	return p->removed_volumes.n ? project_save(c, p, e)
+	                            : txn_del(c->t, project_key(c->a, c->account, p->name), e);
+}
+
+COMMAND(cmd_project_remove)
+{
+	const struct project_remove *q = in;
+	struct project_record p;
+	int left;
+
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
+	    volumes_condemn(c, &p, &q->volumes, e) || services_remove(c, &p, e) ||
+	    (left = containers_remove(c, &p, e)) < 0)
+		return -1;
+	*result = rec_encode_arena(
+		c->a, project_remove_fields,
+		&(struct project_remove){ .volumes = p.removed_volumes, .done = !left });
+	return left ? project_save(c, &p, e) : rest_remove(c, &p, e);
+}

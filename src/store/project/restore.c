@@ -1,0 +1,95 @@
+/* The restore of a project is a deploy that goes back, with these steps:
+ *
+ *     stage     each volume's restore unpacks and verifies, while the services run
+ *     begin     the client stops the services, and takes the snapshots for the way back
+ *     switch    all restores switch, and the release becomes the current one
+ *     end       the client has started that release
+ *
+ * The restores give up if the lock is lost before the switch. So wherever the client is
+ * interrupted, the current release is the one that belongs to the data, and going back to it starts
+ * the project.
+ */
+#include "store/project/project.h"
+
+#include "store/project/data.h"
+#include "store/restore.h"
+
+#include <errno.h>
+
+static bool is_planned(struct arena *a, const struct restore_plan *plan,
+                       const struct project_restore *q)
+{
+	return plan->taken.ns == q->taken.ns &&
+	       str_eq(strs_join(a, &plan->volumes, ' '), strs_join(a, &q->volumes, ' '));
+}
+
+COMMAND(cmd_project_stage)
+{
+	const struct project_restore *q = in;
+	struct restore_plan plan;
+	struct project_record p;
+
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
+	    restore_plan_make(command_state(c), &p, q->snapshot, &plan, e))
+		return -1;
+	if (!is_planned(c->a, &plan, q))
+		return err_set(e, EBUSY,
+		               "the volumes or the backups of %.*s have changed since the plan was "
+		               "made; try again",
+		               STR_ARG(p.name));
+	for (const struct str *name = q->volumes.v; name < q->volumes.v + q->volumes.n; name++) {
+		struct volume_restore r = {
+			.volume = *name,
+			.snapshot = arena_printf(c->a, "%.*s@%.*s", STR_ARG(*name),
+			                         STR_ARG(q->snapshot)),
+			.taken = plan.taken,
+			.from_backup = !q->snapshot.n,
+			.backup = plan.backup,
+			.project = p.name,
+			.holder = q->holder,
+		};
+
+		if (restore_begin(c, &r, e))
+			return -1;
+	}
+	return 0;
+}
+
+static int volume_switch(struct command_env *c, struct str volume, struct str holder, struct err *e)
+{
+	struct volume_restore r = { 0 };
+
+	if (volume_name_check(volume, e) || restore_load(c, volume, &r, e) < 0)
+		return -1;
+	if (!str_eq(r.holder, holder) || !restore_is_running(&r) || !r.staged || r.switched)
+		return err_set(e, EBUSY, "the restore of %.*s is not ready%s%.*s", STR_ARG(volume),
+		               r.error.n ? ": " : "", STR_ARG(r.error));
+	return restore_switch(c, &r, e);
+}
+
+COMMAND(cmd_project_switch)
+{
+	const struct project_restore *q = in;
+	struct deploy_begin deploy;
+	struct project_record p;
+
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
+	    deploying_get(command_state(c), c->account, p.name, &deploy, e) < 0)
+		return -1;
+	if (!deploy.release || !str_eq(deploy.holder, q->holder))
+		return err_set(e, EINVAL, "no restore of %.*s has begun", STR_ARG(p.name));
+	if (deploy.restored) /* the answer was lost */
+		return 0;
+	if (q->undo.n && project_snapshot_add(c, &p, q->undo, e))
+		return -1;
+	for (size_t i = 0; i < q->volumes.n; i++)
+		if (volume_switch(c, q->volumes.v[i], q->holder, e))
+			return -1;
+	if (p.current != deploy.release)
+		p.previous = p.current;
+	p.current = deploy.release;
+	deploy.snapshot = q->undo;
+	deploy.restored = true;
+	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, &deploy, e)
+	               ?: older_client_forget(c, p.name, e) ?: project_save(c, &p, e);
+}

@@ -1,0 +1,87 @@
+/* The list of a project's snapshots. The client takes those of the volumes first. */
+#include "store/project/project.h"
+
+#include "base/find.h"
+#include "model/deploy.h"
+#include "store/project/data.h"
+
+#include <errno.h>
+
+/* Labels of one kind, such as those of deploys, displace only each other. */
+static struct str kind_of(struct str label)
+{
+	return snapshot_name_is_automatic(label) ? str_head(label, (size_t)str_find(label, '.'))
+	                                         : STR("");
+}
+
+static void entry_remove(struct project_snapshots *all, struct project_snapshot *it)
+{
+	all->n--;
+	memmove(it, it + 1, (size_t)(all->v + all->n - it) * sizeof *it);
+}
+
+static int room_make(struct project_record *p, struct str kind, struct err *e)
+{
+	struct project_snapshot *oldest = NULL;
+	size_t count = 0;
+
+	for (size_t i = p->snapshots.n; i-- > 0;) {
+		if (!str_eq(kind_of(p->snapshots.v[i].label), kind))
+			continue;
+		oldest = &p->snapshots.v[i];
+		count++;
+	}
+	if (kind.n && count >= SNAPSHOTS_AUTOMATIC)
+		entry_remove(&p->snapshots, oldest);
+	if (!kind.n && count >= SNAPSHOTS_BY_HAND)
+		return err_set(e, EPERM,
+		               "%.*s has %d snapshots, which is the limit; remove one with `triton "
+		               "project remove-snapshot`",
+		               STR_ARG(p->name), SNAPSHOTS_BY_HAND);
+	return 0;
+}
+
+int project_snapshot_add(struct command_env *c, struct project_record *p, struct str label,
+                         struct err *e)
+{
+	struct project_snapshot added = {
+		label, sender_login(c), { c->now_ns }, .release = p->current
+	};
+	struct project_volumes all;
+
+	p->snapshots = project_snapshots_of(command_state(c), p, c->now_ns);
+	if (!str_is_name(label, 1, 128) || FIND_BY(&p->snapshots, label, label))
+		return err_set(e, EINVAL, "the label %.*s is taken or invalid; choose another",
+		               STR_ARG(str_head(label, 128)));
+	if (room_make(p, kind_of(label), e) || project_volumes_get(command_state(c), p, &all, e))
+		return -1;
+	for (const struct project_volume *it = all.v; it < all.v + all.n; it++) {
+		if (volume_snapshot_exists(command_state(c), c->account, it->volume.name, label))
+			strs_add(c->a, &added.volumes, it->volume.name);
+		else if (it->has_files && it->places.n && !kind_of(label).n)
+			return err_set(e, ENOENT, "the snapshot %.*s lacks the volume %.*s",
+			               STR_ARG(label), STR_ARG(it->volume.name));
+	}
+	ARENA_APPEND(c->a, &p->snapshots, added);
+	return 0;
+}
+
+COMMAND(cmd_project_snapshot)
+{
+	const struct project_snapshot_set *q = in;
+	struct project_snapshot *listed;
+	struct project_record p;
+
+	if (project_load_locked(c, q->project, q->holder, &p, e))
+		return -1;
+	if (q->forget) {
+		if ((listed = FIND_BY(&p.snapshots, label, q->label)))
+			entry_remove(&p.snapshots, listed);
+	} else if (!p.current || txn_has(c->t, deploying_key(c, p.name))) {
+		return err_set(e, EBUSY, "%.*s runs no release; finish a deploy of it first",
+		               STR_ARG(p.name));
+	} else if (release_add_drift(c, &p, e) || project_snapshot_add(c, &p, q->label, e)) {
+		return -1;
+	}
+	return project_save(c, &p, e);
+}

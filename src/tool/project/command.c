@@ -1,0 +1,186 @@
+#include "tool/project/command.h"
+
+#include "model/messages.h"
+#include "tool/project/verbs.h"
+#include "tool/sync.h"
+
+#include <errno.h>
+#include <signal.h>
+
+const char project_usage[] =
+	"usage: triton project list                     addresses, health, releases, data at risk\n"
+	"       triton project show [NAME]              also services, volumes and snapshots\n"
+	"       triton project snapshot [NAME [LABEL]]  save all its data, and keep its release\n"
+	"       triton project restore [NAME] LABEL     take code and data back together\n"
+	"       triton project restore [NAME] --backup  the same, from the scheduled backup\n"
+	"       triton project remove-snapshot [NAME] LABEL\n"
+	"       triton project remove [NAME]            with its names, images and data\n"
+	"\n"
+	"A project is an application that `triton deploy` has made. Without NAME, it is that of\n"
+	"this folder. A restore and a removal show their plan and ask, and both can be undone.\n"
+	"AT RISK is the writes that the loss of a server would cost. To make a copy, run\n"
+	"`triton deploy -p NEW --from NAME`.\n";
+
+const struct option project_options[] = {
+	OPTION_VALUE(project_call, deploy.name, "project-name", 'p', "NAME",
+	             "the project, in place of the word NAME"),
+	OPTION_SWITCH(project_call, backup, "backup", 0, "restore: from the last scheduled backup"),
+	OPTION_VALUE(project_call, deploy.to, "to", 0, "N",
+	             "restore: run this release on the data"),
+	OPTION_SWITCH(project_call, deploy.no_snapshot, "no-snapshot", 0,
+	              "restore: take no snapshot for the way back"),
+	OPTION_VALUE(project_call, deploy.timeout, "timeout", 0, "TIME",
+	             "restore: for a service that gets no further (default 2m)"),
+	OPTION_SWITCH(project_call, deploy.dry_run, "dry-run", 0, "only show the plan"),
+	OPTION_SWITCH(project_call, deploy.yes, "yes", 'y', "do not ask"),
+	OPTION_SWITCH(project_call, deploy.admin.json, "json", 0, "print JSON"),
+	OPTION_VALUE(project_call, deploy.admin.as, "as", 0, "LOGIN",
+	             "the account (default: docker's, or the last one set up)"),
+	OPTION_END,
+};
+
+enum label_use { NO_LABEL, MAY_LABEL, NEEDS_LABEL };
+
+static const struct verb {
+	const char *name;
+	int (*run)(struct project_call *c, struct err *e);
+	enum label_use label;
+	bool changes;
+} verbs[] = {
+	{ "list", project_list, NO_LABEL, false },
+	{ "show", project_show, NO_LABEL, false },
+	{ "snapshot", project_snapshot, MAY_LABEL, true },
+	{ "restore", project_restore, NEEDS_LABEL, true },
+	{ "remove-snapshot", project_snapshot_remove, NEEDS_LABEL, true },
+	{ "remove", project_remove, NO_LABEL, true },
+	{ 0 },
+};
+
+/* --- the command line --- */
+
+static int words_read(struct project_call *c, const struct verb *v, char **word, int count,
+                      struct err *e)
+{
+	enum label_use use = c->backup ? NO_LABEL : v->label;
+	bool takes_name = !c->deploy.name && v->run != project_list;
+
+	if (use == NEEDS_LABEL && !count)
+		return err_set(e, EINVAL,
+		               "%s needs the label of a snapshot; `triton project show` lists them",
+		               v->name);
+	if (takes_name && count > (use == NEEDS_LABEL)) {
+		c->deploy.name = *word++;
+		count--;
+	}
+	if (use != NO_LABEL && count) {
+		c->label = *word++;
+		count--;
+	}
+	if (count)
+		return err_set(e, EINVAL, "%s is one word too many", *word);
+	if (c->label && (!str_is_name(str_of(c->label), 1, 128) || strcmp(c->label, "latest") == 0))
+		return err_set(e, EINVAL,
+		               "a label has up to 128 letters, digits, '.', '_' and '-', and is "
+		               "not \"latest\"");
+	return 0;
+}
+
+static int flags_check(struct project_call *c, const struct verb *v, struct err *e)
+{
+	struct deploy *d = &c->deploy;
+
+	if (v->run != project_restore && (c->backup || d->to || d->no_snapshot || d->timeout))
+		return err_set(e, EINVAL,
+		               "only restore takes --backup, --to, --no-snapshot and --timeout");
+	if (!v->changes && (d->yes || d->dry_run))
+		return err_set(e, EINVAL,
+		               "%s changes nothing, and takes neither --yes nor --dry-run",
+		               v->name);
+	if (v->run == project_list && d->name)
+		return err_set(e, EINVAL, "list takes no name; use show");
+	if (d->to && (!str_to_i64(str_of(d->to), &d->release) || d->release < 1))
+		return err_set(e, EINVAL, "--to takes the number of a release");
+	d->timeout = d->timeout ?: "2m";
+	return deploy_timeout_read(d, e);
+}
+
+static const struct verb *options_read(struct project_call *c, int argc, char **argv, struct err *e)
+{
+	int words = options_parse(project_options, "project", argc, argv, c, e);
+	const struct verb *v = verbs;
+
+	if (words < 0)
+		return NULL;
+	while (v->name && (!words || strcmp(v->name, argv[1]) != 0))
+		v++;
+	if (!v->name)
+		return err_set_null(e, EINVAL,
+		                    "say list, show, snapshot, restore, remove-snapshot or remove; "
+		                    "see `triton help project`");
+	return flags_check(c, v, e) || words_read(c, v, argv + 2, words - 1, e) ? NULL : v;
+}
+
+/* --- what the verbs share --- */
+
+int project_shown_read(struct project_call *c, struct err *e)
+{
+	struct deploy *d = &c->deploy;
+
+	return (c->shown = deploy_get(d, d->a, project_target(d, ""), e)) ? 0 : -1;
+}
+
+int project_plan_confirm(struct project_call *c, const char *question, struct err *e)
+{
+	show_notes(&c->deploy, 0);
+	if (!c->deploy.dry_run)
+		return deploy_lock_confirmed(&c->deploy, question, e) ?: 1;
+	RESULT_SET(c, "outcome", "'planned'");
+	return 0;
+}
+
+static int run(struct project_call *c, const struct verb *v, struct err *e)
+{
+	struct deploy *d = &c->deploy;
+
+	if (v->run == project_list)
+		return deploy_account_choose(&d->admin, e) ?: v->run(c, e);
+	if (deploy_survey(d, e))
+		return !d->name && v->label == NEEDS_LABEL && c->label
+		               ? err_wrap(e, "with one word, %s is taken as a label", c->label)
+		               : -1;
+	d->findings = (struct findings){ .a = d->a };
+	if (v->changes && !d->has_record)
+		return err_set(e, ENOTSUP, "this " MSG_UPGRADE_UNFINISHED);
+	return project_shown_read(c, e) ?: v->run(c, e);
+}
+
+/* Like a rollback, these read nothing of the folder but the project's name. */
+int tool_project(int argc, char **argv)
+{
+	struct project_call c = { .deploy = { .a = &c.deploy.admin.arena,
+		                              .rollback = true,
+		                              .findings.a = &c.deploy.admin.arena } };
+	struct deploy *d = &c.deploy;
+	const struct verb *verb;
+	struct err e = { 0 };
+	int rc;
+
+	if (!(verb = options_read(&c, argc, argv, &e)))
+		return admin_misuse("project", e.msg);
+	signal(SIGPIPE, SIG_IGN);
+	c.result = json_make(d->a, "{'outcome':'failed'}");
+	rc = run(&c, verb, &e);
+	stack_lock_release(d);
+	sync_disconnect(&d->tree.stream);
+	if (rc && strstr(e.msg, MSG_NO_SUCH_PAGE))
+		err_set(&e, ENOTSUP,
+		        "the data center's release knows no projects; upgrade it with `triton "
+		        "install`");
+	if (d->admin.json && verb->changes) {
+		RESULT_SET(&c, "project", "'%s'", d->project.name ?: "");
+		RESULT_SET(&c, "error", "'%s'", rc ? e.msg : "");
+		RESULT_SET(&c, "notes", "%s", json_strings(d->a, d->findings.notes).p);
+		admin_puts(json_print(d->a, c.result));
+	}
+	return admin_finish(&d->admin, "project", rc, &e);
+}

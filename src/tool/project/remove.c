@@ -1,0 +1,114 @@
+/* `triton project remove`. */
+#include "tool/project/verbs.h"
+
+#include "base/clock.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#define PAUSE_MIN_MS 100
+#define PAUSE_MAX_MS 2000
+#define QUIET_MS     10000
+
+static void part_show(struct project_call *c, const char *key, const char *title, struct strs names)
+{
+	RESULT_SET(c, key, "%s", json_strings(c->deploy.a, names).p);
+	if (names.n)
+		deploy_say(&c->deploy, "  %s: %s", title, words_join(c->deploy.a, names));
+}
+
+static void plan_show(struct project_call *c)
+{
+	struct strs services = { 0 }, volumes = { 0 };
+	struct deploy *d = &c->deploy;
+
+	JSON_EACH (s, json_at(c->shown, "services"))
+		strs_add(d->a, &services, str_of(json_text(s, "name")));
+	JSON_EACH (v, json_at(c->shown, "volumes")) {
+		if (json_has(v, "own"))
+			strs_add(d->a, &volumes, str_of(json_text(v, "name")));
+		else if (json_has(v, "shared_with"))
+			note(&d->findings, "%s stays, since %s uses it", json_text(v, "name"),
+			     json_text(v, "shared_with"));
+		else
+			note(&d->findings, "%s stays, since it is external", json_text(v, "name"));
+	}
+	JSON_EACH (path, json_at(c->shown, "shared_paths"))
+		note(&d->findings, "%s stays, in the account's tree; see `triton bind`",
+		     path->text);
+	JSON_EACH (s, json_at(c->shown, "snapshots"))
+		if (json_has(s, "volumes") &&
+		    !snapshot_name_is_automatic(str_of(json_text(s, "label"))))
+			note(&d->findings, "the snapshots that were taken by hand stay; see "
+			                   "`triton volume snapshots`");
+	deploy_say(d, "This removes %s from account %s, with its releases, images and logs:",
+	           d->project.name, d->admin.as);
+	part_show(c, "services", "Services", services);
+	part_show(c, "hosts", "Host names", words_of(d->a, json_at(c->shown, "hosts")));
+	part_show(c, "volumes", "Data", volumes);
+	if (volumes.n && json_is(c->shown, "keep_removed", "off"))
+		deploy_say(d, "The data is deleted for good, since the data center keeps no "
+		              "removed volumes");
+	else if (volumes.n)
+		deploy_say(d,
+		           "The data can be undeleted for %s, unless its disk runs short of room",
+		           json_text(c->shown, "keep_removed"));
+}
+
+static int removal_await(struct project_call *c, struct err *e)
+{
+	struct deploy *d = &c->deploy;
+	struct json *body = json_make(d->a, "{'holder':'%s'}", d->lock.token);
+	int64_t said_ms = 0;
+
+	json_set(d->a, body, "volumes", json_at(c->result, "volumes"));
+	for (int pause_ms = PAUSE_MIN_MS;; pause_ms = MIN(2 * pause_ms, PAUSE_MAX_MS)) {
+		const struct json *answer =
+			deploy_send(d, "POST", project_target(d, "/remove"), body, e);
+
+		if (!answer)
+			return err_wrap(e, "%s",
+			                said_ms ? "the services are removed, but not the data"
+			                        : "it is not removed");
+		if (json_has(answer, "done"))
+			return 0;
+		if (!said_ms || clock_mono_ms() - said_ms > QUIET_MS) {
+			deploy_say(d, "Waiting for the services to stop");
+			said_ms = clock_mono_ms();
+		}
+		clock_sleep_ms(pause_ms);
+	}
+}
+
+static void way_back_show(struct project_call *c)
+{
+	bool first = true;
+
+	JSON_EACH (v,
+	           json_is(c->shown, "keep_removed", "off") ? NULL : json_at(c->shown, "volumes")) {
+		if (!json_has(v, "own") || json_is(v, "state", "empty"))
+			continue;
+		if (first)
+			deploy_say(&c->deploy,
+			           "To get it back, undelete its data before you deploy it again:");
+		deploy_say(&c->deploy, "  triton volume undelete %s", json_text(v, "name"));
+		first = false;
+	}
+}
+
+int project_remove(struct project_call *c, struct err *e)
+{
+	int go;
+
+	if (json_has(c->shown, "removal_refusal"))
+		return err_set(e, EPERM, "%s", json_text(c->shown, "removal_refusal"));
+	plan_show(c);
+	if ((go = project_plan_confirm(c, "Remove it?", e)) <= 0)
+		return go;
+	if (removal_await(c, e))
+		return -1;
+	RESULT_SET(c, "outcome", "'removed'");
+	deploy_say(&c->deploy, "%s is removed", c->deploy.project.name);
+	way_back_show(c);
+	return 0;
+}

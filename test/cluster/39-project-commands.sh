@@ -1,0 +1,123 @@
+# shellcheck shell=bash disable=SC2016,SC2154,SC2164
+# `triton project`, and the copies of `triton deploy --from`.
+. test/cluster/lib/people.sh
+
+# Each version's migration appends to the schema. The other volumes are of each kind that there is.
+app_begin() { # NAME
+	people_begin
+	ann volume create "$1-external"
+	project_begin "$1" <<-END
+		services:
+		  migrate:
+		    image: bb:1
+		    command: sh -c 'echo \$VERSION >>/db/schema'
+		    volumes: [db:/db]
+		  web:
+		    <<: *idle
+		    command: httpd -f -h /db
+		    environment: [VERSION]
+		    ports: [80]
+		    volumes: [db:/db, fixed:/fixed, external:/external, /anonymous, ./data:/data]
+		    depends_on: {migrate: {condition: service_completed_successfully}}
+		  agent: {<<: *idle, deploy: {mode: global, update_config: {monitor: 200ms}}}
+		  mail: {image: bb:1, command: "true", labels: {triton.schedule: "0 3 1 1 *"}}
+		volumes: {db: {}, fixed: {name: $1-fixed}, external: {name: $1-external, external: true}}
+	END
+	mkdir data && echo 1 >data/sent
+	echo VERSION=1 >live.env
+	by owner deploy --yes --env-file live.env --host "$1.example.test=web:80"
+	write "$1" a
+}
+write() { inside "$1_web" "for d in db fixed external anonymous data; do echo $2 >/\$d/row; done"; }
+state_of() { inside "$1_web" 'echo v$VERSION $(cat /db/schema) / $(cat /data/sent /*/row)'; }
+shown() { by owner project show "$1" --json | jq -rc "$2"; }
+outcome() { "$@" --yes --json | jq -r .outcome; }
+
+test_a_restore_takes_code_and_data_back_and_can_be_undone() {
+	local label undo
+	app_begin shop
+	has "$(by ci project snapshot shop first)" "triton project restore shop first"
+	refused "is taken" by owner project snapshot shop first
+	write shop b
+	echo VERSION=2 >live.env && echo 2 >data/sent
+	label=$(by ci deploy --yes --json | jq -r .snapshot)
+	write shop c
+	is "$(shown shop '[.health, .release, .addresses[0], [.releases[].author], [.snapshots[].release]]')" \
+		'["running",2,"https://shop.example.test",["ann","ci"],[1,1]]'
+	by owner project show
+	has "$(by owner project list | xargs)" "shop https://shop.example.test (+1) running 2"
+	is "$(by guest project list --json)" "[]"
+
+	refused "add --yes" by owner project restore "$label" </dev/null
+	refused "has no snapshot other" by owner project restore shop other --yes
+	refused "no scheduled backup" by owner project restore shop --backup --yes
+	refused "account" by ci project restore shop first --yes
+	is "$(outcome by owner project restore first --dry-run)" planned
+	is "$(state_of shop)" "v2 1 2 / 2 c c c c c"
+
+	undo=$(by owner project restore "$label" --yes --json | jq -r .undo)
+	is "$(state_of shop)" "v1 1 / 1 b b b b b"
+	is "$(shown shop '[.health, .release, [.services[].running]]')" '["running",1,[3,0,0,1]]'
+	ann create --name other -v shop-external:/v bb:1 true
+	has "$(by owner project restore shop "$undo" --yes)" "shop-external stays as it is, since container other"
+	ann rm other
+	is "$(state_of shop)" "v2 1 2 / 2 c c c b c"
+	is "$(outcome by owner deploy)" unchanged
+
+	by owner project remove-snapshot first --yes
+	is "$(by owner volume snapshots | grep -c @first)" 0
+}
+
+test_flags_outlast_an_unchanged_deploy_and_the_stack() {
+	people_begin
+	project_begin flags <<<'services: {web: {<<: *idle, environment: [DB]}}'
+	echo DB=live >.env && cp .env other.env
+	by owner deploy --yes
+	is "$(outcome by owner deploy --env-file other.env)" unchanged
+	ann stack rm flags
+	echo DB=other >other.env
+	has "$(by owner deploy --yes --pull)" "bb:1 is not pulled"
+	is "$(inside flags_web 'echo $DB')" other
+	by owner project remove --yes
+	by owner deploy --yes
+	is "$(inside flags_web 'echo $DB')" live
+}
+
+test_a_copy_is_apart_and_a_removal_can_be_undone() {
+	local address removal
+	app_begin blog
+	by owner project snapshot blog early
+	write blog b
+	refused "usehostname" by guest deploy --yes -p trial --from blog --host staging.example.test=web:80
+	refused "has no snapshot late" by ci deploy --yes -p trial --from blog@late
+	echo VERSION=2 >live.env
+	out=$(by ci deploy --yes -p trial --from blog --host trial.example.test=web:80)
+	has "$out" "reaches nothing outside" "trial.example.test has no password"
+	is "$(state_of trial)" "v2 1 2 / 1 b b b b b"
+	write trial c
+	is "$(state_of blog)" "v1 1 / 1 b b b b b"
+	is "$(shown trial '[.copy_of, .online, .ports, .health]')" '["blog",false,[],"running"]'
+	is "$(by owner service list --json | jq -r '.[] | select(.name == "trial_mail") | .schedule // ""')" ""
+	address=$(shown blog '.addresses[1]')
+	refused "refused" inside trial_web "wget -qO- http://$address/row"
+	refused "cannot publish a port" ann service update -d --publish-add 8099:80 trial_web
+	refused "cannot share" ann service update -d --mount-add src=blog_db,dst=/live trial_web
+	refused "cannot join" ann service update -d --network-add blog_default trial_web
+	is "$(outcome by ci deploy -p trial --from blog)" unchanged
+	refused "is not the copy" by ci deploy --yes -p blog --from trial
+
+	by owner deploy --yes -p old --from blog@early --online
+	is "$(state_of old) $(inside old_web "wget -qO- http://$address/row")" "v2 1 2 / 1 a a a a a b"
+	refused "no copy that this key has made" by ci project remove old --yes
+	refused "no copy that this key has made" by ci project remove blog --yes
+	by ci project remove trial --yes
+	by owner project remove old --yes
+	removal=$(by owner project remove --yes)
+	has "$removal" "blog-external stays, since it is external"
+	is "$(for kind in service volume network image secret; do ann $kind ls; done | grep -oE '(blog|trial|old)\S*' | xargs)" blog-external
+	refused "has no project blog" by owner project show blog
+
+	awk '$3 == "undelete" { print $4 }' <<<"$removal" | while read -r volume; do by owner volume undelete "$volume"; done
+	by owner deploy --yes
+	is "$(state_of blog)" "v2 1 2 / 1 b b b b b"
+}

@@ -1,0 +1,35 @@
+# shellcheck shell=bash disable=SC2016,SC2154,SC2164
+# nodes 0
+# The lives of test/projects/life.py, on disks that can be filled. PROJECT_SEEDS and PROJECT_EVENTS
+# choose others.
+. test/cluster/lib/people.sh
+. test/cluster/lib/small_disk.sh
+
+datacenter_begin() {
+	local i
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	[ ! -e "$PEOPLE" ] || return 0
+	for i in 1 2 3; do small_disk $i 16384; done
+	NODES=3 cluster_create
+	"$ROOT/packaging/backup" >"$C/backup.tar"
+	operator system add "$C/backup.tar"
+	echo secret >"$C/key"
+	mkdir "$C/dest"
+}
+
+lives_run() { # SEEDS EVENTS
+	local seed
+	datacenter_begin
+	people_begin
+	older_need
+	for seed in ${PROJECT_SEEDS:-$1}; do
+		ann import - bb:1 <"$C/busybox.tar"
+		on 1 env CLUSTER="$C" RUN="$RUN" PEOPLE="$PEOPLE" TRITON="$TRITON" OLDER="$OLDER" LINK="$ROOT/build/harness/link"$'\n'"$C/link.sock" \
+			python3 -B test/projects/life.py "$seed" "${PROJECT_EVENTS:-$2}"
+	done
+}
+test_one_seeded_life() { lives_run 1 12; }
+test_restores_and_copies_meet_each_fault() {
+	lives_run 20 restore_is_interrupted,disk_is_full,backup_is_restored,copy_is_interrupted,guest_tries
+}
+test_many_seeded_lives() { lives_run "$(seq 2 11)" 30; }

@@ -1,0 +1,80 @@
+/* The limit of projects, and records that are damaged or too large. */
+#include "unit/store/fixture.h"
+
+#include "base/version.h"
+#include "model/project.h"
+
+static struct fixture f;
+
+static void begin(void)
+{
+	fixture_open(&f);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
+	               { .id = STR("node1"), .name = STR("n1"), .records = triton_records }),
+	           f.e);
+}
+
+static int lock(const char *project)
+{
+	return RUN(&f, CMD_PROJECT_LOCK, project_lock, { str_of(project), .holder = STR("me") });
+}
+
+static struct str key_of(int number)
+{
+	return project_key(&f.a, STR("alice"), arena_printf(&f.a, "p%d", number));
+}
+
+/* Each runs a release, but for the one whose services have been removed. */
+static void projects_store(int retired)
+{
+	struct txn t;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	for (int i = 0; i < PROJECTS_PER_ACCOUNT; i++) {
+		const struct project_record p = { STR("alice"), arena_printf(&f.a, "p%d", i),
+			                          .current = i != retired };
+
+		REQUIRE_OK(txn_put(&t, key_of(i), project_record_fields, &p, &f.e), f.e);
+	}
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+}
+
+TEST(project_beyond_the_limit_displaces_only_one_that_has_nothing)
+{
+	begin();
+	projects_store(7);
+	REQUIRE_OK(lock("new"), f.e);
+	CHECK(!fixture_has(&f, key_of(7)));
+	CHECK_ERR(lock("newer"), f.e, "has 1000 projects, which is the limit");
+	CHECK_INT(fixture_count(&f, KEY_PROJECT "/"), PROJECTS_PER_ACCOUNT);
+	fixture_close(&f);
+}
+
+TEST(project_whose_record_is_damaged_is_not_taken_for_a_new_one)
+{
+	struct txn t;
+
+	begin();
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put_raw(&t, key_of(1), STR("\xff\xff\xff"), &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+	CHECK_ERR(lock("p1"), f.e, "the record of project p1");
+	CHECK_ERR(RUN(&f, CMD_PROJECT_REMOVE, project_remove, { STR("p1"), .holder = STR("me") }),
+	          f.e, "the record of project p1");
+	CHECK(fixture_has(&f, key_of(1)));
+	REQUIRE_OK(lock("p2"), f.e);
+	fixture_close(&f);
+}
+
+TEST(project_whose_specs_are_too_large_begins_no_deploy)
+{
+	struct raw goal;
+
+	begin();
+	goal.json = arena_printf(&f.a, "\"%*s\"", RELEASE_SPECS_MAX, "");
+	REQUIRE_OK(lock("p1"), f.e);
+	CHECK_ERR(RUN(&f, CMD_DEPLOY_BEGIN, deploy_begin, { STR("p1"), STR("me"), .goal = goal }),
+	          f.e, "at most 1000 KiB of specs");
+	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/"), 0);
+	fixture_close(&f);
+}
