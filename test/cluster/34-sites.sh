@@ -54,7 +54,8 @@ test_a_request_waits_for_a_slow_start_but_not_for_a_rare_health_check() {
 	sleeper slow 10
 	sleeper checked 2 --health-cmd 'wget -qO- 127.0.0.1:8080' --health-interval 10m --health-retries 1
 	for name in slow checked; do
-		until_ok 10 on 9 openssl s_client -connect 10.77.0.1:443 -servername $name.example.test
+		until_ok 10 on 9 openssl s_client -connect 10.77.0.1:443 -servername $name.example.test \
+			-CAfile "$ROOTS" -verify_return_error
 		get 1 $name.example.test / -m 60 >"$C/$name" &
 		asking+=($!)
 	done
