@@ -144,7 +144,7 @@ $B/obj/%.o: %.c Makefile | $(VENDOR)
 # Optimizing the unit tests takes longer than it saves. These two warnings need the optimizer.
 $(UNITS): private CFLAGS += -O0 -Wno-maybe-uninitialized -Wno-format-truncation
 
--include $(OBJ:.o=.d) $(UNITS:.o=.d) $(patsubst test/%.c,$B/obj/test/%.d,$(wildcard test/cluster/lib/*.c)) $(POWER:%.c=$B/obj/%.d)
+-include $(OBJ:.o=.d) $(UNITS:.o=.d) $(patsubst test/%.c,$B/obj/test/%.d,$(wildcard test/cluster/lib/*.c test/tracking/*.c)) $(POWER:%.c=$B/obj/%.d)
 
 # --- third-party libraries --------------------------------------------------------------------------
 
@@ -266,11 +266,15 @@ HARNESS := build/harness/link build/harness/clients build/harness/check build/ha
 
 .SECONDARY: $(HARNESS:build/harness/%=build/obj/test/cluster/lib/%.o)
 
-harness: $(HARNESS) build/triton-records-1 build/triton-clock
+harness: $(HARNESS) build/harness/judge build/triton-records-1 build/triton-clock
 
 # The program with a wall clock that a test sets.
 build/triton-clock: build/obj/test/cluster/lib/clock.o build/triton.debug
 	$Q$(call LINK,$(OBJ) $< $(foreach f,wall_ns mono_ns mono_ms boot_ms,-Xlinker --wrap=clock_$f))
+
+build/harness/judge: $(patsubst %.c,build/obj/%.o,$(wildcard test/tracking/*.c)) build/libtriton.a | $(VENDOR)
+	@mkdir -p $(@D)
+	$Q$(call LINK,$(filter %.o,$^) build/obj/src/base/relro.o build/libtriton.a $$(nm $(filter %.o,$^) | sed -n 's/.* T __wrap_/-Xlinker --wrap=/p'))
 
 build/harness/clients: build/obj/test/cluster/lib/clients_ask.o build/obj/test/cluster/lib/clients_live.o
 

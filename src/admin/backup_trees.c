@@ -88,6 +88,8 @@ int admin_backup_tree_read(struct req *r, struct err *e)
 {
 	struct sender s = { .packing = { .previous = backup_request_body(r), .store = send_pack } };
 
+	s.packing.audits = true;
+	s.packing.without_patches = !str_is(req_query(r, "patches"), "1");
 	tar_writer_init(&s.tar, backup_reply_write, r);
 	if (admin_choose_account(r, e) ||
 	    records_need(r, RECORDS_BACKUP_TREES, "a backup of volumes and disks", e) ||

@@ -9,6 +9,7 @@
 #include "model/messages.h"
 #include "model/removed_volume.h"
 #include "model/volume_default.h"
+#include "model/write_tracking.h"
 #include "store/door_source.h"
 
 #include <errno.h>
@@ -28,7 +29,10 @@ int admin_datacenter_show(struct req *r, struct err *e)
 	view_get_raw(&t, a, STR(KEY_REBALANCE), &out.rebalance, NULL);
 	view_get_raw(&t, a, STR(KEY_KEEP_REMOVED), &out.keep_removed, NULL);
 	view_get_raw(&t, a, STR(KEY_DEFAULT_SNAPSHOT), &out.default_snapshot, NULL);
+	view_get_raw(&t, a, STR(KEY_TRACK_WRITES), &out.track_writes, NULL);
 	view_end(&t);
+	if (!out.track_writes.n)
+		out.track_writes = STR("on");
 	if (!out.default_snapshot.n)
 		out.default_snapshot = STR("off");
 	if (!out.keep_removed.n)
@@ -62,6 +66,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
 	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
 	    (in.default_snapshot.n && dc.records < RECORDS_DEFAULT_SNAPSHOTS) ||
+	    (in.track_writes.n && dc.records < RECORDS_PATCHES) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
 		return err_set(e, EPERM, "this setting " MSG_UPGRADE_UNFINISHED);
 	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))

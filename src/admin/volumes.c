@@ -16,6 +16,7 @@
 #include "base/agreed_time.h"
 #include "base/version.h"
 #include "model/volume_default.h"
+#include "model/write_tracking.h"
 #include "store/lasting.h"
 #include "store/sites.h"
 #include "store/volume_copy.h"
@@ -165,6 +166,7 @@ int admin_volumes(struct req *r, struct err *e)
 			.no_content = n && !n->server,
 			.next_snapshot = plan.due,
 			.snapshot_error = plan.schedule_error,
+			.whole_files = str_of(tracking_reason(plan.tracking)),
 		};
 		if (standby_summarize(&t, &r->arena, &homes.v[i], e) ||
 		    protection_summarize(&lasting, v, &plan.turn, &homes.v[i], e))

@@ -99,6 +99,7 @@ enum {
 	RECORDS_VOLUME_ID = 13,                       /* an undelete keeps a volume's id: older nodes would delete its default snapshots */
 	RECORDS_EARLY_SWITCH = 13,                    /* ETIME for the switch of a restore: older nodes would give the restore up */
 	RECORDS_READ_BACK = 13,                       /* backup_status.scheduled: older leaders would not keep it up to date */
+	RECORDS_PATCHES = 13,                         /* snapshots and moves of single pages (volume/copy/manifest.h): older nodes could not read them */
 	RECORDS_DRAFTS = 13,                          /* the packs of a failed default snapshot stay: older nodes would restore them */
 	RECORDS_PROJECTS = 13,                        /* keys project/ (model/project.h), and a volume for each project's bound data */
 };

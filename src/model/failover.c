@@ -18,6 +18,7 @@ const struct field datacenter_settings_fields[] = {
 	FIELD(214, datacenter_settings, cloudapi_port, "cloudapi_port", FIELD_OMIT_EMPTY),
 	FIELD(215, datacenter_settings, pending, "pending", FIELD_OMIT_EMPTY),
 	FIELD(240, datacenter_settings, default_snapshot, "default_snapshot", FIELD_OMIT_EMPTY),
+	FIELD(250, datacenter_settings, track_writes, "track_writes", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

@@ -47,6 +47,7 @@ struct datacenter_settings {
 	struct pairs encryption_problems; /* shown, by node */
 	struct str keep_removed;          /* model/removed_volume.h; to set, "": as it is */
 	struct str rebalance;             /* "on" or "off"; to set, "": as it is */
+	struct str track_writes;          /* likewise */
 	struct str default_snapshot;      /* model/volume_default.h; to set, "": as it is */
 };
 extern const struct field datacenter_settings_fields[];

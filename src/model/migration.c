@@ -117,6 +117,7 @@ const struct field volume_home_fields[] = {
 	FIELD(20, volume_home, last_restore, "last_restore", FIELD_OMIT_EMPTY),
 	FIELD(25, volume_home, no_content, "no_content", FIELD_OMIT_EMPTY),
 	FIELD(26, volume_home, problem, "problem", FIELD_OMIT_EMPTY),
+	FIELD(40, volume_home, whole_files, "whole_files", FIELD_OMIT_EMPTY),
 	FIELD(81, volume_home, standby, "standby", FIELD_OMIT_EMPTY),
 	FIELD(82, volume_home, copies, "copies", FIELD_OMIT_EMPTY),
 	FIELD(83, volume_home, copies_error, "copies_error", FIELD_OMIT_EMPTY),

@@ -110,6 +110,7 @@ struct volume_home {
 	/* What the loss of its node would cost, for people; and the copy that would be left. */
 	struct str at_risk, newest_copy;
 	struct field_time newest_copy_time;
+	struct str whole_files; /* why its last snapshot has read more than the changes */
 };
 extern const struct field volume_home_fields[];
 

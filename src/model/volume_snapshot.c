@@ -29,6 +29,7 @@ const struct field snapshot_plan_fields[] = {
 	FIELD_OBJ(12, snapshot_plan, turn, "default", FIELD_OMIT_EMPTY, default_turn_fields),
 	FIELD(13, snapshot_plan, last_pause_ms, "last_pause_ms", FIELD_OMIT_EMPTY),
 	FIELD(14, snapshot_plan, former_pause_ms, "former_pause_ms", FIELD_OMIT_EMPTY),
+	FIELD(20, snapshot_plan, tracking, "tracking", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(snapshot_plan, unknown),
 	FIELD_END,
 };

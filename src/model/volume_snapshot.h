@@ -68,6 +68,7 @@ struct snapshot_plan {
 	struct default_turn turn;
 	/* Of the last two snapshots of any kind that got as far as their pause. */
 	int64_t last_pause_ms, former_pause_ms;
+	uint32_t tracking; /* of the last snapshot (model/write_tracking.h) */
 	struct str unknown;
 };
 extern const struct field snapshot_plan_fields[];

@@ -133,6 +133,7 @@ void recover_sweep(struct node_role *n, struct view_txn *t)
 	volumes_sweep(n, t);
 	orphans_sweep(n, t);
 	staging_sweep(n, t);
+	tracking_sweep(t);
 	removed_look_soon(n);
 }
 

@@ -7,6 +7,7 @@
 
 #include "model/listeners.h"
 #include "model/volume_default.h"
+#include "model/write_tracking.h"
 #include "store/door_source.h"
 
 #include <errno.h>
@@ -49,6 +50,15 @@ static int default_snapshot_set(struct command_env *c, struct str value, struct 
 	return txn_put_raw(c->t, STR(KEY_DEFAULT_SNAPSHOT), value, e);
 }
 
+static int track_writes_set(struct command_env *c, struct str value, struct err *e)
+{
+	if (!str_is(value, "on") && !str_is(value, "off"))
+		return err_set(e, EINVAL, "track-writes is on or off");
+	if (records_require(c, RECORDS_PATCHES, "track-writes", e))
+		return -1;
+	return txn_put_raw(c->t, STR(KEY_TRACK_WRITES), value, e);
+}
+
 COMMAND(cmd_datacenter_set)
 {
 	const struct datacenter_settings *q = in;
@@ -58,11 +68,12 @@ COMMAND(cmd_datacenter_set)
 	    (q->door_source.n && door_source_set(c, q->door_source, e)) ||
 	    (q->keep_removed.n && keep_removed_set(c, q->keep_removed, e)) ||
 	    (q->default_snapshot.n && default_snapshot_set(c, q->default_snapshot, e)) ||
+	    (q->track_writes.n && track_writes_set(c, q->track_writes, e)) ||
 	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
 		return -1;
 	if ((q->on_partition.n ||
 	     !(q->cloudapi_port || q->door_source.n || q->encryption.n || q->rebalance.n ||
-	       q->keep_removed.n || q->default_snapshot.n)) &&
+	       q->keep_removed.n || q->default_snapshot.n || q->track_writes.n)) &&
 	    on_partition_check("on-partition", q->on_partition, e))
 		return -1;
 	if (q->cloudapi_port && q->cloudapi_port != dc.cloudapi_port) {

@@ -21,6 +21,7 @@ const char datacenter_usage[] =
 	"       triton datacenter set encryption on|off\n"
 	"       triton datacenter set rebalance on|off\n"
 	"       triton datacenter set default-snapshot 5m|off\n"
+	"       triton datacenter set track-writes on|off\n"
 	"       triton datacenter set keep-removed 24h|off\n"
 	"       triton datacenter set cloudapi-port PORT\n"
 	"       triton datacenter set audit-syslog tcp://HOST[:PORT]|udp://HOST[:PORT]|none\n"
@@ -42,6 +43,9 @@ const char datacenter_usage[] =
 	"\n"
 	"default-snapshot: how often volumes without a schedule of their own get a snapshot, if\n"
 	"they have changed. These are not billed. A volume opts out with snapshot=off.\n"
+	"\n"
+	"track-writes: snapshots, backups and moves of large volumes learn from the kernel which\n"
+	"pages were written. It is on by default. With off, they read each changed file whole.\n"
 	"\n"
 	"keep-removed: how long the files of a removed volume stay for `triton volume undelete`.\n"
 	"A shorter time, or off, also deletes those that are kept now.\n"
@@ -114,6 +118,8 @@ static void print(struct admin *c, const struct datacenter_settings *now)
 		printf("keep-removed  %.*s\n", STR_ARG(now->keep_removed));
 	if (now->default_snapshot.n)
 		printf("default-snapshot %.*s\n", STR_ARG(now->default_snapshot));
+	if (now->track_writes.n)
+		printf("track-writes  %.*s\n", STR_ARG(now->track_writes));
 	if (now->cloudapi_port)
 		printf("cloudapi-port %d\n", (int)now->cloudapi_port);
 	if (now->pending.n)
@@ -156,6 +162,10 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		in->default_snapshot = str_of(word[1]);
 		return default_snapshot_parse(in->default_snapshot, &(int64_t){ 0 }, e);
 	}
+	if (strcmp(word[0], "track-writes") == 0) {
+		in->track_writes = str_of(word[1]);
+		return in->track_writes.n ? 0 : err_set(e, EINVAL, "track-writes is on or off");
+	}
 	if (strcmp(word[0], "keep-removed") == 0) {
 		in->keep_removed = str_of(word[1]);
 		if (!in->keep_removed.n)
@@ -166,7 +176,7 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		return err_set(
 			e, EINVAL,
 			"there is no setting \"%.40s\"; use on-partition, encryption, door-source, "
-			"rebalance, keep-removed, "
+			"rebalance, keep-removed, track-writes, "
 			"default-snapshot, cloudapi-port, audit-syslog or certificate",
 			word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||

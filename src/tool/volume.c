@@ -160,6 +160,12 @@ static int list(struct admin *c, char **word, struct err *e)
 		if (all.v[i].problem.n)
 			fprintf(stderr, "warning: %.*s\n",
 			        STR_ARG(table_clean(&c->arena, all.v[i].problem)));
+	for (const struct volume_home *v = all.v; v < all.v + all.n; v++)
+		if (v->whole_files.n)
+			fprintf(stderr,
+			        "note: the last snapshot of %.*s read whole files, because %.*s\n",
+			        STR_ARG(table_clean(&c->arena, v->name)),
+			        STR_ARG(table_clean(&c->arena, v->whole_files)));
 	return 0;
 }
 

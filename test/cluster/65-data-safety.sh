@@ -470,6 +470,7 @@ copies_throttle() {
 test_nothing_is_frozen_for_a_pass_that_cannot_finish() {
 	small_disk 1 4096
 	safety_begin 1
+	operator datacenter set track-writes off
 	ann run --rm -v busy:/d bb:1 dd if=/dev/urandom of=/d/file bs=1M count=500
 	operator datacenter set default-snapshot 1s
 	until_is 120 1 count busy

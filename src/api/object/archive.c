@@ -13,6 +13,10 @@
 #define RANGE_MAX (16 << 20)
 #define READ_MIN  (64 << 10)
 
+#define WINDOWS_MAX   512
+#define WINDOWS_BYTES (16 << 20) /* of all together */
+#define WINDOW_MAX    (1 << 20)
+
 /* A range of a pack that is being read. Ranges double while a pack is read in order. */
 struct cursor {
 	uint64_t pack;
@@ -20,6 +24,14 @@ struct cursor {
 	struct str ready;
 	struct object_reader *reader;
 	struct arena arena;
+};
+
+/* An aligned part of a pack, in memory. A file's patches lie in its order in the packs of each
+ * snapshot, but those are too many to keep a cursor in each. */
+struct window {
+	uint64_t pack;
+	int64_t at, end, used;
+	char *bytes;
 };
 
 struct archive {
@@ -30,6 +42,8 @@ struct archive {
 	struct expander *expander; /* NULL: it is not packed */
 	struct map packs;          /* id -> struct blob_part */
 	struct cursor cursors[CURSORS];
+	struct window *windows;
+	int64_t nwindows;
 	int64_t reads;
 	bool ended;
 };
@@ -165,6 +179,71 @@ static int pack_read(void *archive, uint64_t pack, int64_t at, void *p, size_t n
 	return 0;
 }
 
+/* Each snapshot has patches from its first pass, and far fewer from the next ones. */
+static void windows_make(struct archive *a)
+{
+	a->nwindows = WINDOWS_BYTES / WINDOW_MAX;
+	while (a->nwindows < WINDOWS_MAX && a->nwindows / 3 < expander_generations(a->expander))
+		a->nwindows *= 2;
+	a->windows = arena_new_n(&a->arena, struct window, (size_t)a->nwindows);
+}
+
+static int window_fill(struct archive *a, struct window *w, uint64_t pack, int64_t at,
+                       struct err *e)
+{
+	const struct blob_part *part = map_get(&a->packs, str_make(&pack, sizeof pack));
+	const int64_t size = WINDOWS_BYTES / a->nwindows;
+	auto_arena scratch = ARENA_INIT;
+	auto_reader *reader = NULL;
+
+	if (!part || at >= part->size)
+		return err_set(e, ENOENT, "the snapshot was deleted meanwhile");
+	*w = (struct window){ .at = at - at % size,
+		              .bytes = w->bytes ?: arena_alloc(&a->arena, (size_t)size) };
+	w->end = MIN(w->at + size, part->size);
+	reader = object_open((struct objects){ .api = a->api, .a = &scratch }, STR_NONE,
+	                     &(struct object){ .blob = part->id, .size = part->size }, w->at,
+	                     w->end - w->at, e);
+	if (!reader ||
+	    source_read_full(object_source(reader), w->bytes, (size_t)(w->end - w->at), e) < 0)
+		return -1;
+	w->pack = pack;
+	return 0;
+}
+
+static struct window *window_at(struct archive *a, uint64_t pack, int64_t at, struct err *e)
+{
+	struct window *oldest = a->windows;
+
+	for (struct window *w = a->windows; w < a->windows + a->nwindows; w++) {
+		if (w->pack == pack && w->at <= at && at < w->end)
+			return w;
+		oldest = w->used < oldest->used ? w : oldest;
+	}
+	return window_fill(a, oldest, pack, at, e) ? NULL : oldest;
+}
+
+/* For the blocks and patches of a patched file. */
+static int layer_read(void *archive, uint64_t pack, int64_t at, void *p, size_t n, struct err *e)
+{
+	struct archive *a = archive;
+
+	if (n == COPY_BLOCK)
+		return pack_read(a, pack, at, p, n, e);
+	if (!a->windows)
+		windows_make(a);
+	for (const int64_t end = at + (int64_t)n; at < end;) {
+		struct window *w = window_at(a, pack, at, e);
+
+		if (!w)
+			return -1;
+		p = mempcpy(p, w->bytes + (at - w->at), (size_t)(MIN(end, w->end) - at));
+		at = MIN(end, w->end);
+		w->used = at < w->end ? ++a->reads : 0;
+	}
+	return 0;
+}
+
 int archive_next(struct archive *a, struct copy_frame *f, struct err *e)
 {
 	if (a->expander)
@@ -177,8 +256,9 @@ int archive_next(struct archive *a, struct copy_frame *f, struct err *e)
 int archive_load(struct archive *a, struct copy_frame *f, struct err *e)
 {
 	budget_rest();
-	return a->expander && f->type == COPY_DATA ? expander_load(a->expander, f, pack_read, a, e)
-	                                           : 0;
+	if (!a->expander || f->type != COPY_DATA)
+		return 0;
+	return expander_load(a->expander, f, f->checksum ? layer_read : pack_read, a, e);
 }
 
 int archive_bytes(struct archive *a, int64_t *skip, struct str *out, struct err *e)

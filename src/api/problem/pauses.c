@@ -5,6 +5,7 @@
 #include "model/drbd_volume.h"
 #include "model/migration.h"
 #include "model/volume_default.h"
+#include "model/write_tracking.h"
 #include "store/lasting.h"
 
 #include <sys/param.h>
@@ -35,6 +36,16 @@ int check_pause(struct problem_search *s, const void *record, struct err *e)
 	struct volume v = { 0 };
 	int64_t pause_ms = MIN(plan->last_pause_ms, plan->former_pause_ms), limit_ms;
 
+	if (plan->tracking == TRACKING_DISTRUSTED) {
+		problem_reportf(s, p,
+		                "%s, so that node's snapshots of large volumes from the day before "
+		                "the audit may be wrong; "
+		                "they now read whole files; have an operator check the disk, and "
+		                "then remove " TRACKING_DISTRUST_FILE
+		                " from the node's data directory",
+		                tracking_reason(plan->tracking));
+		return 0;
+	}
 	if (pause_ms < FREEZE_BRIEF_MS / 2)
 		return 0;
 	if (view_get(s->t, s->a, key_make(s->a, KEY_VOLUME, plan->account, plan->volume),

@@ -10,7 +10,8 @@ background_scan_fn default_snapshots_scan;
 
 /* volume_snapshot_driver.c: one turn, as the volume's account. */
 struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
-                                          const struct snapshot_plan *before, int64_t *frozen_ms);
+                                          const struct snapshot_plan *before,
+                                          struct snapshot_plan *report);
 
 /* --- default_retention.c --- */
 

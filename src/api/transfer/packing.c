@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #define REHEARSALS_MAX 3
+#define ROUNDS_MAX     12
+#define SHORT_ROUND_MS 50
+#define BOUND_FIRST_MS 250
 
 struct run {
 	struct packing *p;
@@ -16,6 +19,8 @@ struct run {
 	int64_t left;     /* of the pack that is being stored */
 	struct str ready; /* of that pack */
 	int64_t pause_ms; /* the most that a pass has spent on what a frozen one would do too */
+	bool tracks;      /* a pass reads only the pages that have changed since the one before */
+	int64_t bound_ms; /* of this pause, if another may follow; or 0 */
 };
 
 static ssize_t stream_read(void *transfer, void *p, size_t n, struct err *e)
@@ -107,7 +112,9 @@ static int order(struct run *run, enum pack_order order, struct err *e)
 	struct freezer *freezer = &run->p->freezer;
 
 	if (freezer->count) /* after the thaw it would read for nothing */
-		f.size = MAX(freezer->began_ms + freezer_limit_ms(freezer) - clock_mono_ms(), 1);
+		f.size = MAX(freezer->began_ms + (run->bound_ms ?: freezer_limit_ms(freezer)) -
+		                     clock_mono_ms(),
+		             1);
 	if (transfer_send_frame(&run->p->transfer, &f, e) < 0)
 		return -1;
 	do
@@ -117,12 +124,16 @@ static int order(struct run *run, enum pack_order order, struct err *e)
 	if (order == PACK_FINISH)
 		return 0;
 	run->pause_ms = MAX(run->pause_ms, f.size);
+	run->tracks = f.rdev && f.mode <= TRACKING_LOST;
+	run->p->tracking = f.mode;
 	return f.offset ? freezer_exceed(freezer, 0, e) : f.count > 0;
 }
 
 static int previous_send(struct packing *p, struct err *e)
 {
-	struct copy_frame f = { .type = COPY_BLOCKS };
+	struct copy_frame f = { .type = COPY_BLOCKS,
+		                .patched = !p->without_patches,
+		                .count = p->audits };
 	char piece[32 << 10];
 	struct err ignored;
 	ssize_t n;
@@ -171,12 +182,61 @@ static int rehearse(struct run *run, struct err *e)
 	return changed;
 }
 
+/* Passes until one is short, or two have gained nothing. Returns as converge(). */
+static int catch_up(struct run *run, int64_t *took_ms, struct err *e)
+{
+	int changed = 1;
+
+	*took_ms = INT64_MAX;
+	for (int n = 0, futile = 0;
+	     changed > 0 && n < ROUNDS_MAX && futile < 2 && *took_ms > SHORT_ROUND_MS; n++) {
+		const int64_t began_ms = clock_mono_ms(), before_ms = *took_ms;
+
+		changed = order(run, PACK_LIVE, e);
+		*took_ms = clock_mono_ms() - began_ms;
+		futile += *took_ms > before_ms / 4 * 3;
+	}
+	return changed;
+}
+
 static int frozen_pass(void *ctx, struct err *e)
 {
 	struct run *run = ctx;
+	enum pack_order how = run->bound_ms ? PACK_FROZEN_TRACKED : PACK_FROZEN;
 
-	return order(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : PACK_FROZEN, e) < 0 ? -1
-	                                                                                      : 0;
+	return order(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : how, e) < 0 ? -1 : 0;
+}
+
+static int freeze(struct run *run, int64_t bound_ms, struct err *e)
+{
+	struct packing *p = run->p;
+	int64_t frozen_ms = 0;
+	int rc;
+
+	run->bound_ms = bound_ms;
+	rc = freezer_run(&p->freezer, &p->transfer, frozen_pass, run, &frozen_ms, e);
+	p->frozen_ms = MAX(p->frozen_ms, frozen_ms);
+	return rc;
+}
+
+/* With tracking, another try costs little. So a pause that meets a burst of writes is given up, and
+ * the next may be twice as long. Returns 1 if only the full limit is left. */
+static int freeze_briefly(struct run *run, struct err *e)
+{
+	struct freezer *f = &run->p->freezer;
+
+	for (int64_t bound_ms = BOUND_FIRST_MS, took_ms; run->tracks; bound_ms *= 2) {
+		int rc = catch_up(run, &took_ms, e);
+
+		bound_ms = MAX(bound_ms, MAX(took_ms, run->p->frozen_ms));
+		if (rc <= 0 || !run->tracks || bound_ms > freezer_limit_ms(f) / 2)
+			return rc;
+		rc = freeze(run, bound_ms, e);
+		if (!f->exceeded)
+			return rc;
+		f->exceeded = false;
+	}
+	return 1;
 }
 
 int packing_run(struct packing *p, struct err *e)
@@ -193,9 +253,11 @@ int packing_run(struct packing *p, struct err *e)
 	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1
 	                                                                     : converge(&run, e);
 	if (rc > 0)
+		rc = freeze_briefly(&run, e);
+	if (rc > 0)
 		rc = rehearse(&run, e);
 	if (rc > 0)
-		rc = freezer_run(&p->freezer, t, frozen_pass, &run, &p->frozen_ms, e);
+		rc = freeze(&run, 0, e);
 	if (rc == 0 && p->unchanged && p->skip_unchanged)
 		rc = check_still_there(t, e);
 	else if (rc == 0)

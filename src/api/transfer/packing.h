@@ -21,12 +21,15 @@ struct packing {
 	bool gentle;         /* it avoids the freeze if it can, and keeps it brief */
 	bool skip_unchanged; /* if no file has changed, it only sets `unchanged` */
 	bool wants_draft; /* if it fails for the length of the pause, a manifest is still stored */
+	bool without_patches; /* for a reader of release 0.6.0 or earlier */
+	bool audits;          /* it relies on no tracking of writes from before the run */
 
 	/* Set before the manifest is stored. */
 	struct packs used;    /* by the manifest; a new pack may be missing here */
 	int64_t archive_size; /* of what volume/copy/expand.h makes of it */
 	bool unchanged;       /* it equals the previous one */
-	int64_t frozen_ms;
+	int64_t frozen_ms;    /* the longest pause */
+	uint32_t tracking;    /* enum tracking */
 
 	bool has_draft; /* the run has failed, and its manifest is only good as a `previous` */
 

@@ -265,6 +265,7 @@ static int attempt(struct taker *k, struct err *e)
 	rc = records_need(k->r, RECORDS_PACKS, "packs", &none) ? take_full_copy(k, e)
 	                                                       : snapshot_store_run(&k->store, e);
 	k->status.frozen_ms = k->store.packing.frozen_ms;
+	k->status.tracking = k->store.packing.tracking;
 	return rc;
 }
 
@@ -357,7 +358,8 @@ static void take(struct req *r, struct str volume)
 /* There is only one attempt, because each may pause the containers. A single long pause may be due
  * to a busy moment of the disk, and delays nothing. */
 struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
-                                          const struct snapshot_plan *before, int64_t *frozen_ms)
+                                          const struct snapshot_plan *before,
+                                          struct snapshot_plan *report)
 {
 	struct default_turn turn = { .current.ns = agreed_now_ns() };
 	struct taker k = { .r = r, .volume = *v, .by_default = true };
@@ -373,7 +375,8 @@ struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
 	may_pass = !turn.error.n || transfer_may_retry(&why);
 	paused_ms = may_pass ? MIN(k.status.frozen_ms, before->last_pause_ms) : k.status.frozen_ms;
 	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms, paused_ms, !may_pass);
-	*frozen_ms = k.status.frozen_ms;
+	report->frozen_ms = k.status.frozen_ms;
+	report->tracking = k.status.tracking;
 	return turn;
 }
 

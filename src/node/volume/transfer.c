@@ -221,6 +221,7 @@ static struct copy_worker worker_of(struct local_transfer *t, bool staged, int s
 		.copy.temporary = t->call->kind == TRANSFER_CLONE,
 		.dir = t->n->rt.data,
 		.control = -1,
+		.tracker = -1,
 		.cgroups = &t->n->rt.cgroups,
 		.account = t->call->account,
 		.uid = t->n->sender_uid,
@@ -286,7 +287,10 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 		w.paths.v[i] = STR(NO_CHECKPOINTS_DIR);
 	}
 	w.control = control;
-	return copy_worker_start(&w, e) < 0 ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
+	if ((t.call->kind == TRANSFER_MIGRATION ? tracking_worker_start(t.n, &t.txn, &w, e)
+	                                        : copy_worker_start(&w, e)) < 0)
+		return -1;
+	return ipc_reply(r, NULL, NULL, &theirs, 1);
 }
 
 /* The quota comes before the first file, which inherits it. */
@@ -312,7 +316,7 @@ static int packer_start(struct local_transfer *t, int stream, struct err *e)
 		return -1;
 	w.packs = true;
 	w.scratch.boot_id = str_of(boot_id);
-	return copy_worker_start(&w, e) < 0 ? -1 : 0;
+	return tracking_worker_start(t->n, &t->txn, &w, e) < 0 ? -1 : 0;
 }
 
 /* It lies beside the files, so that it goes wherever they go. */

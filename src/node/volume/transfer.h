@@ -72,6 +72,15 @@ int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind,
  */
 bool start_order_waits(struct local *l, struct view_txn *t);
 
+/* --- tracking.c --- */
+
+struct copy_worker;
+
+/* As copy_worker_start(), for one that may ask which pages of its trees were written. */
+pid_t tracking_worker_start(struct node_role *n, struct view_txn *t, struct copy_worker *w,
+                            struct err *e);
+void tracking_sweep(struct view_txn *t); /* ends the tracker if it has been turned off */
+
 /* --- freeze.c --- */
 
 int op_volume_freeze(struct ipc_req *r, void *in, struct err *e);

@@ -368,6 +368,8 @@ COMMAND(cmd_volume_snapshot_report)
 		plan.former_pause_ms = plan.last_pause_ms;
 		plan.last_pause_ms = q->frozen_ms;
 	}
+	if (!q->pending)
+		plan.tracking = q->tracking;
 	if (q->turn.current.ns)
 		return default_turn_end(c, &v, &plan, q->turn, e);
 	if (!sender_acts_for(c, v.node) ||

@@ -23,9 +23,13 @@ ssize_t file_range_read(void *ctx, void *p, size_t n, struct err *e)
 	return got;
 }
 
-static int read_exactly(int fd, int64_t at, void *p, size_t n, struct err *e)
+/* `fd` holds that pack. */
+static int read_exactly(void *fd, uint64_t pack, int64_t at, void *p, size_t n, struct err *e)
 {
-	return pread(fd, p, n, at) == (ssize_t)n ? 0 : err_set(e, EBADMSG, "a pack is too short");
+	(void)pack;
+	return pread(*(int *)fd, p, n, at) == (ssize_t)n
+	               ? 0
+	               : err_set(e, EBADMSG, "a pack is too short");
 }
 
 struct file_range tree_manifest(const struct inventory *c, const struct saved_tree *tree)
@@ -33,22 +37,33 @@ struct file_range tree_manifest(const struct inventory *c, const struct saved_tr
 	return (struct file_range){ c->manifests, tree->manifest_at, tree->manifest_size };
 }
 
-/* `pack` and `at` are the place of a COPY_DATA. */
-typedef int frame_fn(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e);
+/* A COPY_DATA comes in pieces, each with its layer. The layer of other frames has no pack. */
+typedef int frame_fn(void *ctx, struct copy_frame *f, const struct manifest_layer *in,
+                     struct err *e);
+
+static int each_piece(struct expander *x, struct copy_frame f, frame_fn *fn, void *ctx,
+                      struct err *e)
+{
+	for (int64_t last = f.offset + (int64_t)f.data.n, end; f.offset < last; f.offset = end) {
+		const struct manifest_layer in = expander_place(x, f.offset, &end);
+
+		f.data.n = (size_t)(end - f.offset);
+		if (fn(ctx, &f, &in, e))
+			return -1;
+	}
+	return 0;
+}
 
 static int each_frame(struct file_range manifest, frame_fn *fn, void *ctx, struct err *e)
 {
 	struct expander *x =
 		expander_new((struct source){ file_range_read, &manifest }, (struct source){ 0 });
 	struct copy_frame f = { 0 };
-	uint64_t pack;
-	int64_t at;
 	int rc = 0;
 
-	while (!rc && f.type != COPY_END && (rc = expander_next(x, &f, e)) == 0) {
-		expander_place(x, &pack, &at);
-		rc = fn(ctx, &f, f.type == COPY_DATA ? pack : 0, at, e);
-	}
+	while (!rc && f.type != COPY_END && (rc = expander_next(x, &f, e)) == 0)
+		rc = f.type == COPY_DATA ? each_piece(x, f, fn, ctx, e)
+		                         : fn(ctx, &f, &(struct manifest_layer){ 0 }, e);
 	expander_free(x);
 	return rc;
 }
@@ -63,12 +78,14 @@ struct pack_finder {
 	struct map seen;
 };
 
-static int note_pack(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+static int note_pack(void *ctx, struct copy_frame *f, const struct manifest_layer *in,
+                     struct err *e)
 {
+	const uint64_t pack = in->block.pack;
 	struct pack_finder *p = ctx;
 	const struct piece *piece;
 
-	(void)at, (void)e;
+	(void)e;
 	if (f->type == COPY_BEGIN)
 		p->out->bytes = f->size;
 	if (!pack || map_put(&p->seen, str_make(&pack, sizeof pack), p))
@@ -107,8 +124,8 @@ int tree_check(const struct inventory *c, const struct saved_tree *tree, struct 
 struct run {
 	const struct piece *piece;
 	const struct copy_frame *file; /* its COPY_FILE */
-	int64_t at, offset;
-	size_t length;
+	struct manifest_layer layer;
+	int32_t start, length; /* in the block */
 };
 
 struct writer {
@@ -125,29 +142,33 @@ struct writer {
 	DEFINE_LIST(runs, struct run) runs;
 };
 
-static int put_names(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+static int put_names(void *ctx, struct copy_frame *f, const struct manifest_layer *in,
+                     struct err *e)
 {
 	struct writer *w = ctx;
 
-	(void)at;
-	if (pack || f->type == COPY_ATTRS || f->type == COPY_END)
+	if (in->block.pack || f->type == COPY_ATTRS || f->type == COPY_END)
 		return 0;
 	if (f->type == COPY_DATA)
 		f->data.p = w->block; /* which is still all zeros */
+	if (f->checksum)
+		f->checksum = copy_frame_checksum(f);
 	return copy_stream_put(&w->out, f, e);
 }
 
-static int put_attributes(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+static int put_attributes(void *ctx, struct copy_frame *f, const struct manifest_layer *in,
+                          struct err *e)
 {
-	(void)pack, (void)at;
+	(void)in;
 	if (f->type != COPY_FILE && f->type != COPY_ATTRS && f->type != COPY_END)
 		return 0;
 	return copy_stream_put(&((struct writer *)ctx)->out, f, e);
 }
 
-static int note_run(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+static int note_run(void *ctx, struct copy_frame *f, const struct manifest_layer *in, struct err *e)
 {
 	struct writer *w = ctx;
+	const uint64_t pack = in->block.pack;
 	auto_arena a = ARENA_INIT;
 	const struct piece *piece =
 		pack ? map_get(&w->c->pieces, pack_piece(&a, w->tree, pack)) : NULL;
@@ -166,33 +187,53 @@ static int note_run(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, 
 		*w->kept = w->current;
 		w->kept->path = arena_str(&w->a, buf_as_str(&w->path));
 	}
-	ARENA_APPEND(&w->a, &w->runs, (struct run){ piece, w->kept, at, f->offset, f->data.n });
+	ARENA_APPEND(&w->a, &w->runs,
+	             (struct run){ piece, w->kept, *in, (int32_t)(f->offset % COPY_BLOCK),
+	                           (int32_t)f->data.n });
 	return 0;
 }
 
 static int run_order(const void *a, const void *b)
 {
 	const struct run *x = a, *y = b;
+	const int64_t ahead = x->layer.block.at - y->layer.block.at;
 
-	return piece_order(x->piece, y->piece) ?: (x->at > y->at) - (x->at < y->at);
+	return piece_order(x->piece, y->piece) ?: (ahead > 0) - (ahead < 0);
+}
+
+/* The receiver cannot check a patched file against the manifest, so its hashes are checked here. */
+static int put_run(struct writer *w, const struct run *r, bool loaded, struct err *e)
+{
+	const struct manifest_block *b = &r->layer.block;
+	struct copy_frame data = { .type = COPY_DATA,
+		                   .offset = b->offset + r->start,
+		                   .data = str_make(w->block + r->start, (size_t)r->length) };
+
+	if (r->file->patched) {
+		if (!loaded && manifest_layer_load(&r->layer, w->block, read_exactly, &w->spool, e))
+			return -1;
+		data.checksum = copy_frame_checksum(&data);
+	} else if (read_exactly(&w->spool, b->pack, b->at + manifest_block_bytes(b, data.offset),
+	                        w->block + r->start, data.data.n, e)) {
+		return -1;
+	}
+	return copy_stream_put(&w->out, &data, e);
 }
 
 static int put_runs(struct writer *w, struct err *e)
 {
 	qsort(w->runs.v, w->runs.n, sizeof *w->runs.v, run_order);
 	for (const struct run *r = w->runs.v; r < w->runs.v + w->runs.n; r++) {
-		const struct copy_frame data = { .type = COPY_DATA,
-			                         .offset = r->offset,
-			                         .data = str_make(w->block, r->length) };
-		bool first = r == w->runs.v;
+		bool first = r == w->runs.v, same_file = !first && r->file == r[-1].file;
+		bool loaded = same_file &&
+		              !memcmp(&r->layer.block, &r[-1].layer.block, sizeof r->layer.block);
 
 		if ((first || r->piece != r[-1].piece) &&
 		    (scratch_empty(w->spool, e) ||
 		     inventory_read(w->c, r->piece->name, scratch_write, &w->spool, e)))
 			return -1;
-		if (((first || r->file != r[-1].file) && copy_stream_put(&w->out, r->file, e)) ||
-		    read_exactly(w->spool, r->at, w->block, r->length, e) ||
-		    copy_stream_put(&w->out, &data, e))
+		if ((!same_file && copy_stream_put(&w->out, r->file, e)) ||
+		    put_run(w, r, loaded, e))
 			return -1;
 	}
 	return 0;
@@ -245,34 +286,37 @@ int tree_expand(struct inventory *c, const struct saved_tree *tree, int to, stru
 struct spooled {
 	const struct blob_parts *parts; /* end to end in `fd` */
 	int fd;
-	struct copy_stream out;
-	char *block;
 };
 
-static int put_loaded(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+static int read_spooled(void *ctx, uint64_t pack, int64_t at, void *p, size_t n, struct err *e)
 {
 	struct spooled *s = ctx;
 
-	for (size_t i = 0; pack && i < s->parts->n && s->parts->v[i].pack != pack; i++)
+	for (size_t i = 0; i < s->parts->n && s->parts->v[i].pack != pack; i++)
 		at += s->parts->v[i].size;
-	if (f->type == COPY_DATA)
-		f->data.p = memset(s->block, 0, f->data.n);
-	if (pack && read_exactly(s->fd, at, s->block, f->data.n, e))
-		return -1;
-	return copy_stream_put(&s->out, f, e);
+	return read_exactly(&s->fd, pack, at, p, n, e);
 }
 
 int object_expand(struct inventory *c, const struct blob *packed, int to, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_fd fd = scratch_file(e);
-	struct spooled s = { &packed->parts, fd, copy_stream_of(to), arena_alloc(&a, COPY_BLOCK) };
+	struct spooled s = { &packed->parts, fd };
+	struct file_range manifest = { fd, 0, s.parts->v->size };
+	struct expander *x =
+		expander_new((struct source){ file_range_read, &manifest }, (struct source){ 0 });
+	struct copy_stream out = copy_stream_of(to);
+	struct copy_frame f = { 0 };
 	int rc = fd < 0;
 
 	for (size_t i = 0; !rc && i < s.parts->n; i++)
 		rc = inventory_read(c, blob_piece(&a, s.parts->v[i].id), scratch_write, &fd, e);
-	rc = rc || each_frame((struct file_range){ fd, 0, s.parts->v->size }, put_loaded, &s, e) ||
-	     copy_stream_flush(&s.out, e);
-	copy_stream_release(&s.out);
+	while (!rc && f.type != COPY_END)
+		rc = expander_next(x, &f, e) ||
+		     (f.type == COPY_DATA && expander_load(x, &f, read_spooled, &s, e)) ||
+		     copy_stream_put(&out, &f, e);
+	rc = rc || copy_stream_flush(&out, e);
+	expander_free(x);
+	copy_stream_release(&out);
 	return rc ? -1 : 0;
 }

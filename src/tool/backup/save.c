@@ -155,7 +155,7 @@ static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct saved_tree tree = { arena_str(&s->next.a, w->name),
 		                   .created_ns = w->volume.created.ns };
-	struct str target = arena_printf(&a, "/triton/v1/backup/trees?account=%s&%s=%s",
+	struct str target = arena_printf(&a, "/triton/v1/backup/trees?patches=1&account=%s&%s=%s",
 	                                 w->account.p, w->kind, w->id.p);
 	struct tree_packs packs;
 

@@ -7,6 +7,7 @@
 #include "os/path.h"
 #include "os/proc.h"
 #include "os/writers.h"
+#include "volume/track/changes.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -28,6 +29,20 @@ static const char *const calls[] = {
 	"fanotify_mark",
 	"name_to_handle_at",
 	"open_by_handle_at",
+	"sendmsg",
+	"poll",
+	"ppoll",
+	"pread64",
+	"pwrite64",
+	"memfd_create",
+	"sync_file_range",
+	"getrandom",
+	"clock_gettime",
+	"clock_nanosleep",
+	"nanosleep",
+	"mmap",
+	"mremap",
+	"mprotect",
 	"munmap",
 	"madvise",
 	"brk",
@@ -49,20 +64,25 @@ static struct write_barrier *barrier_for(struct write_barrier *all, size_t count
 	return all;
 }
 
-static void serve(int client, struct write_barrier *all, size_t count)
+/* A request of one byte is for the barrier. */
+static bool answer(int client, struct changes *changes, struct write_barrier *all, size_t count)
 {
-	size_t n = 1;
-	char byte;
-	int fd;
+	auto_fd fd = -1, sets = -1;
+	struct changes_request q;
+	struct changes_answer a;
+	ssize_t n = fd_recv(client, &q, sizeof q, &fd, &(size_t){ 1 }, NULL);
+	struct write_barrier *barrier = barrier_for(all, count, fd);
 
-	while (fd_recv(client, &byte, 1, &fd, &n, NULL) == 1 && n == 1) {
-		byte = write_barrier_wait(barrier_for(all, count, fd), fd);
-		close(fd);
-		send(client, &byte, 1, MSG_NOSIGNAL);
-	}
+	if (n == 1)
+		return send(client, &(char){ write_barrier_wait(barrier, fd) }, 1, MSG_NOSIGNAL) ==
+		       1;
+	if (n != sizeof q)
+		return false;
+	a = changes_serve(changes, q, fd, barrier, &sets);
+	return fd_send(client, &a, sizeof a, &sets, sets >= 0, NULL) == 0;
 }
 
-static void helper_main(int client, int dir, struct strs paths, uid_t uid)
+static void helper_main(int client, int dir, struct strs paths, uid_t uid, int tracker)
 {
 	const struct sandbox box = {
 		.uid = uid,
@@ -73,10 +93,11 @@ static void helper_main(int client, int dir, struct strs paths, uid_t uid)
 	};
 	struct arena a = ARENA_INIT;
 	struct write_barrier *all = arena_new_n(&a, struct write_barrier, paths.n);
+	struct changes changes = { .tracker = tracker };
 	struct err e;
 
 	proc_set_name("triton-barrier");
-	fd_close_others((int[]){ client, dir }, 2);
+	fd_close_others((int[]){ client, dir, tracker }, 3);
 	for (size_t i = 0; i < paths.n; i++) {
 		auto_fd tree = path_open(dir, paths.v[i].p, O_PATH | O_DIRECTORY, 0, &e);
 
@@ -85,10 +106,11 @@ static void helper_main(int client, int dir, struct strs paths, uid_t uid)
 	}
 	close(dir);
 	if (paths.n && sandbox_enter(&box, &e) == 0)
-		serve(client, all, paths.n);
+		while (answer(client, &changes, all, paths.n))
+			;
 }
 
-int copy_barrier_start(int dir, struct strs paths, uid_t uid, struct err *e)
+int copy_barrier_start(int dir, struct strs paths, uid_t uid, int tracker, struct err *e)
 {
 	auto_fd ours = -1, theirs = -1;
 	pid_t pid;
@@ -97,7 +119,7 @@ int copy_barrier_start(int dir, struct strs paths, uid_t uid, struct err *e)
 		return -1;
 	pid = proc_clone(0, -1, NULL, e);
 	if (pid == 0) {
-		helper_main(theirs, dir, paths, uid);
+		helper_main(theirs, dir, paths, uid, tracker);
 		_exit(0);
 	}
 	return pid < 0 ? -1 : fd_take(&ours);

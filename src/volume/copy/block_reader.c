@@ -227,7 +227,7 @@ static void *thread_main(void *arg)
 
 /* --- rounds --- */
 
-static int extent_find(struct block_reader *r, int64_t from, struct err *e)
+static int extent_seek(struct block_reader *r, int64_t from, struct err *e)
 {
 	const struct block_range *range = &r->range;
 	int64_t start = from < range->to ? lseek(range->fd, range->base + from, SEEK_DATA) : 0;
@@ -237,6 +237,21 @@ static int extent_find(struct block_reader *r, int64_t from, struct err *e)
 		return err_sys(e, "look for holes");
 	r->data_start = end > 0 ? MIN(start - range->base, range->to) : range->to;
 	r->data_end = end > 0 ? MIN(end - range->base, range->to) : range->to;
+	return 0;
+}
+
+static int extent_find(struct block_reader *r, int64_t from, struct err *e)
+{
+	int64_t first = howmany(from, PAGE_BYTES), last;
+	const int64_t to = r->range.to;
+
+	if (!r->range.pages)
+		return extent_seek(r, from, e);
+	r->data_start = r->data_end = to;
+	if (page_set_next_run(r->range.pages, PAGE_END, &first, &last)) {
+		r->data_start = MIN(first * PAGE_BYTES, to);
+		r->data_end = MIN(last * PAGE_BYTES, to);
+	}
 	return 0;
 }
 

@@ -7,6 +7,7 @@
 #ifndef VOLUME_COPY_BLOCK_READER_H
 #define VOLUME_COPY_BLOCK_READER_H
 
+#include "base/page_set.h"
 #include "volume/copy/index.h"
 
 #define BLOCK_SECTOR 512 /* no file system has smaller holes */
@@ -27,6 +28,7 @@ struct block_range {
 	 * hash. */
 	const unsigned char *(*known_hash)(void *ctx, int64_t offset);
 	void *ctx;
+	const struct page_set *pages; /* if it is set, exactly the others are taken for holes */
 };
 
 struct block_reader;

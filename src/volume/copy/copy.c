@@ -85,11 +85,11 @@ int copy_send_begin(struct copy *c, struct err *e)
 	return 0;
 }
 
-int copy_send_pass(struct copy *c, bool last, struct err *e)
+static int send_pass(struct copy *c, bool last, struct err *e)
 {
 	struct copy_frame f = { .type = COPY_END, .data = str_make(c->digest, COPY_DIGEST) };
 
-	c->progress.done = c->progress.sent = 0;
+	c->progress.done = 0;
 	if (copy_scan(c, (struct copy_scan_options){ .last = last }, e) || exchange(c, &f, e)) {
 		/* A receiver that hangs up says why. */
 		if (e->code == ECONNRESET && !c->archive && fd_readable(c->stream.fd, 1000))
@@ -101,6 +101,21 @@ int copy_send_pass(struct copy *c, bool last, struct err *e)
 		return err_set(e, EILSEQ,
 		               "the copy differs from the original; check that the target's disk "
 		               "is healthy and has the same kind of file system");
+	return 0;
+}
+
+int copy_send_pass(struct copy *c, bool last, struct err *e)
+{
+	uint32_t doubts;
+
+	c->progress.sent = 0;
+	do {
+		doubts = c->tracking.doubts;
+		if (send_pass(c, last, e))
+			return -1;
+		if (last)
+			tracking_confirm(&c->tracking);
+	} while (doubts != c->tracking.doubts);
 	return 0;
 }
 

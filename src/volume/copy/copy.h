@@ -12,6 +12,7 @@
 #define VOLUME_COPY_H
 
 #include "volume/copy/index.h"
+#include "volume/copy/tracking.h"
 
 struct copy_tree {
 	int read_fd;      /* on a read-only mount, which leaves access times alone */
@@ -44,6 +45,7 @@ struct copy {
 	/* As write_barrier_wait() in os/writers.h. If it is NULL, every pass reads the files that
 	 * are open for writing. */
 	bool (*await_writes)(struct copy *c, int fd);
+	struct copy_tracking tracking;
 	struct copy_progress progress;
 	int64_t reported_ms;
 	struct block_reader *reader;       /* made when it is first needed */

@@ -27,10 +27,12 @@ struct expander {
 	size_t path_keep; /* of the innermost level */
 	struct arena arena;
 	/* The file that is open. A block whose offset is its size is none. */
-	bool in_file;
+	bool in_file, patched;
 	int64_t size;
-	struct manifest_block next, old, block;
-	int64_t start, end, at; /* the last run of `block`, and its place in the pack */
+	struct manifest_stack next, old, stack;
+	struct manifest_block wanted; /* the offset of `stack`, and which of its pages are put */
+	int64_t start, end;           /* the last run of those */
+	int64_t patched_bytes, generations;
 	bool loaded;
 	char *bytes;
 };
@@ -107,51 +109,77 @@ static int level_close(struct expander *x, struct err *e)
 }
 
 /* The base may have blocks beyond the end of a file that has shrunk. */
-static int block_fetch(struct expander *x, struct manifest_reader *m, struct manifest_block *b,
+static int block_fetch(struct expander *x, struct manifest_reader *m, struct manifest_stack *b,
                        struct err *e)
 {
 	int more;
 
-	while ((more = manifest_next_block(m, b, e)) > 0 && b->offset >= x->size)
+	while ((more = manifest_next_block(m, b, e)) > 0 && b->layers->offset >= x->size)
 		if (m == &x->now)
 			return manifest_malformed(e);
 	if (!more)
-		b->offset = x->size;
+		b->layers->offset = x->size;
 	return more < 0 ? -1 : 0;
 }
 
 static void file_change(struct expander *x)
 {
 	if (!x->levels[x->depth - 1].changed)
-		put(x, (struct copy_frame){ .type = COPY_FILE, .size = x->size });
+		put(x, (struct copy_frame){
+			       .type = COPY_FILE, .size = x->size, .patched = x->patched });
 	x->levels[x->depth - 1].changed = true;
+}
+
+static bool is_same_layer(const struct manifest_block *a, const struct manifest_block *b)
+{
+	return memcmp(a->hash, b->hash, COPY_HASH) == 0;
+}
+
+/* False: the stacks differ in more than pages that `now` has. */
+static bool stacks_compare(const struct manifest_stack *now, const struct manifest_stack *old,
+                           uint64_t *pages)
+{
+	*pages = 0;
+	if (!is_same_layer(now->layers, old->layers))
+		return false;
+	for (int page = 0; (now->patches || old->patches) && page < 64; page++) {
+		size_t i = manifest_stack_top(now, page), k = manifest_stack_top(old, page);
+		const struct manifest_block *a = &now->layers[i], *b = &old->layers[k];
+
+		if (i && k ? a->pages != b->pages || !is_same_layer(a, b) : i || k)
+			*pages |= UINT64_C(1) << page;
+	}
+	return !(*pages & ~manifest_stack_pages(now));
 }
 
 static int step_file(struct expander *x, struct err *e)
 {
-	int64_t offset = MIN(x->next.offset, x->old.offset);
-	bool has = x->next.offset == offset, had = x->old.offset == offset;
+	int64_t offset = MIN(x->next.layers->offset, x->old.layers->offset);
+	bool has = x->next.layers->offset == offset, had = x->old.layers->offset == offset;
 
-	x->at += x->end - x->start;
 	x->start = x->end;
-	if (manifest_block_run(&x->block, x->size, &x->start, &x->end)) {
+	if (manifest_block_run(&x->wanted, x->size, &x->start, &x->end)) {
 		put(x, (struct copy_frame){ .type = COPY_DATA,
-		                            .offset = x->block.offset + x->start,
-		                            .data.n = (size_t)(x->end - x->start) });
+		                            .offset = x->wanted.offset + x->start,
+		                            .data.n = (size_t)(x->end - x->start),
+		                            .checksum = x->patched ? COPY_CHECKSUM_BIT : 0 });
+		x->patched_bytes += x->patched ? x->end - x->start : 0;
 		return 0;
 	}
-	x->block.pages = 0;
+	x->wanted = (struct manifest_block){ .offset = offset };
 	x->start = x->end = 0;
 	if (offset == x->size)
 		return level_close(x, e);
-	if (!has || !had || memcmp(x->next.hash, x->old.hash, COPY_HASH) != 0) {
+	if (!has || !had || !stacks_compare(&x->next, &x->old, &x->wanted.pages)) {
 		file_change(x);
-		if (had && (!has || x->next.pages != UINT64_MAX))
+		x->wanted.pages = has ? manifest_stack_pages(&x->next) : 0;
+		if (had && x->wanted.pages != UINT64_MAX)
 			put(x, (struct copy_frame){
 				       .type = COPY_HOLE, .offset = offset, .size = COPY_BLOCK });
-		if (has)
-			x->block = x->next;
-		x->at = x->block.at;
+	}
+	if (x->wanted.pages) {
+		file_change(x);
+		x->stack = x->next;
 		x->loaded = false;
 	}
 	if (has && block_fetch(x, &x->now, &x->next, e))
@@ -162,7 +190,8 @@ static int step_file(struct expander *x, struct err *e)
 static int open_file(struct expander *x, bool exists, bool differs, struct err *e)
 {
 	x->in_file = true;
-	x->old.offset = x->size = x->now.frame.size;
+	x->patched = x->now.frame.patched;
+	x->old.layers->offset = x->size = x->now.frame.size;
 	if (differs || x->size != x->base.frame.size)
 		file_change(x);
 	if (manifest_begin_blocks(&x->now, e) || block_fetch(x, &x->now, &x->next, e))
@@ -212,6 +241,7 @@ static int begin(struct expander *x, struct err *e)
 
 	if (manifest_open(&x->now, x->sources[0], e))
 		return -1;
+	x->generations = head->offset;
 	put(x, (struct copy_frame){ .type = COPY_BEGIN, .size = head->size, .count = head->count });
 	put(x, (struct copy_frame){ .type = COPY_TREE });
 	if (x->sources[1].read &&
@@ -239,7 +269,9 @@ static int step(struct expander *x, struct err *e)
 	if (x->in_file)
 		return step_file(x, e);
 	if (!x->depth) {
-		put(x, (struct copy_frame){ .type = COPY_END, .data = x->now.frame.data });
+		put(x, (struct copy_frame){ .type = COPY_END,
+		                            .data = x->now.frame.data,
+		                            .size = x->patched_bytes });
 		return x->now.frame.type == COPY_END && x->base.frame.type == COPY_END
 		               ? 0
 		               : manifest_malformed(e);
@@ -263,31 +295,46 @@ int expander_next(struct expander *x, struct copy_frame *f, struct err *e)
 	return 0;
 }
 
-void expander_place(const struct expander *x, uint64_t *pack, int64_t *at)
+int64_t expander_generations(const struct expander *x)
 {
-	*pack = x->block.pack;
-	*at = x->at;
+	return x->generations;
 }
 
+static struct manifest_layer layer_of(const struct expander *x, size_t i)
+{
+	return (struct manifest_layer){ x->stack.layers[i],
+		                        (int32_t)MIN(COPY_BLOCK, x->size - x->wanted.offset),
+		                        i > 0 };
+}
+
+struct manifest_layer expander_place(const struct expander *x, int64_t offset, int64_t *end)
+{
+	int page = (int)(offset % COPY_BLOCK / MANIFEST_PAGE);
+	size_t top = manifest_stack_top(&x->stack, page);
+
+	while (page < 64 && manifest_stack_top(&x->stack, page) == top)
+		page++;
+	*end = x->wanted.offset + MIN(page * MANIFEST_PAGE, x->end);
+	return layer_of(x, top);
+}
+
+/* From the bottom up, and only the layers that have a wanted page on top. */
 static int block_load(struct expander *x, pack_read_fn *read, void *ctx, struct err *e)
 {
-	const struct manifest_block *b = &x->block;
-	size_t length = (size_t)MIN(COPY_BLOCK, x->size - b->offset);
-	unsigned char hash[COPY_HASH];
-	int64_t at = b->at;
+	bool shows[1 + MANIFEST_PATCHES_MAX];
+	uint64_t open = x->wanted.pages;
 
 	x->bytes = x->bytes ?: or_die(malloc(COPY_BLOCK));
-	memset(x->bytes, 0, length);
-	if (!b->pack)
-		return 0;
-	for (int64_t start = 0, end; manifest_block_run(b, x->size, &start, &end); start = end) {
-		if (read(ctx, b->pack, at, x->bytes + start, (size_t)(end - start), e))
-			return -1;
-		at += end - start;
+	for (size_t i = x->stack.patches + 1; i--;) {
+		shows[i] = x->stack.layers[i].pages & open;
+		open &= ~x->stack.layers[i].pages;
 	}
-	copy_hash(str_make(x->bytes, length), hash);
-	if (memcmp(hash, b->hash, COPY_HASH) != 0)
-		return err_set(e, EBADMSG, "a block of the snapshot does not match its checksum");
+	for (size_t i = 0; i <= x->stack.patches; i++) {
+		const struct manifest_layer layer = layer_of(x, i);
+
+		if (shows[i] && manifest_layer_load(&layer, x->bytes, read, ctx, e))
+			return -1;
+	}
 	return 0;
 }
 
@@ -298,5 +345,7 @@ int expander_load(struct expander *x, struct copy_frame *f, pack_read_fn *read, 
 		return -1;
 	x->loaded = true;
 	f->data.p = x->bytes + x->start;
+	if (f->checksum)
+		f->checksum = copy_frame_checksum(f);
 	return 0;
 }

@@ -18,11 +18,14 @@ void expander_free(struct expander *x);
 /* From COPY_BEGIN to COPY_END; `f` is valid until the next call. A COPY_DATA has only data.n. */
 int expander_next(struct expander *x, struct copy_frame *f, struct err *e);
 
-/* Where the bytes of the last COPY_DATA are. With a pack of 0 they are zeros. */
-void expander_place(const struct expander *x, uint64_t *pack, int64_t *at);
+/* Where the bytes of the last COPY_DATA are: returns the layer that has its byte at `offset` in the
+ * file, and in *end the offset up to which it has them all. With a pack of 0 they are zeros. */
+struct manifest_layer expander_place(const struct expander *x, int64_t offset, int64_t *end);
 
-/* Sets f->data of the last COPY_DATA. EBADMSG: the block does not match its hash. */
-typedef int pack_read_fn(void *ctx, uint64_t pack, int64_t at, void *p, size_t n, struct err *e);
+/* After the first frame: how many snapshots may have patches in this one. */
+int64_t expander_generations(const struct expander *x);
+
+/* Completes the last COPY_DATA. EBADMSG: the block does not match its hash. */
 int expander_load(struct expander *x, struct copy_frame *f, pack_read_fn *read, void *ctx,
                   struct err *e);
 

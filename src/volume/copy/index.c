@@ -64,7 +64,7 @@ void copy_index_hash(const struct copy_node *n, struct sha256 *sum)
 
 	sha256_add(sum, head, sizeof head);
 	sha256_add(sum, n->attrs, COPY_HASH);
-	for (size_t i = 0; i < n->nblocks; i++)
+	for (size_t i = 0; !n->patched && i < n->nblocks; i++)
 		if (memcmp(n->blocks[i].hash, zeros, COPY_HASH) != 0)
 			sha256_add(sum, &n->blocks[i], sizeof *n->blocks);
 	sha256_add(sum, &end, sizeof end);

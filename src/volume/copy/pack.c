@@ -18,6 +18,8 @@
 #define ROOM_STEP       (8 << 20)                              /* between looks at the free space */
 #define KNOWN_SLOTS     (1 << 18)
 #define KNOWN_PROBES    8
+#define AUDIT_S         86400
+#define GENERATIONS_MAX 300 /* a day's default snapshots; a restore reads from all at once */
 
 struct pack_use {
 	struct pack pack;
@@ -115,7 +117,6 @@ static struct manifest_block *known_slot(const struct packer *p, const struct ma
 int packer_place(struct packer *p, struct manifest_block *b, const char *data, struct err *e)
 {
 	const struct manifest_block *twin = known_slot(p, b);
-	struct pack *pack;
 
 	if (twin && twin->pack && packer_can_keep(p, twin)) {
 		b->pages = twin->pages;
@@ -123,6 +124,13 @@ int packer_place(struct packer *p, struct manifest_block *b, const char *data, s
 		b->at = twin->at;
 		return 0;
 	}
+	return packer_store(p, b, data, e);
+}
+
+int packer_store(struct packer *p, struct manifest_block *b, const char *data, struct err *e)
+{
+	struct pack *pack;
+
 	p->open = p->open ?: use_add(p, (struct pack){ .id = rand_u64() | 1 });
 	pack = &p->open->pack;
 	b->pack = pack->id;
@@ -134,7 +142,7 @@ int packer_place(struct packer *p, struct manifest_block *b, const char *data, s
 	}
 	if (b->at / ROOM_STEP != pack->size / ROOM_STEP && copy_check_room(p->copy, 0, 0, e))
 		return -1;
-	if (pack->size < p->pack_bytes || p->order == PACK_FROZEN || p->order == PACK_FROZEN_READ)
+	if (pack->size < p->pack_bytes || (p->order != PACK_LIVE && p->order != PACK_FINISH))
 		return 0;
 	return pack_send(p, e);
 }
@@ -203,28 +211,48 @@ int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct er
 	}
 	sha256_add(&p->digest, head, sizeof head);
 	sha256_add(&p->digest, hash, sizeof hash);
+	if (entry->run) { /* until the finish, it stands for the blocks */
+		sha256_add(&p->digest, &entry->run, sizeof entry->run);
+		p->bytes += shelf_run(&p->shelf, entry->run)->bytes;
+	}
+	p->shelving = NULL;
+	p->patched = entry->patched;
+	p->any_patched |= entry->patched;
 	p->size = entry->size;
 	p->inodes += f.type != COPY_LINK;
 	return out_put(p, entry, e);
 }
 
-int packer_put_block(struct packer *p, const struct manifest_block *b, struct err *e)
+static int layer_put(struct packer *p, struct manifest_block b, size_t patches, struct err *e)
 {
-	struct manifest_block *slot = !p->order && b->pack ? known_slot(p, b) : NULL;
-	int64_t bytes = manifest_block_bytes(b, p->size);
-	struct pack_use *use = use_of(p, b->pack);
+	struct pack_use *use = use_of(p, b.pack);
 
+	if (use)
+		use->live += manifest_block_bytes(&b, p->size);
+	b.offset += (int64_t)patches;
+	buf_add(&p->blocks, &b, sizeof b);
+	return p->blocks.n == BLOCKS_BYTES ? blocks_flush(p, e) : 0;
+}
+
+int packer_put_block(struct packer *p, const struct manifest_stack *s, struct err *e)
+{
+	const struct manifest_block *b = s->layers;
+	const struct manifest_block all = { .offset = b->offset, .pages = manifest_stack_pages(s) };
+	struct manifest_block *slot = !p->order && b->pack ? known_slot(p, b) : NULL;
+
+	if (p->shelving)
+		return shelf_put_stack(&p->shelf, s, e);
 	if (slot)
 		*slot = *b;
-	if (use)
-		use->live += bytes;
-	if (b->pack) {
+	if (b->pack && !p->patched) {
 		sha256_add(&p->digest, &b->offset, sizeof b->offset);
 		sha256_add(&p->digest, b->hash, COPY_HASH);
 	}
-	p->bytes += roundup(bytes, MANIFEST_PAGE);
-	buf_add(&p->blocks, b, sizeof *b);
-	return p->blocks.n == BLOCKS_BYTES ? blocks_flush(p, e) : 0;
+	p->bytes += roundup(manifest_block_bytes(&all, p->size), MANIFEST_PAGE);
+	for (size_t i = 0; i <= s->patches; i++)
+		if (layer_put(p, s->layers[i], i ? 0 : s->patches, e))
+			return -1;
+	return 0;
 }
 
 static struct source newest_manifest(const struct packer *p)
@@ -241,8 +269,10 @@ static int old_open(struct packer *p, struct err *e)
 		return 0;
 	if (manifest_open(&p->old, newest_manifest(p), e))
 		return -1;
-	if (!p->order)
+	if (!p->order) {
 		p->stamps_hold = str_eq(p->old.frame.data, p->origin);
+		p->head = p->old.frame;
+	}
 	return manifest_next_entry(&p->old, e);
 }
 
@@ -258,6 +288,7 @@ static int pass(struct packer *p, int (*fill)(struct packer *, struct err *), st
 	p->changes = p->bytes = p->inodes = p->copy->progress.done = 0;
 	p->blocks.n = p->out.out.n = 0;
 	p->depth = -1;
+	p->any_patched = false;
 	p->out.fd = p->files.manifests[1];
 	sha256_init(&p->digest);
 	if (scratch_empty(p->out.fd, e) || old_open(p, e) ||
@@ -283,12 +314,40 @@ static int previous_receive(struct packer *p, struct copy_frame *f, struct err *
 		if (f->type == COPY_DATA &&
 		    fd_write_all(p->files.manifests[0], f->data.p, f->data.n))
 			return scratch_failed(e);
+		if (f->type == COPY_BLOCKS && !f->patched)
+			p->copy->tracking.from_bytes = 0;
+		p->audits |= f->type == COPY_BLOCKS && f->count;
 		for (size_t at = 0; f->type == COPY_BLOCKS && at + sizeof pack <= f->data.n;
 		     at += sizeof pack) {
 			memcpy(&pack, f->data.p + at, sizeof pack);
 			use_add(p, pack);
 		}
 	}
+	return 0;
+}
+
+static void tracking_begin(struct packer *p)
+{
+	p->resumed = p->known && p->stamps_hold && p->head.rdev &&
+	             tracking_resume(&p->copy->tracking, p->head.rdev);
+	p->audits |= !p->resumed || p->head.offset >= GENERATIONS_MAX ||
+	             p->head.mtime_s <= clock_boot_ms() / 1000 - AUDIT_S;
+}
+
+/* Fills in the manifest's COPY_BEGIN. */
+static int tracking_end(struct packer *p, struct copy_frame *begin, struct err *e)
+{
+	struct copy_tracking *t = &p->copy->tracking;
+	const uint32_t doubts = t->doubts;
+
+	tracking_confirm(t);
+	if (t->doubts != doubts && p->any_patched && !p->was_given_up)
+		return err_set(e, EAGAIN, "the node lost track of writes during the snapshot");
+	if (t->doubts != p->doubts || !t->begun) /* without a mark, the next one reads all again */
+		return 0;
+	begin->rdev = tracking_keep(t);
+	begin->mtime_s = p->audits ? clock_boot_ms() / 1000 : p->head.mtime_s;
+	begin->offset = p->audits ? 1 : p->head.offset + 1;
 	return 0;
 }
 
@@ -305,27 +364,39 @@ static int previous_load(struct packer *p, struct err *e)
 	}
 	p->pack_bytes = MAX(PACK_BYTES_MIN, p->copy->progress.total / PACKS_PER_TREE);
 	packs_retire(p);
+	tracking_begin(p);
 	return 0;
 }
 
-/* Also proves that the manifest can be expanded, and that every block has a pack. */
-static int archive_measure(struct packer *p, const struct copy_frame *begin, int64_t *size,
-                           struct err *e)
+static bool has_packs(const struct packer *p, const struct expander *x,
+                      const struct copy_frame *data)
 {
+	for (int64_t at = data->offset; at < data->offset + (int64_t)data->data.n;) {
+		uint64_t pack = expander_place(x, at, &at).block.pack;
+
+		if (pack && !use_of(p, pack))
+			return false;
+	}
+	return true;
+}
+
+/* Also proves that the manifest can be expanded, and that every block has a pack. */
+static int archive_measure(struct packer *p, int64_t *size, struct err *e)
+{
+	const struct copy_frame begin = { .type = COPY_BEGIN,
+		                          .size = p->bytes,
+		                          .count = p->inodes };
 	struct expander *x = expander_new(newest_manifest(p), (struct source){ 0 });
 	struct copy_frame f = { 0 };
-	uint64_t pack;
-	int64_t at;
 	int rc = 0;
 
 	while (!rc && f.type != COPY_END) {
 		rc = expander_next(x, &f, e) || copy_report(p->copy, e);
-		expander_place(x, &pack, &at);
-		if (!rc && pack && !use_of(p, pack))
+		if (!rc && f.type == COPY_DATA && !has_packs(p, x, &f))
 			rc = err_set(e, EAGAIN,
 			             "a file changed while its blocks were stored again");
 		if (!rc)
-			*size += (int64_t)copy_frame_size(f.type == COPY_BEGIN ? begin : &f);
+			*size += (int64_t)copy_frame_size(f.type == COPY_BEGIN ? &begin : &f);
 	}
 	expander_free(x);
 	return rc ? -1 : 0;
@@ -339,7 +410,10 @@ static int finish(struct packer *p, struct err *e)
 	struct copy_stream *s = &p->copy->stream;
 	struct pack_use *use;
 
-	if (((p->holds_clones || p->was_given_up) && pass(p, packer_rewrite, e)) || pack_send(p, e))
+	if (tracking_end(p, &begin, e) ||
+	    ((p->holds_clones || p->was_given_up || p->shelf.runs.n) &&
+	     pass(p, packer_rewrite, e)) ||
+	    pack_send(p, e))
 		return -1;
 	for (size_t at = 0; (use = map_next_value(&p->packs, &at));)
 		if (use->live)
@@ -349,7 +423,7 @@ static int finish(struct packer *p, struct err *e)
 	begin.size = p->bytes;
 	begin.count = p->inodes;
 	end.count = p->differs;
-	if (archive_measure(p, &begin, &end.size, e))
+	if (archive_measure(p, &end.size, e))
 		return -1;
 	begin.data = p->origin;
 	if (copy_stream_put(
@@ -358,6 +432,23 @@ static int finish(struct packer *p, struct err *e)
 		return -1;
 	lseek(p->files.manifests[0], 0, SEEK_END);
 	return send_file(p, 0, buf_as_str(&p->out.out), p->files.manifests[0], body_at, e);
+}
+
+/* A doubt also concerns the files that the pass has behind it. */
+static int walk_until_sure(struct packer *p, struct err *e)
+{
+	int64_t changes = 0;
+
+	do {
+		const uint32_t doubts = p->copy->tracking.doubts;
+
+		if (pass(p, packer_walk, e))
+			return -1;
+		p->doubts = doubts;
+		p->stamps_hold = true;
+		changes = p->changes += changes;
+	} while (p->doubts != p->copy->tracking.doubts);
+	return 0;
 }
 
 /* Replaces the order with its answer. */
@@ -370,17 +461,18 @@ static int walk(struct packer *p, struct copy_frame *f, struct err *e)
 	p->order = p->rehearses ? PACK_LIVE : (enum pack_order)f->count;
 	p->deadline_ms = f->size > 0 ? began_ms + MIN(f->size, INT32_MAX) : 0;
 	p->live_only_ms = 0;
-	rc = pass(p, packer_walk, e);
+	rc = walk_until_sure(p, e);
 	p->deadline_ms = 0;
 	if (rc && e->code != ETIME)
 		return -1;
 	p->was_given_up = rc != 0;
-	p->stamps_hold |= rc == 0;
 	p->differs |= p->changes > 0;
 	*f = (struct copy_frame){ .type = COPY_VERIFIED,
 		                  .count = p->changes,
 		                  .size = clock_mono_ms() - began_ms - p->live_only_ms,
 		                  .offset = p->was_given_up,
+		                  .mode = p->copy->tracking.outcome,
+		                  .rdev = tracking_is_on(&p->copy->tracking) && p->shelf.runs.n,
 		                  .data = str_make(p->copy->digest, COPY_DIGEST) };
 	return 0;
 }
@@ -414,6 +506,7 @@ int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e)
 {
 	struct packer p = { .copy = c,
 		            .files = *scratch,
+		            .shelf.fd = scratch->shelf,
 		            .path = BUF_INIT(COPY_PATH_MAX),
 		            .out = copy_stream_of(-1),
 		            .blocks = BUF_INIT(BLOCKS_BYTES) };
@@ -435,6 +528,8 @@ int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e)
 	buf_release(&p.blocks);
 	map_release(&p.packs);
 	map_release(&p.slots);
+	shelf_reader_release(&p.shelved);
+	arena_release(&p.shelf.arena);
 	arena_release(&p.scratch);
 	arena_release(&p.arena);
 	free(p.known);

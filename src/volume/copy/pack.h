@@ -3,7 +3,9 @@
  * only with the largest directory and with the number of hard links.
  *
  * The caller sends:
- *   COPY_BLOCKS    data: struct pack, for those that the previous manifest may go on using
+ *   COPY_BLOCKS    data: struct pack, for those that the previous manifest may go on using;
+ *                  patched: the caller can read patches; count: 1 for an audit, which reads all of
+ *                  each tracked file once, as one run a day does anyway
  *   COPY_DATA      the previous manifest, in pieces; it is ignored if it is not whole
  *   COPY_PASS      count: enum pack_order; size: the ms after which it is given up, or 0
  *
@@ -13,7 +15,8 @@
  *   COPY_VERIFIED  ends a pass. data: the digest; count: 0 if nothing can have changed since the
  *                  pass before, so that the manifest is of one instant without any freeze; size: of
  *                  a live pass, the ms spent on what a frozen one would do too; offset: 1 if it
- *                  was given up, which leaves the manifest of the pass before
+ *                  was given up, which leaves the manifest of the pass before; mode: enum tracking;
+ *                  rdev: 1 if files are tracked, so that a further pass reads only their changes
  *
  * PACK_FINISH is answered with the last packs, COPY_BLOCKS with the packs in use, COPY_END (size:
  * of the archive; count: 0 if the manifest is the previous one), and the manifest as pack 0. */
@@ -33,12 +36,14 @@ enum pack_order {
 	PACK_FROZEN,
 	PACK_FROZEN_READ,
 	PACK_FINISH,
-	PACK_REHEARSE, /* a live pass that reads all that a frozen one would have to */
+	PACK_REHEARSE,       /* a live pass that reads all that a frozen one would have to */
+	PACK_FROZEN_TRACKED, /* as PACK_FROZEN, but it clones no file that is tracked */
 };
 
 struct pack_scratch {
 	int manifests[2], spool, clones; /* empty files on the node's disk */
 	struct str boot_id;
+	int shelf; /* another one */
 };
 
 /* Of c->trees[0]. An error is also sent to the caller. */

@@ -17,7 +17,7 @@
 #define WAIT_BYTES  (16 << 20) /* a larger one is waited for, rather than read twice */
 #define CLONE_SLICE (16 << 20)
 
-static int report(struct packer *p, struct err *e)
+int packer_report(struct packer *p, struct err *e)
 {
 	if (p->deadline_ms && clock_mono_ms() >= p->deadline_ms)
 		return err_set(e, ETIME, "the pass has run out of time");
@@ -37,8 +37,7 @@ static struct manifest_block block_describe(const struct file_block *from)
 	return b;
 }
 
-/* Gives the reader's current block a place: that of `old`, if it has the same bytes. */
-static int block_place(struct packer *p, struct file_block *from, const struct manifest_block *old,
+int packer_place_block(struct packer *p, struct file_block *from, const struct manifest_block *old,
                        struct manifest_block *out, struct err *e)
 {
 	if (!file_block_is_zeros(from)) {
@@ -54,31 +53,52 @@ static int block_place(struct packer *p, struct file_block *from, const struct m
 	return file_block_is_zeros(from) ? 0 : packer_place(p, out, from->data, e);
 }
 
-static int block_put(struct packer *p, const struct manifest_block *b, struct err *e)
+/* As manifest_begin_blocks() and manifest_next_block() of p->old, wherever the blocks are. */
+static int old_begin(struct packer *p, struct err *e)
+{
+	shelf_reader_release(&p->shelved);
+	p->shelved = shelf_read(&p->shelf, p->old.frame.run);
+	return manifest_begin_blocks(&p->old, e);
+}
+
+static int old_next(struct packer *p, struct manifest_stack *out, struct err *e)
+{
+	return shelf_next(&p->shelved, out, e) ?: manifest_next_block(&p->old, out, e);
+}
+
+static uint64_t old_version(const struct packer *p)
+{
+	const struct shelf_run *run = shelf_run(&p->shelf, p->old.frame.run);
+
+	return run ? run->version : p->old.frame.version;
+}
+
+static int block_put(struct packer *p, const struct manifest_stack *b, struct err *e)
 {
 	p->copy->progress.done = p->bytes;
-	return packer_put_block(p, b, e) ?: report(p, e);
+	return packer_put_block(p, b, e) ?: packer_report(p, e);
 }
 
 /* `had`: p->old is at the entry of this file. */
 static int blocks_read(struct packer *p, struct block_range range, bool had, struct err *e)
 {
-	struct manifest_block old = { .offset = -1 }, b;
+	struct manifest_stack old = { .layers[0].offset = -1 }, b = { 0 };
 	struct file_block *from;
 	int more = had, rc;
 
-	if (had && manifest_begin_blocks(&p->old, e))
+	if (had && old_begin(p, e))
 		return -1;
 	range.to = p->size;
 	block_reader_start(copy_reader(p->copy), range);
 	while ((rc = block_reader_next(p->copy->reader, &from, e)) > 0) {
-		while (more > 0 && old.offset < from->offset)
-			more = manifest_next_block(&p->old, &old, e);
-		if (more < 0 || block_place(p, from, &old, &b, e) || block_put(p, &b, e))
+		while (more > 0 && old.layers->offset < from->offset)
+			more = old_next(p, &old, e);
+		if (more < 0 || packer_place_block(p, from, old.layers, b.layers, e) ||
+		    block_put(p, &b, e))
 			return -1;
 	}
 	while (!rc && more > 0)
-		more = manifest_next_block(&p->old, &old, e);
+		more = old_next(p, &old, e);
 	return rc ?: more;
 }
 
@@ -94,29 +114,42 @@ static int block_read_again(struct packer *p, int fd, const struct manifest_bloc
 
 	block_reader_start(copy_reader(p->copy), range);
 	rc = block_reader_next(p->copy->reader, &from, e);
-	return rc > 0 ? block_place(p, from, old, out, e) : rc;
+	return rc > 0 ? packer_place_block(p, from, old, out, e) : rc;
+}
+
+static bool can_keep_all(const struct packer *p, const struct manifest_stack *s)
+{
+	for (size_t i = 0; i <= s->patches; i++)
+		if (!packer_can_keep(p, &s->layers[i]))
+			return false;
+	return true;
 }
 
 /* With a `name`, those whose packs are gone or retired are read from that file again. If it has
  * changed meanwhile, the next pass sees that. */
 static int blocks_keep(struct packer *p, int dir, const char *name, struct err *e)
 {
-	struct manifest_block old;
+	struct manifest_stack b;
 	auto_fd fd = -1;
 	struct stat st = { .st_mode = S_IFREG };
-	int more = manifest_begin_blocks(&p->old, e);
+	int more = old_begin(p, e);
 
-	while (more >= 0 && (more = manifest_next_block(&p->old, &old, e)) > 0) {
-		struct manifest_block b = old;
+	while (more >= 0 && (more = old_next(p, &b, e)) > 0) {
+		const struct manifest_block old = b.layers[0];
 
-		if (name && !packer_can_keep(p, &old) && old.offset < p->size) {
+		/* A file that is left for later may have shrunk. */
+		if (old.offset >= p->size || (b.patches && p->size - old.offset < COPY_BLOCK))
+			continue;
+		if (name && !can_keep_all(p, &b)) {
 			int rc = fd < 0 ? copy_reopen(dir, name, &st, &fd, e) : 0;
 
 			p->changes++;
-			b = (struct manifest_block){ .offset = old.offset };
+			manifest_stack_reset(&b, (struct manifest_block){ .offset = old.offset });
+			if (p->shelving) /* this reading is not by the tracker's rule */
+				p->shelving->version = 0;
 			if (rc == VANISHED)
 				name = NULL;
-			else if (rc || block_read_again(p, fd, &old, &b, e))
+			else if (rc || block_read_again(p, fd, &old, b.layers, e))
 				return -1;
 		}
 		if (block_put(p, &b, e))
@@ -188,11 +221,41 @@ static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
 	return true;
 }
 
+static bool changes_ask(struct packer *p, int fd, const struct stat *st, bool settled,
+                        uint64_t version, struct file_changes *out)
+{
+	const int64_t tree_bytes = MAX(p->copy->progress.total, p->bytes + st->st_blocks * 512);
+	struct copy_tracking *t = &p->copy->tracking;
+
+	return tracking_covers(t, st, !settled || version, tree_bytes) &&
+	       tracking_ask(t, fd, version, p->order != PACK_LIVE, out);
+}
+
+/* The file still has its stamp. While writes are tracked, a large one goes on the shelf. */
+static int put_recalled(struct packer *p, struct copy_frame *f, int dir, const char *name,
+                        const struct stat *st, struct err *e)
+{
+	const struct shelf_run run = { .size = f->size,
+		                       .bytes = MIN(st->st_size, st->st_blocks * 512),
+		                       .version = f->version };
+
+	if (f->run)
+		return packer_put_entry(p, f, e) ?: manifest_next_entry(&p->old, e);
+	if (tracking_is_on(&p->copy->tracking) && (f->version || f->size > WAIT_BYTES))
+		f->run = shelf_begin(&p->shelf, run);
+	f->version = 0;
+	if (packer_put_entry(p, f, e))
+		return -1;
+	p->shelving = shelf_run(&p->shelf, f->run);
+	return blocks_keep(p, dir, name, e);
+}
+
 static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat *st, bool had,
                     struct err *e)
 {
-	bool live = p->order == PACK_LIVE, postponed;
+	bool live = p->order == PACK_LIVE, postponed, tracked;
 	const int64_t since_ms = clock_mono_ms() - p->live_only_ms;
+	auto_changes changes = { 0 };
 	struct copy_stamp stamp;
 	int rc;
 
@@ -203,12 +266,24 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 		f->stamp = str_make(&stamp, sizeof stamp);
 	if (p->order == PACK_FROZEN && st->st_size > LARGE_BYTES)
 		f->offset = clone_update(p, fd, st, st->st_size);
+	tracked = !f->offset &&
+	          changes_ask(p, fd, st, f->stamp.n, had ? old_version(p) : 0, &changes);
+	if (p->order == PACK_FROZEN_TRACKED && !tracked && st->st_size > LARGE_BYTES)
+		f->offset = clone_update(p, fd, st, st->st_size);
 	p->holds_clones |= f->offset > 0;
-	postponed = f->offset || (live && !f->stamp.n && is_left_for_freeze(p, fd, st));
+	postponed = f->offset || (live && !tracked && !f->stamp.n && is_left_for_freeze(p, fd, st));
 	p->live_only_ms = clock_mono_ms() - since_ms;
 	f->size = st->st_size;
-	if (copy_attrs_read(&p->scratch, (struct copy_inode){ fd, "" }, st, f, e) ||
-	    packer_put_entry(p, f, e))
+	f->patched = postponed && had && p->old.frame.patched;
+	if (copy_attrs_read(&p->scratch, (struct copy_inode){ fd, "" }, st, f, e))
+		return -1;
+	if (tracked) {
+		rc = packer_put_tracked(p, f, fd, st, &changes, had, e);
+		if (!f->patched || p->fs.f_type == XFS_SUPER_MAGIC) /* there it can be cloned */
+			p->live_only_ms = clock_mono_ms() - since_ms;
+		return rc;
+	}
+	if (packer_put_entry(p, f, e))
 		return -1;
 	if (postponed)
 		return had ? blocks_keep(p, -1, NULL, e) : 0;
@@ -222,14 +297,24 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 
 static int put_children(struct packer *p, int fd, int64_t depth, struct err *e);
 
+/* A stamp vouches for a patched file only as far as the tracker does. */
+static bool is_in_doubt(const struct packer *p, const struct copy_frame *old)
+{
+	const struct shelf_run *run = shelf_run(&p->shelf, old->run);
+	const uint32_t doubts = p->copy->tracking.doubts;
+
+	return old->patched && (run ? run->doubts != doubts : p->audits || doubts);
+}
+
 /* The entry that p->old is at, if the file still has its stamp. Only the access time may differ. */
 static bool recall(struct packer *p, const struct stat *st, struct copy_frame *f)
 {
 	const struct copy_frame *old = &p->old.frame;
 	const struct copy_stamp stamp = copy_stamp_of(st);
 
-	if (!p->stamps_hold || !str_eq(old->stamp, str_make(&stamp, sizeof stamp)) ||
-	    old->mode != st->st_mode || (S_ISREG(st->st_mode) && old->size != st->st_size))
+	if (!p->stamps_hold || is_in_doubt(p, old) ||
+	    !str_eq(old->stamp, str_make(&stamp, sizeof stamp)) || old->mode != st->st_mode ||
+	    (S_ISREG(st->st_mode) && old->size != st->st_size))
 		return false;
 	*f = *old;
 	f->atime_s = st->st_atim.tv_sec;
@@ -278,11 +363,9 @@ static int put_inode(struct packer *p, struct copy_frame f, int dir, struct stat
 		return rc ?: -1;
 	if (is_file && !known)
 		return put_file(p, &f, fd, st, alike, e);
-	if (packer_put_entry(p, &f, e))
-		return -1;
 	if (is_file)
-		return blocks_keep(p, dir, name, e);
-	if (alike && manifest_next_entry(&p->old, e))
+		return put_recalled(p, &f, dir, name, st, e);
+	if (packer_put_entry(p, &f, e) || (alike && manifest_next_entry(&p->old, e)))
 		return -1;
 	return is_dir ? put_children(p, fd, f.count + 1, e) : 0;
 }
@@ -346,7 +429,7 @@ static int put_children(struct packer *p, int fd, int64_t depth, struct err *e)
 			return err_set(e, ENAMETOOLONG, "a path is longer than %d bytes",
 			               COPY_PATH_MAX);
 		rc = skip_removed(p, depth, name, e) ?: put_name(p, f, fd, e);
-		if (rc < 0 || report(p, e))
+		if (rc < 0 || packer_report(p, e))
 			return -1;
 		p->changes += rc == VANISHED;
 		p->path.n = parent;
@@ -383,7 +466,9 @@ int packer_rewrite(struct packer *p, struct err *e)
 		struct copy_frame f = p->old.frame;
 		int rc;
 
-		f.offset = 0;
+		f.offset = f.run = 0;
+		f.version = old_version(p);
+		f.patched &= !clone.base || !p->holds_clones;
 		arena_reset(&p->scratch, COPY_BLOCK);
 		if (packer_put_entry(p, &f, e) || copy_report(p->copy, e))
 			return -1;

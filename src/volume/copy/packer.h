@@ -1,9 +1,11 @@
-/* Shared by pack.c, which writes manifests and packs, and pack_walk.c, which reads the tree. */
+/* Shared by pack.c, which writes manifests and packs, and by pack_walk.c and pack_pages.c, which
+ * read the tree. */
 #ifndef VOLUME_COPY_PACKER_H
 #define VOLUME_COPY_PACKER_H
 
 #include "volume/copy/pack.h"
 #include "volume/copy/parts.h"
+#include "volume/copy/shelf.h"
 
 #include <sys/statfs.h>
 
@@ -32,6 +34,14 @@ struct packer {
 	struct map slots; /* device and inode -> its place and room among the clones */
 	uint64_t slots_end;
 
+	struct shelf shelf;
+	struct shelf_reader shelved; /* the blocks of the old entry, if it has a run */
+	struct shelf_run *shelving;  /* gets the blocks of the last entry; may be NULL */
+	struct copy_frame head;      /* of the previous manifest, without its strings */
+	bool resumed, audits;        /* its versions hold; they are checked and not relied on */
+	uint32_t doubts;             /* that the newest manifest has dealt with */
+	bool patched, any_patched;   /* the last entry; any of this pass */
+
 	struct copy_stream out;
 	struct buf blocks;   /* of the last entry, not written yet */
 	int64_t depth, size; /* of that entry */
@@ -45,11 +55,20 @@ struct packer {
 };
 
 int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct err *e);
-int packer_put_block(struct packer *p, const struct manifest_block *b, struct err *e);
+int packer_put_block(struct packer *p, const struct manifest_stack *s, struct err *e);
 /* Whether the next manifest may refer to that block's place. */
 bool packer_can_keep(const struct packer *p, const struct manifest_block *b);
-/* Sets the place of `b`, whose bytes are `data`. */
+/* Sets the place of `b`, whose bytes are `data`. The second first looks for an equal block. */
+int packer_store(struct packer *p, struct manifest_block *b, const char *data, struct err *e);
 int packer_place(struct packer *p, struct manifest_block *b, const char *data, struct err *e);
+/* Gives the reader's current block a place: that of `old`, if it has the same bytes. */
+int packer_place_block(struct packer *p, struct file_block *from, const struct manifest_block *old,
+                       struct manifest_block *out, struct err *e);
+int packer_report(struct packer *p, struct err *e); /* ETIME: the deadline has passed */
+
+/* Puts a regular file. `had`: p->old is at its entry, and passes that. */
+int packer_put_tracked(struct packer *p, struct copy_frame *entry, int fd, const struct stat *st,
+                       struct file_changes *changes, bool had, struct err *e);
 
 /* Both read p->old to its end, and put all entries. ETIME: the deadline has passed. */
 int packer_walk(struct packer *p, struct err *e);

@@ -29,8 +29,9 @@ int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err 
 enum copy_touch {
 	COPY_UNTOUCHED,
 	COPY_TOUCHED_ATTRS,
-	COPY_TOUCHED_BLOCKS, /* its size, and the blocks that have a key of their own */
-	COPY_TOUCHED_DATA,   /* any of it */
+	COPY_TOUCHED_BLOCKS,  /* its size, and the blocks that have a key of their own */
+	COPY_TOUCHED_DATA,    /* any of it */
+	COPY_TOUCHED_PATCHED, /* it is not read back */
 };
 
 struct copy_block_key {

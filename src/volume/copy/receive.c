@@ -26,6 +26,8 @@ struct receiver {
 	int root, file;
 	ino_t file_inode;
 	bool file_by_blocks; /* only the blocks that are written to it are read back */
+	bool file_patched;
+	int64_t patched_bytes;
 	struct map touched;
 	size_t touched_inodes;
 	size_t unchecked;
@@ -80,7 +82,7 @@ static void touch_range(struct receiver *r, int64_t offset, int64_t length)
 	if (offset < 0 || length > COPY_BLOCK - offset % COPY_BLOCK || r->touched.n >= TOUCHED_MAX)
 		r->file_by_blocks = false;
 	touch_file(r);
-	if (r->file_by_blocks)
+	if (r->file_by_blocks && !r->file_patched)
 		map_count_set(&r->touched, str_make(&key, sizeof key), COPY_TOUCHED_DATA);
 }
 
@@ -161,6 +163,7 @@ static int open_inode(struct receiver *r, struct str path, int flags, struct sta
 	if (fstat(r->file, st) || !(S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
 		return err_set(e, EBADMSG, "neither a file nor a directory");
 	r->file_inode = st->st_ino;
+	r->file_patched = false;
 	r->dirty = 0;
 	n = invalidate(r, path, false);
 	r->file_by_blocks = n && copy_stamp_matches(&n->stamp, st) && st->st_size > SMALL_BYTES;
@@ -174,6 +177,9 @@ static int on_file(struct receiver *r, const struct copy_frame *f, struct err *e
 
 	if (open_inode(r, f->path, O_WRONLY | O_CREAT, &st, e))
 		return -1;
+	r->file_patched = f->patched;
+	if (f->patched)
+		touch(r, st.st_ino, COPY_TOUCHED_PATCHED);
 	if (st.st_size == f->size)
 		return 0;
 	/* A file that shrinks may grow again before the scan, which then cannot see that. */
@@ -193,6 +199,9 @@ static void start_writeback(struct receiver *r, int64_t least)
 
 static int on_data(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
+	if (r->file_patched && f->checksum != copy_frame_checksum(f))
+		return err_set(e, EBADMSG, "a piece of a file does not match its checksum");
+	r->patched_bytes += r->file_patched ? (int64_t)f->data.n : 0;
 	touch_range(r, f->offset, (int64_t)f->data.n);
 	if (lseek(r->file, f->offset, SEEK_SET) < 0 || fd_write_all(r->file, f->data.p, f->data.n))
 		return err_sys(e, "write the copy");
@@ -297,7 +306,8 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 	if (!r->patching && copy_scan(r->copy, options, e))
 		return -1;
 	if (r->copy->archive && !r->patching &&
-	    !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST)))
+	    (f->size != r->patched_bytes ||
+	     !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST))))
 		return err_set(e, EBADMSG,
 		               "the restored files do not match the archive's checksum");
 	if (r->copy->count && !r->copy->temporary && !options.sync && syncfs(r->root))

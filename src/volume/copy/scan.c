@@ -5,6 +5,7 @@
 
 #include "codec/rec.h"
 #include "os/path.h"
+#include "volume/copy/manifest.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,6 +23,7 @@ struct scan {
 	struct map links; /* device and inode -> struct first_link */
 	struct arena arena, scratch;
 	char *block;
+	bool patched;    /* the open file */
 	int64_t changes; /* frames so far */
 	int64_t linked;  /* files with several names, so far */
 };
@@ -31,6 +33,10 @@ static int emit(struct scan *s, struct copy_frame f, struct err *e)
 	if (s->options.touched)
 		return 0;
 	s->changes++;
+	if (f.type == COPY_FILE)
+		s->patched = f.patched;
+	if (f.type == COPY_DATA && s->patched)
+		f.checksum = copy_frame_checksum(&f);
 	if (f.type == COPY_DATA)
 		s->copy->progress.sent += (int64_t)f.data.n;
 	else
@@ -181,31 +187,136 @@ static int blocks_scan(struct scan *s, struct contents *c, struct copy_node *n, 
 	return more ?: blocks_drop(s, c, n->size, e);
 }
 
-/* `patched`: the index is right but for what the receiver has noted as touched. */
+/* `by_blocks`: the index is right but for what the receiver has noted as touched. */
 static int scan_contents(struct scan *s, struct copy_node *n, int fd, const struct stat *st,
-                         bool patched, struct err *e)
+                         bool by_blocks, const struct page_set *pages, struct err *e)
 {
 	struct contents c = { .old = { .blocks = n->blocks, .nblocks = n->nblocks },
 		              .touched = s->options.touched,
 		              .inode = st->st_ino,
 		              .intact_end = MIN(n->size, st->st_size) };
-	struct block_range range = { .fd = fd, .to = st->st_size, .ctx = &c };
+	struct block_range range = { .fd = fd, .to = st->st_size, .ctx = &c, .pages = pages };
 	int rc;
 
 	if (n->size != st->st_size)
 		c.intact_end -= c.intact_end % COPY_BLOCK;
-	if (patched)
+	if (by_blocks)
 		range.known_hash = untouched_hash;
-	if (!s->options.touched && !s->copy->archive)
+	if (!s->options.touched && !s->copy->archive && !pages)
 		range.file = st;
 	n->size = st->st_size;
 	n->blocks = NULL;
 	n->nblocks = 0;
 	block_reader_start(copy_reader(s->copy), range);
-	rc = emit(s, (struct copy_frame){ .type = COPY_FILE, .size = n->size }, e) ||
+	rc = emit(s,
+	          (struct copy_frame){ .type = COPY_FILE, .size = n->size, .patched = n->patched },
+	          e) ||
 	     blocks_scan(s, &c, n, e);
 	copy_node_release(&c.old);
 	return rc ? -1 : 0;
+}
+
+/* --- regular files whose changes are tracked --- */
+
+/* A changed block gets a hash that matches nothing, in case the whole file is read later. */
+static void blocks_invalidate(struct copy_node *n, const struct page_set *changed)
+{
+	struct copy_node old = { .blocks = n->blocks, .nblocks = n->nblocks };
+	struct copy_block unknown = { 0 };
+	size_t at = 0;
+
+	memset(unknown.hash, 0xff, COPY_HASH);
+	n->blocks = NULL;
+	n->nblocks = 0;
+	for (int64_t word = 0; unknown.offset < n->size; word++) {
+		unknown.offset = page_set_next_word(changed, &word)
+		                         ? MIN(word * COPY_BLOCK, n->size)
+		                         : n->size;
+		for (; at < old.nblocks && old.blocks[at].offset <= unknown.offset; at++)
+			if (old.blocks[at].offset < unknown.offset)
+				copy_node_add_block(n, &old.blocks[at]);
+		if (unknown.offset < n->size)
+			copy_node_add_block(n, &unknown);
+	}
+	copy_node_release(&old);
+}
+
+struct page_sender {
+	struct scan *scan;
+	int64_t size;
+};
+
+static int pages_send(void *ctx, int64_t offset, uint64_t pages, char *block, struct err *e)
+{
+	const struct manifest_block b = { .offset = offset, .pages = pages };
+	const struct page_sender *to = ctx;
+
+	for (int64_t start = 0, end; manifest_block_run(&b, to->size, &start, &end); start = end) {
+		struct copy_frame f = { .type = COPY_DATA, .offset = offset + start };
+
+		f.data = str_make(block + start, (size_t)(end - start));
+		if (emit(to->scan, f, e))
+			return -1;
+	}
+	return copy_report(to->scan->copy, e);
+}
+
+static int changes_send(struct scan *s, struct copy_node *n, int fd, const struct file_changes *c,
+                        struct err *e)
+{
+	auto_page_set data = { 0 }, holes = { 0 };
+	uint64_t pages;
+
+	n->patched = true;
+	n->size = c->size;
+	blocks_invalidate(n, &c->changed);
+	for (int64_t word = 0; (pages = page_set_next_word(&c->changed, &word)); word++) {
+		page_set_add_word(&data, word, pages & page_set_word(&c->placed, word));
+		page_set_add_word(&holes, word, pages & ~page_set_word(&c->placed, word));
+	}
+	if (emit(s, (struct copy_frame){ .type = COPY_FILE, .size = n->size, .patched = true }, e))
+		return -1;
+	for (int64_t from = 0, to; page_set_next_run(&holes, PAGE_END, &from, &to); from = to) {
+		const struct copy_frame f = { .type = COPY_HOLE,
+			                      .offset = from * PAGE_BYTES,
+			                      .size = (to - from) * PAGE_BYTES };
+
+		if (f.offset < n->size && emit(s, f, e))
+			return -1;
+	}
+	return pages_read(fd, &data, s->block, pages_send, &(struct page_sender){ s, n->size }, e);
+}
+
+/* --- either kind --- */
+
+static int contents_send(struct scan *s, struct copy_node *n, int fd, struct stat *st,
+                         struct err *e)
+{
+	struct copy_tracking *t = &s->copy->tracking;
+	auto_changes changes = { 0 };
+	bool tracked = tracking_covers(t, st, !n->settled || n->version, s->copy->progress.total) &&
+	               tracking_ask(t, fd, n->version, s->options.last, &changes);
+
+	n->version = tracked ? changes.version : 0;
+	n->doubts = t->doubts;
+	if (!tracked)
+		return scan_contents(s, n, fd, st, false, NULL, e);
+	st->st_size = changes.size;
+	if (!changes.known)
+		return scan_contents(s, n, fd, st, false, &changes.placed, e);
+	s->copy->progress.done += MIN(st->st_size, st->st_blocks * 512);
+	return changes_send(s, n, fd, &changes, e);
+}
+
+static int contents_read_back(struct scan *s, struct copy_node *n, int fd, const struct stat *st,
+                              bool by_blocks, struct err *e)
+{
+	by_blocks &= !n->patched;
+	n->patched = touch_of(s, st) == COPY_TOUCHED_PATCHED;
+	if (!n->patched)
+		return scan_contents(s, n, fd, st, by_blocks, NULL, e);
+	n->size = st->st_size;
+	return 0;
 }
 
 /* The receiver is the only writer of its trees. */
@@ -223,7 +334,8 @@ static bool contents_known(const struct scan *s, const struct copy_node *n, cons
 {
 	size_t touch = touch_of(s, st);
 
-	if (!is_same_file(n, st) || n->size != st->st_size)
+	if (!is_same_file(n, st) || n->size != st->st_size ||
+	    (n->patched && n->doubts != s->copy->tracking.doubts))
 		return false;
 	return touch ? touch == COPY_TOUCHED_ATTRS : copy_stamp_matches(&n->stamp, st);
 }
@@ -242,7 +354,7 @@ int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err 
 
 static int scan_file(struct scan *s, struct copy_node *n, int dir, struct stat *st, struct err *e)
 {
-	bool known = contents_known(s, n, st), patched;
+	bool known = contents_known(s, n, st), by_blocks;
 	auto_fd fd = -1;
 	int rc;
 
@@ -256,9 +368,10 @@ static int scan_file(struct scan *s, struct copy_node *n, int dir, struct stat *
 	if (n->kind != COPY_IS_FILE && replace(s, n, COPY_IS_FILE, e))
 		return -1;
 	known = contents_known(s, n, st);
-	patched = is_same_file(n, st) && touch_of(s, st) == COPY_TOUCHED_BLOCKS;
+	by_blocks = is_same_file(n, st) && touch_of(s, st) == COPY_TOUCHED_BLOCKS;
 	remember(n, st, known || settle(s, fd, st));
-	if (!known && scan_contents(s, n, fd, st, patched, e))
+	if (!known && (s->options.touched ? contents_read_back(s, n, fd, st, by_blocks, e)
+	                                  : contents_send(s, n, fd, st, e)))
 		return -1;
 	return scan_attrs(s, n, fd, st, !known, e);
 }

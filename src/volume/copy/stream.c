@@ -1,5 +1,6 @@
 #include "volume/copy/stream.h"
 
+#include "cluster/crc32c.h"
 #include "codec/rec.h"
 #include "os/fd.h"
 
@@ -25,6 +26,10 @@ const struct field copy_frame_fields[] = {
 	FIELD(14, copy_frame, atime_ns, "atime_ns", 0),
 	FIELD(15, copy_frame, xattrs, "xattrs", 0),
 	FIELD(16, copy_frame, stamp, "stamp", 0),
+	FIELD(17, copy_frame, patched, "patched", 0),
+	FIELD(18, copy_frame, checksum, "checksum", 0),
+	FIELD(19, copy_frame, version, "version", 0),
+	FIELD(20, copy_frame, run, "run", 0),
 	FIELD_END,
 };
 
@@ -79,6 +84,12 @@ int copy_stream_put(struct copy_stream *s, const struct copy_frame *f, struct er
 int copy_stream_send(struct copy_stream *s, const struct copy_frame *f, struct err *e)
 {
 	return copy_stream_put(s, f, e) ? -1 : copy_stream_flush(s, e);
+}
+
+uint64_t copy_frame_checksum(const struct copy_frame *f)
+{
+	return COPY_CHECKSUM_BIT |
+	       crc32c(crc32c(0, &f->offset, sizeof f->offset), f->data.p, f->data.n);
 }
 
 size_t copy_frame_size(const struct copy_frame *f)

@@ -23,7 +23,7 @@ enum copy_frame_type {
 	COPY_ATTRS = 8,   /* path, attributes: of the open file, or else of a file or directory */
 	COPY_SPECIAL = 9, /* path, attributes, rdev; data: the target of a symbolic link */
 	COPY_LINK = 10,   /* path; data: an earlier path of the same inode */
-	COPY_END = 11,    /* of a pass; data: the digest */
+	COPY_END = 11,    /* of a pass; data: the digest; size: an archive's patched bytes */
 	/* from the receiver */
 	COPY_NODE = 12,     /* see copy_index_send() */
 	COPY_BLOCKS = 13,   /* likewise */
@@ -45,6 +45,12 @@ struct copy_frame {
 	int64_t mtime_s, mtime_ns, atime_s, atime_ns;
 	struct pairs xattrs;
 	struct str stamp; /* a struct copy_stamp: the file is unchanged while it has that */
+	/* Of a COPY_FILE or COPY_ENTRY: the sender has not read all of the file, so its contents
+	 * are not in the digest. Instead, each of its COPY_DATA has a checksum. */
+	bool patched;
+	uint64_t checksum;
+	uint64_t version; /* of a COPY_ENTRY (volume/track/changes.h) */
+	uint32_t run;     /* likewise, and never stored (volume/copy/shelf.h) */
 };
 extern const struct field copy_frame_fields[];
 
@@ -63,6 +69,9 @@ int copy_stream_flush(struct copy_stream *s, struct err *e);
 int copy_stream_send(struct copy_stream *s, const struct copy_frame *f, struct err *e); /* both */
 int copy_frame_encode(struct buf *out, const struct copy_frame *f, struct err *e); /* appends */
 size_t copy_frame_size(const struct copy_frame *f); /* in a stream; data.p is not read */
+/* Of a COPY_DATA. All have this bit, so that their size in a stream is known without the data. */
+#define COPY_CHECKSUM_BIT (UINT64_C(1) << 32)
+uint64_t copy_frame_checksum(const struct copy_frame *f);
 /* `f` is valid until the next call. ECONNRESET at the end; COPY_ERROR becomes the error. */
 int copy_stream_get(struct copy_stream *s, struct copy_frame *f, struct err *e);
 

@@ -16,50 +16,15 @@
 
 /* Not "@base", which has ioctl(2) and kill(2). */
 static const char *const calls[] = {
-	"@files",
-	"read",
-	"write",
-	"close",
-	"lseek",
-	"fcntl",
-	"dup",
-	"fstat",
-	"ftruncate",
-	"poll",
-	"ppoll",
-	"sendto",
-	"sendmsg",
-	"mmap",
-	"munmap",
-	"mremap",
-	"mprotect",
-	"madvise",
-	"brk",
-	"getrandom",
-	"getpid",
-	"clock_gettime",
-	"restart_syscall",
-	"exit",
-	"exit_group",
-	"fchdir",
-	"mknodat",
-	"syncfs",
-	"flistxattr",
-	"llistxattr",
-	"fgetxattr",
-	"lgetxattr",
-	"fsetxattr",
-	"lsetxattr",
-	"fremovexattr",
-	"lremovexattr",
-	"pread64",
-	"pwrite64",
-	"ioctl-clone",
-	"thread-clone",
-	"futex",
-	"membarrier",
-	"rt_sigprocmask",
-	"sched_getaffinity",
+	"@files",       "read",         "write",         "close",           "lseek",
+	"fcntl",        "dup",          "fstat",         "ftruncate",       "poll",
+	"ppoll",        "sendto",       "sendmsg",       "recvmsg",         "mmap",
+	"munmap",       "mremap",       "mprotect",      "madvise",         "brk",
+	"getrandom",    "getpid",       "clock_gettime", "restart_syscall", "exit",
+	"exit_group",   "fchdir",       "mknodat",       "syncfs",          "flistxattr",
+	"llistxattr",   "fgetxattr",    "lgetxattr",     "fsetxattr",       "lsetxattr",
+	"fremovexattr", "lremovexattr", "pread64",       "pwrite64",        "ioctl-clone",
+	"thread-clone", "futex",        "membarrier",    "rt_sigprocmask",  "sched_getaffinity",
 	NULL,
 };
 
@@ -79,7 +44,7 @@ static int tree_open(int dir, const char *path, unsigned flags, struct err *e)
 static int scratch_open(struct copy_worker *w, struct err *e)
 {
 	struct pack_scratch *s = &w->scratch;
-	int *const fds[] = { &s->manifests[0], &s->manifests[1], &s->spool, &s->clones };
+	int *const fds[] = { &s->manifests[0], &s->manifests[1], &s->spool, &s->clones, &s->shelf };
 
 	for (size_t i = 0; i < sizeof fds / sizeof *fds; i++)
 		if ((*fds[i] = openat(w->dir, "fs", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600)) < 0)
@@ -96,8 +61,7 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 {
 	const bool receives = w->control < 0 && !w->packs;
 	const int keep[] = { w->dir, w->copy.stream.fd, receives ? w->copy.disk_fd : w->control,
-		             w->copy.note_fd };
-	const size_t nkeep = w->packs ? 2 : w->copy.has_note ? 4 : 3;
+		             w->copy.has_note ? w->copy.note_fd : w->tracker };
 	struct sandbox box = {
 		.uid = w->uid,
 		.gid = w->uid,
@@ -108,14 +72,17 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 		.syscalls = calls,
 	};
 
-	if (errand_begin(w->cgroups, w->account, "triton-copy", keep, nkeep, e) ||
+	if (errand_begin(w->cgroups, w->account, "triton-copy", keep, sizeof keep / sizeof *keep,
+	                 e) ||
 	    (w->packs && scratch_open(w, e)))
 		return -1;
 	signal(SIGPIPE, SIG_IGN);
 	if (!receives) {
-		w->barrier = copy_barrier_start(w->dir, w->paths, w->uid, e);
+		w->barrier = copy_barrier_start(w->dir, w->paths, w->uid, w->tracker, e);
+		fd_close(&w->tracker);
 		if (w->barrier < 0)
 			return -1;
+		w->copy.tracking.helper = w->barrier;
 		w->copy.await_writes = await_writes;
 		box.caps |= CAP_BIT(LEASE);
 	}

@@ -27,6 +27,7 @@ struct copy_worker {
 	struct pack_scratch scratch; /* without the descriptors */
 	const struct cgroups *cgroups;
 	struct str account;
+	int tracker; /* leads to the tracker, or is -1 */
 	int barrier; /* private */
 	uid_t uid;
 	bool operator_; /* its containers can make trusted.* attributes and device nodes */

@@ -152,7 +152,8 @@ int main(int argc, char **argv)
 	struct err e;
 
 	EXPECT(argc == 2 && chdir(argv[1]) == 0);
-	helper = copy_barrier_start(open(".", O_PATH), (struct strs){ &STR("tree"), 1 }, 65534, &e);
+	helper = copy_barrier_start(open(".", O_PATH), (struct strs){ &STR("tree"), 1 }, 65534, -1,
+	                            &e);
 	EXPECT(helper >= 0 && chdir("tree") == 0);
 	check_files_at_rest();
 	check_mapping();

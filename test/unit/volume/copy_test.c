@@ -371,7 +371,8 @@ static struct snapshot snapshot_after(struct snapshot previous)
 		const struct pack_scratch files = { { scratch_file(), scratch_file() },
 			                            scratch_file(),
 			                            scratch_file(),
-			                            STR("boot") };
+			                            STR("boot"),
+			                            .shelf = -1 };
 		struct copy c = { &(struct copy_tree){ .read_fd = from }, 1,
 			          copy_stream_of(pair[1]), .archive = true };
 
@@ -618,7 +619,8 @@ TEST(with_a_barrier_an_open_file_is_read_once_and_its_watchers_see_no_write)
 	fill("db", 0, 8 * COPY_BLOCK);
 	map = map_file("db", 8 * COPY_BLOCK);
 	map[0] ^= 1; /* the page is dirty, so the next store leaves the ctime alone */
-	barrier = copy_barrier_start(directory("."), (struct strs){ &STR("from"), 1 }, 65534, &e);
+	barrier =
+		copy_barrier_start(directory("."), (struct strs){ &STR("from"), 1 }, 65534, -1, &e);
 	REQUIRE_OK(barrier, e);
 	if (!copy_barrier_wait(barrier, openat(directory("from"), "db", O_RDONLY)))
 		SKIP("the file system of /tmp does not allow a barrier");
@@ -734,4 +736,67 @@ TEST(a_manifest_expands_to_the_same_bytes_in_every_release)
 	REQUIRE(n > 4104);
 	CHECK_STR(str_head(sha256_hex(&arena, str_make(archive, (size_t)n)), 16),
 	          "ee7b181543975baf");
+}
+
+/* --- patches; test/tracking/judge.c tests how they are made --- */
+
+/* A file of `size` bytes whose first block has pages 1 and 2 from one patch, and 2 from the next.
+ */
+static struct snapshot patched_snapshot(int64_t size, bool patched, int64_t patches)
+{
+	static const uint64_t id = 7;
+	struct manifest_block layers[] = { { .offset = patches, .pages = 1 },
+		                           { .pages = 6, .pack = id },
+		                           { .pages = 4, .pack = id, .at = 8192 } };
+	const struct copy_frame frames[] = {
+		{ COPY_BEGIN, .size = 12288, .count = 2, .rdev = 5, .offset = 3, .mtime_s = 4 },
+		{ COPY_ENTRY, .mode = S_IFDIR | 0755 },
+		{ COPY_ENTRY, STR("a"), .count = 1, .mode = S_IFREG | 0600, .size = size,
+		  .patched = patched, .version = 9 },
+		{ COPY_BLOCKS, .data = str_make(layers, sizeof layers) },
+		{ COPY_END, .data = STR("digest") },
+	};
+	struct buf *pack = arena_new(&arena, struct buf);
+	auto_buf manifest = BUF_INIT(4096);
+
+	*pack = BUF_INIT(12288);
+	while (pack->n < pack->max)
+		buf_char(pack, "abc"[pack->n / 4096]);
+	map_put(&packs, str_make(&id, sizeof id), pack);
+	copy_hash(str_make(pack->p, 8192), layers[1].hash);
+	copy_hash(str_make(pack->p + 8192, 4096), layers[2].hash);
+	for (size_t i = 0; i < sizeof frames / sizeof *frames; i++)
+		REQUIRE_OK(copy_frame_encode(&manifest, &frames[i], &e), e);
+	return (struct snapshot){ arena_str(&arena, buf_as_str(&manifest)),
+		                  .packs = str_make(&id, sizeof id) };
+}
+
+TEST(patches_expand_to_the_same_bytes_in_every_release_and_are_checked_at_both_ends)
+{
+	struct snapshot s = patched_snapshot(COPY_BLOCK, true, 2);
+	char bytes[16384];
+	struct str archive = str_make(
+		bytes, (size_t)pread(expand(&s, NULL, &(int64_t){ 0 }), bytes, sizeof bytes, 0));
+	ssize_t seam = str_find_str(archive, STR("aacc"));
+
+	REQUIRE(seam > 8192 && str_find_str(archive, STR("bb")) < 0);
+	CHECK_STR(str_head(sha256_hex(&arena, archive), 16), "0631d04816aa7472");
+	bytes[seam] ^= 1;
+	CHECK_ERR(restore(archive), e, "a piece of a file does not match its checksum");
+	((struct buf *)map_get(&packs, s.packs))->p[8192] ^= 1;
+	CHECK_ERR(expand(&s, NULL, &(int64_t){ 0 }), e, "does not match its checksum");
+}
+
+TEST(patches_are_refused_where_none_may_be)
+{
+	struct snapshot bad[] = {
+		patched_snapshot(COPY_BLOCK, false, 2),
+		patched_snapshot(COPY_BLOCK - 1, true, 2),
+		patched_snapshot(COPY_BLOCK, true, 1),
+		patched_snapshot(COPY_BLOCK, true, 3),
+		patched_snapshot(COPY_BLOCK, true, MANIFEST_PATCHES_MAX + 1),
+	};
+
+	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+		CHECK_ERR(expand(&bad[i], NULL, &(int64_t){ 0 }), e, "damaged");
 }
