@@ -32,7 +32,7 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss // 1024, file=sys.s
 	echo "$(($(now_ms) - begin)) $(tail -n 1 "$C/said" | jq .data_added) $(<"$C/peak")"
 }
 
-snapshot_memory() { # NODE; until $C/over exists: the peak MiB of the copy process and the api role together
+snapshot_memory() { # NODE; until $C/over exists: the peak MiB of the copy process, the tracker and the api role together
 	python3 - "$C/over" "$(role_pid "$1" node)" "$(role_pid "$1" api)" <<-'END'
 		import os, sys, time
 		def kib(pid):
@@ -42,7 +42,7 @@ snapshot_memory() { # NODE; until $C/over exists: the peak MiB of the copy proce
 		        return 0
 		def is_copy(pid):
 		    try:
-		        return open(f"/proc/{pid}/comm").read() == "triton-copy\n"
+		        return open(f"/proc/{pid}/comm").read() in ("triton-copy\n", "triton-tracker\n")
 		    except OSError:
 		        return False
 		over, node, api = sys.argv[1:]
@@ -118,13 +118,21 @@ snapshot_many() { # THOUSANDS of files of 100 bytes
 }
 
 DB_NODE='' # set for a second database, on that node
-database() { # SCRIPT: this machine's PostgreSQL through bind mounts
-	local pg dir mounts=()
+database_image() { # DIRECTORY: of this machine's PostgreSQL. With bind mounts it could not move.
+	{
+		ldd "$1"/bin/* | grep -o '/[^ ]* (' | cut -d ' ' -f 1 | sort -u
+		printf '%s\n' "$1" /usr/share/{postgresql,zoneinfo/UTC} /etc/passwd
+	} | cut -c 2- | tar -ch --exclude bitcode -C "$C/busybox" . -C / -T - | docker_at 4 import - pg:1 >/dev/null
+}
+
+database() { # SCRIPT
+	local pg
 	pg=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
-	for dir in /usr /lib /lib64 /etc/passwd; do [ ! -e $dir ] || mounts+=(-v "$dir:$dir:ro"); done
-	docker_at 4 run -d --name "db$DB_NODE" -e "constraint:node==n${DB_NODE:-4}" -v "pg$DB_NODE:/data" "${mounts[@]}" -u 65534 -m 2g \
+	docker_at 4 image inspect pg:1 >/dev/null 2>&1 || database_image "$pg"
+	docker_at 4 run -d --name "db$DB_NODE" -v "pg$DB_NODE:/data" -u 65534 -e PGOPTIONS=-cjit=off \
+		-m "${DATABASE_MEMORY:-2g}" --stop-signal INT --stop-timeout 120 \
 		--tmpfs /var/run/postgresql:mode=1777 -e "PATH=/bin:$pg/bin" -e PGDATA=/data \
-		-e PGDATABASE=postgres -e TZ=UTC bb:1 sh -ec "$1; exec postgres" >/dev/null
+		-e PGDATABASE=postgres -e TZ=UTC pg:1 sh -ec "$1; exec postgres" >/dev/null
 	until_ok 600 docker_at 4 exec "db$DB_NODE" pg_isready
 }
 in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec "db$DB_NODE" "$@"; }

@@ -1,0 +1,124 @@
+# shellcheck shell=bash
+# Part "database" of test/bench/nodes: default snapshots, a restore, a backup and a move of a
+# PostgreSQL on ext4 that does not fit in its memory. It needs about six times its size of disk.
+#
+#   DATABASE_MIB=10240    DATABASE_MEMORY=1g
+#   DATABASE_RATE=200     random updates a second
+#   DATABASE_EVERY=300    seconds between default snapshots
+#   DATABASE_FOR=1800     seconds, after the first one
+
+database_plan() { curl -sf --unix-socket "$RUN/4/docker.sock" http://d/triton/v1/volumes/pg/snapshot; }
+database_read() { awk '$1 == "read_bytes:" { print $2 }' "/proc/$(role_pid 4 node)/io"; } # with its children
+database_load() { docker_at 4 exec -d db pgbench -n -N -c 4 -R "${DATABASE_RATE:-200}" -T 100000; }
+database_commits() { in_db psql -qAtc 'select txid_current()'; }
+database_copy() { cp -r "$(snapshot_files pg)" "$C/4/data/copy" && sync -f "$C/4/data"; }
+
+database_changed() { # SNAPSHOT SNAPSHOT: bytes of the second's pages of 8 KiB that the first has nowhere
+	python3 - <(snapshot_cli get "pg@$1" /) <(snapshot_cli get "pg@$2" /) <<-'END'
+		import concurrent.futures, sys, tarfile
+		def pages(path):
+		    tar, found = tarfile.open(path, "r|"), set()
+		    for file in (tar.extractfile(entry) for entry in tar if entry.isfile()):
+		        found.update(map(hash, iter(lambda: file.read(8192), b"")))
+		    return found
+		old, new = concurrent.futures.ThreadPoolExecutor().map(pages, sys.argv[1:])
+		print(len(new - old) * 8192)
+	END
+}
+
+database_snapshots() {
+	local names=(none) until=$((SECONDS + 7200)) name pause read added changed before commits began=$SECONDS
+	before=$(database_read) commits=$(database_commits)
+	default_snapshot "${DATABASE_EVERY:-300}s"
+	while ((SECONDS < until)); do
+		sleep 2
+		read -r name pause < <(database_plan | jq -r '"\(.default.snapshot // "" | sub("^$"; "none")) \(.last_pause_ms)"') || continue
+		[ "$name" != "${names[-1]}" ] || continue
+		[ ${#names[@]} -gt 1 ] || until=$((SECONDS + ${DATABASE_FOR:-1800}))
+		sleep 1
+		read=$(($(database_read) - before)) before=$(database_read)
+		added=$(snapshot_cli snapshots pg --json | jq '.[-1].added')
+		figure "snapshot ${#names[@]} after $((SECONDS - began)) s: pause, ms (goal 300); MiB read, stored; load" \
+			"$pause; $((read >> 20)), $((added >> 20)); $(cut -d ' ' -f 1 /proc/loadavg)"
+		snapshot_cli list >/dev/null # says if it has read whole files
+		names+=("$name")
+	done
+	default_snapshot 24h
+	figure "updates a second meanwhile" $((($(database_commits) - commits) / (SECONDS - began)))
+	docker_at 4 rm -f db >/dev/null
+	changed=$(database_changed "${names[@]: -2}")
+	figure "the last: times its changed pages, read and stored (goal 1.5)" \
+		"$(busy_ratio "$read" "$changed"), $(busy_ratio "$added" "$changed")"
+}
+
+database_restore() {
+	local copy ms
+	copy=$(busy_ms database_copy)
+	rm -r "$C/4/data/copy" && sync -f "$C/4/data" && fstrim "$C/4/data"
+	ms=$(busy_ms snapshot_cli restore pg --json)
+	figure "restore, ms (times cp and sync; goal 3)" "$ms ($(busy_ratio "$ms" "$copy"))"
+	database true
+	in_db pg_amcheck --install-missing --heapallindexed
+	is "$(in_db psql -qAtc 'select sum(delta) = (select sum(abalance) from pgbench_accounts) from pgbench_history')" t
+	figure ". pg_amcheck, and the sum of the accounts" right
+}
+
+# It reports no pause, so this watches the freezer.
+database_backup() {
+	echo bench >"$C/key"
+	figure "backup: its longest pause, ms (goal 300)" "$(python3 - "$(docker_at 4 inspect -f '{{.Id}}' db)" \
+		"$TRITON" backup --key "$C/key" --data "$C/backup" --run-dir "$RUN/1" <<-'END'
+			import glob, subprocess, sys, time
+			state, = glob.glob(f"/sys/fs/cgroup/freezer/*/{sys.argv[1]}/freezer.state") or glob.glob(f"/sys/fs/cgroup/*/{sys.argv[1]}/cgroup.freeze")
+			backup, longest, thawed = subprocess.Popen(sys.argv[2:], stdout=subprocess.DEVNULL), 0, time.monotonic()
+			while backup.poll() is None:
+			    if open(state).read()[0] in "T0":
+			        thawed = time.monotonic()
+			    longest = max(longest, time.monotonic() - thawed)
+			    time.sleep(0.005)
+			print("failed" if backup.returncode else round(longest * 1000))
+		END
+	)"
+	rm -r "$C/backup"
+}
+
+database_sparse() {
+	docker_at 4 run -d --name sparse -e constraint:node==n4 -v sparse:/d bb:1 \
+		sh -c 'while :; do echo >>/d/file; sleep 0.1; done' >/dev/null
+	python3 - "$(snapshot_files sparse)/file" <<-'END'
+		import os, sys
+		fd = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT)
+		for at in range(0, 100 << 30, 16 << 20):
+		    os.pwrite(fd, os.urandom(64 << 10), at)
+	END
+	snapshot_once sparse >/dev/null
+	snapshot_once sparse >/dev/null
+	figure "100 GiB of a sparse file: pause, ms" "$(jq .frozen_ms "$C/plan")"
+	docker_at 4 rm -f sparse >/dev/null
+}
+
+part_database() {
+	local sampler DATABASE_MEMORY=${DATABASE_MEMORY:-1g}
+	snapshot_node_add ext4
+	"$TRITON" datacenter set keep-removed off --run-dir "$RUN/1" >/dev/null
+	database_fill "${DATABASE_MIB:-10240}"
+	rm -f "$C/over"
+	snapshot_memory 4 >"$C/memory" &
+	sampler=$!
+	database_load
+	database_snapshots
+	database_restore
+	default_snapshot off
+	fstrim "$C/4/data"
+	database_load
+	database_backup
+	snapshot_cli move pg n2 --json >"$C/said"
+	figure "move: pause with PostgreSQL's stop, ms (goal 1500 without)" "$(jq .downtime_ms "$C/said")"
+	figure ". from its stop to the container's start, ms" "$(docker_at 4 inspect -f '{{.State.FinishedAt}}
+		{{.State.StartedAt}}' db | date -f - +%s%3N | xargs | awk '{ print $2 - $1 }')"
+	database_sparse
+	touch "$C/over"
+	wait $sampler
+	figure "peak memory, MiB (goal 64)" "$(<"$C/memory")"
+	docker_at 4 rm -f db >/dev/null
+}
