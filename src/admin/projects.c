@@ -86,7 +86,9 @@ int admin_project_restore_plan(struct req *r, struct err *e)
 	static const struct field fields[] = {
 		FIELD(0, restore_plan, source, "source", 0),
 		FIELD(0, restore_plan, taken, "taken", 0),
+		FIELD(0, restore_plan, until, "until", FIELD_OMIT_EMPTY),
 		FIELD(0, restore_plan, release, "release", 0),
+		FIELD(0, restore_plan, deployed_meanwhile, "deployed_meanwhile", 0),
 		FIELD(0, restore_plan, volumes, "volumes", 0),
 		FIELD(0, restore_plan, notes, "notes", 0),
 		FIELD_END,

@@ -280,7 +280,7 @@ static int check_sources(struct req *r, struct container *c, struct strs *warnin
 	return 0;
 }
 
-int binds_prepare(struct req *r, struct container *c, struct strs *warnings, struct err *e)
+int binds_prepare(struct req *r, struct container *c, struct create_request *q, struct err *e)
 {
 	bool uses_tree = false;
 
@@ -298,8 +298,8 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 		if (mount_is_generated(m) && records_need(r, RECORDS_BINDS, "a bind mount", e))
 			return -1;
 	}
-	if (!uses_tree)
+	if (!uses_tree || q->never_runs)
 		return 0;
 	/* The gate judges the mount, but this look at the tree tells which paths exist. */
-	return bind_tree_authorize(r, "bindfiles", e) ?: check_sources(r, c, warnings, e);
+	return bind_tree_authorize(r, "bindfiles", e) ?: check_sources(r, c, &q->warnings, e);
 }

@@ -7,6 +7,7 @@
 #include "api/ports.h"
 #include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
+#include "api/service/compose_run.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
@@ -238,7 +239,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
-	    bind_volumes_resolve(r, &t, &in.c.mounts, e) ||
+	    bind_volumes_resolve(r, &t, &in.c.mounts, e) || compose_run_mounts(r, &t, &in.c, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c, &in.c.host.ipc_mode, e))
@@ -253,7 +254,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		return -1;
 	if (labels_require_known(&in.c.config.labels, LABEL_HTTP, e) || door_route_check(r, &in.c, &q->warnings, e))
 		return -1;
-	if (binds_prepare(r, &in.c, &q->warnings, e))
+	if (binds_prepare(r, &in.c, q, e))
 		return not_the_image(e);
 	for (size_t i = 0; i < in.c.ports.n; i++)
 		if (str_find(in.c.ports.v[i].host_ip, ':') >= 0 && records_need(r, RECORDS_IPV6, "a port on an IPv6 address", e))

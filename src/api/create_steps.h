@@ -24,7 +24,7 @@ int bind_volumes_resolve(struct req *r, struct view_txn *t, struct mount_points 
 
 /* Before `c` is created: gives its sockets the caller's identity, and looks for its sources in the
  * tree. One that is missing is a warning if it is made on demand, else EINVAL. Blocks. */
-int binds_prepare(struct req *r, struct container *c, struct strs *warnings, struct err *e);
+int binds_prepare(struct req *r, struct container *c, struct create_request *q, struct err *e);
 
 /* The tree is one resource without role tags: a rule with the action is enough. EPERM. */
 int bind_tree_authorize(struct req *r, const char *action, struct err *e);

@@ -5,6 +5,7 @@ static const struct field run_fields[] = {
 	FIELD(2, backup_run, started, "started", 0),
 	FIELD(3, backup_run, expires, "expires", 0),
 	FIELD(4, backup_run, by_job, "by_job", FIELD_OMIT_EMPTY),
+	FIELD(9, backup_run, stored, "stored", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

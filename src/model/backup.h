@@ -14,6 +14,7 @@ struct backup_run {
 	struct str name;
 	struct field_time started, expires;
 	bool by_job;
+	struct field_time stored; /* each volume is of some instant since `started`; 0: unknown */
 };
 
 DEFINE_LIST(backup_runs, struct backup_run);

@@ -17,6 +17,7 @@ const struct field release_entry_fields[] = {
 static const struct field release_period_fields[] = {
 	FIELD(1, release_period, number, "number", 0),
 	FIELD(2, release_period, since, "since", 0),
+	FIELD(3, release_period, began, "began", 0),
 	FIELD_END,
 };
 
@@ -63,6 +64,7 @@ const struct field project_record_fields[] = {
 	FIELD(20, project_record, removing, "removing", FIELD_OMIT_EMPTY),
 	FIELD(21, project_record, removed, "removed", FIELD_OMIT_EMPTY),
 	FIELD(22, project_record, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
+	FIELD(23, project_record, deploy_began, "deploy_began", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
 	FIELD_END,
 };
@@ -232,5 +234,13 @@ int64_t release_current_at(const struct project_record *p, int64_t ns)
 	for (size_t i = p->periods.n; i-- > 0;)
 		if (p->periods.v[i].since.ns <= ns)
 			return p->periods.v[i].number;
+	return 0;
+}
+
+int64_t release_deployed_during(const struct project_record *p, int64_t from_ns, int64_t to_ns)
+{
+	for (const struct release_period *it = p->periods.v; it < p->periods.v + p->periods.n; it++)
+		if (it->number && it->since.ns > from_ns && (it->began.ns ?: it->since.ns) <= to_ns)
+			return it->number;
 	return 0;
 }

@@ -75,6 +75,7 @@ extern const struct field release_entry_fields[];
 struct release_period {
 	int64_t number;
 	struct field_time since;
+	struct field_time began; /* its deploy, whose migrations ran before `since` */
 };
 
 /* VOLUME@LABEL of each of the volumes, and the release that ran on them. */
@@ -114,6 +115,7 @@ struct project_record {
 	struct strs former_services; /* as the Compose file called them, for their images' sake */
 
 	LIST_OF(struct release_period) periods; /* oldest first */
+	struct field_time deploy_began; /* of the one that is under way, or 0 */
 	struct project_snapshots snapshots;     /* likewise */
 	struct project_origin copy_of;
 
@@ -155,6 +157,8 @@ bool volume_is_of_copy(const struct volume *v);
 
 bool release_is_kept(const struct project_record *p, int64_t number);
 int64_t release_current_at(const struct project_record *p, int64_t ns); /* 0: none, or unknown */
+/* The first release whose deploy was under way at some time between the two, or 0. */
+int64_t release_deployed_during(const struct project_record *p, int64_t from_ns, int64_t to_ns);
 
 /* --- payloads of commands; `holder` must be that of the project's lock --- */
 

@@ -28,8 +28,8 @@ const char user_usage[] =
 
 static const char host_caveat[] =
 	"--host protects the other projects of `triton deploy`, and services that have another\n"
-	"host name. This user can still change all others, list every service with its variables,\n"
-	"and join every network. To keep projects apart, give each an account.\n";
+	"host name. This user can still change all others, read their variables, and join their\n"
+	"networks. To keep them wholly apart, give each an account.\n";
 
 struct user_flags {
 	struct admin admin;

@@ -92,7 +92,7 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	refused "has no snapshot late" by ci deploy --yes -p trial --from blog@late
 	echo VERSION=2 >live.env
 	out=$(by ci deploy --yes -p trial --from blog --host trial.example.test=web:80)
-	has "$out" "reaches nothing outside" "trial.example.test has no password"
+	has "$out" "reaches nothing outside" "trial.example.test has no password" "mail     create"
 	is "$(state_of trial)" "v2 1 2 / 1 b b b b b"
 	write trial c
 	is "$(state_of blog)" "v1 1 / 1 b b b b b"
@@ -102,6 +102,7 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	refused "refused" inside trial_web "wget -qO- http://$address/row"
 	refused "cannot publish a port" ann service update -d --publish-add 8099:80 trial_web
 	refused "cannot share" ann service update -d --mount-add src=blog_db,dst=/live trial_web
+	refused "trial is a copy" ann create -l com.docker.compose.project=trial -l com.docker.compose.oneoff=True bb:1 true
 	refused "cannot join" ann service update -d --network-add blog_default trial_web
 	is "$(outcome by ci deploy -p trial --from blog)" unchanged
 	refused "is not the copy" by ci deploy --yes -p blog --from trial
@@ -115,7 +116,9 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	removal=$(by owner project remove --yes)
 	has "$removal" "blog-external stays, since it is external"
 	is "$(for kind in service volume network image secret; do ann $kind ls; done | grep -oE '(blog|trial|old)\S*' | xargs)" blog-external
-	refused "has no project blog" by owner project show blog
+	refused "blog was removed" by owner project show blog
+	has "$removal" "triton deploy -p blog --host blog.example.test=web:80"
+	has "$(by owner deploy --dry-run)" "blog_db starts empty"
 
 	awk '$3 == "undelete" { print $4 }' <<<"$removal" | while read -r volume; do by owner volume undelete "$volume"; done
 	by owner deploy --yes

@@ -151,6 +151,18 @@ test_an_update_fails_no_connection_and_leaves_time_to_stop() {
 	is "$(docker ps -aqf name=next_worker | xargs docker inspect | jq '.[0].State.StartedAt > .[1].State.FinishedAt')" true
 }
 
+test_compose_run_gets_the_deployed_files() {
+	folder_begin once
+	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data, ./static:/static:ro, ./conf:/conf:ro]}}'
+	mkdir data static && echo page >static/index && echo setting >conf
+	docker run --rm -v "$PWD/data:/data" busybox true
+	has_not "$(deploy)" "account's tree"
+	in_service once_web 'echo order >/data/row'
+	is "$(docker compose run --rm -T web sh -c 'cat /data/row /static/index /conf; echo new >/data/row' | xargs)" "order page setting"
+	is "$(in_service once_web 'cat /data/row')" new
+	refused "triton service run once_web" docker compose run --rm -T -v "$PWD/other:/data" web true
+}
+
 # limit test_the_commands_of_compose_work_or_say_what_to_type 150
 test_the_commands_of_compose_work_or_say_what_to_type() {
 	local id compose

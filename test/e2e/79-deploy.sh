@@ -322,6 +322,12 @@ test_pull_updates_tags_and_base_images_with_a_way_back() {
 	is "$(versions)" "2 2"
 	deploy --rollback
 	is "$(versions)" "1 1"
+
+	ssh-keygen -q -t ed25519 -N '' -f "$TMP/tagger"
+	"$TRITON" user add tagger --role deploy --key "$TMP/tagger.pub"
+	docker tag busybox "$REGISTRY/deploy/plain:1"
+	refused "not from its registry; add --pull" deploy
+	"$TRITON" user remove tagger
 }
 
 test_only_the_folders_own_project_gets_the_data_that_compose_has_left() {

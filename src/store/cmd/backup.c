@@ -157,6 +157,7 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 	if (!str_is(q->action, "end"))
 		return err_set(e, EINVAL,
 		               "action must be begin, renew, end, read, restored or scheduled");
+	run.stored.ns = c->now_ns;
 	end(s, run, q);
 	return 0;
 }

@@ -115,7 +115,7 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 		p->last_inputs = last.inputs;
 	if (project_service_names(c, p->name, &names, &damaged) == 0 && names.n)
 		p->former_services = names;
-	p->current = p->previous = 0;
+	p->current = p->previous = p->deploy_began.ns = 0;
 	return releases_trim(c, p, 0, e) ?: txn_del(c->t, deploying_key(c, p->name), e);
 }
 
@@ -229,6 +229,7 @@ COMMAND(cmd_deploy_begin)
 	q->author = sender_login(c);
 	q->as_before.n = q->as_now.n = q->snapshot.n = 0;
 	q->restored = false;
+	p.deploy_began.ns = p.deploy_began.ns ?: c->now_ns;
 	p.removing = p.removed = false;
 	p.removed_volumes.n = 0;
 	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, q, e)
@@ -268,6 +269,8 @@ COMMAND(cmd_deploy_end)
 	if (q->succeeded && success_record(c, &p, &members, &deploy, q->changed, e))
 		return -1;
 	project_settle(c, &p, &members);
+	release_periods_follow(c, &p);
+	p.deploy_began.ns = 0;
 	if (project_service_names(c, p.name, &names, e) || releases_trim(c, &p, RELEASES_KEPT, e) ||
 	    txn_del(c->t, deploying_key(c, p.name), e) || project_save(c, &p, e))
 		return -1;

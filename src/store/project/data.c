@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "codec/rec.h"
+#include "model/backup.h"
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/keys.h"
@@ -248,7 +249,10 @@ static int backup_choose(struct object_tree state, const struct project_record *
                          const struct project_volumes *own, struct restore_plan *out, struct err *e)
 {
 	const struct copy_query q = { .restorable = true };
+	struct backup_status status = { 0 };
 
+	if (state_get(state, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
+		return -1;
 	for (const struct project_volume *it = own->v; it < own->v + own->n; it++) {
 		struct volume_copy copy;
 
@@ -261,7 +265,9 @@ static int backup_choose(struct object_tree state, const struct project_record *
 		out->taken.ns = copy.time_ns;
 		strs_add(state.a, &out->volumes, it->volume.name);
 	}
+	out->until.ns = backup_scheduled_good(&status).stored.ns ?: out->taken.ns;
 	out->release = release_current_at(p, out->taken.ns);
+	out->deployed_meanwhile = release_deployed_during(p, out->taken.ns, out->until.ns);
 	if (out->volumes.n)
 		return 0;
 	return err_set(

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#define ANNOUNCED_FILES   2000 /* take seconds */
 #define SINGLE_HASHES_MAX 50 /* beyond so many requests, the node reads the whole directory */
 
 static struct str ledger_path(struct deploy *d, const struct folder *f)
@@ -323,6 +324,8 @@ static int folder_apply(struct deploy *d, struct folder *f, struct err *e)
 	struct file_table *t = &f->files;
 
 	f->done = true;
+	if (folder_count(f, FILE_SENT) >= ANNOUNCED_FILES)
+		deploy_say(d, "Putting %zu files in place in %s", folder_count(f, FILE_SENT), f->shown);
 	if (folder_count(f, FILE_DELETED) && ledger_write(d, f, true, e))
 		return -1;
 	for (size_t i = t->n; i-- > 0;)

@@ -152,13 +152,25 @@ static bool can_be_updated(const struct json *service, const struct json *image)
 	       !json_is(service, "pull_policy", "never");
 }
 
+/* Whether the service runs the registry's image, and its tag has since been given to another. Any
+ * user who may deploy can do that. */
+static bool was_retagged(struct deploy *d, const struct json *service, const struct json *image)
+{
+	const struct json *present = json_find(d->stack.services, "Spec/" SPEC_KEY, service->name);
+
+	return image && json_has(d->history, "has_users") && !json_is(service, "pull_policy", "never") &&
+	       !strchr(json_text(image, "Pinned"), '@') &&
+	       str_starts(str_of(json_text(present, "Spec/" CONTAINER "Image")),
+	                  arena_printf(d->a, "%s@", image_name(d, service)));
+}
+
 static bool needs_pull(struct deploy *d, const struct json *service)
 {
 	struct str policy = str_of(json_text(service, "pull_policy"));
 	const struct json *image = json_member(d->project.images, service->name);
 
 	return !image || json_has(image, "Config/Labels/" LABEL_CONTENT) ||
-	       (d->pull && can_be_updated(service, image)) ||
+	       (d->pull && (can_be_updated(service, image) || was_retagged(d, service, image))) ||
 	       (policy.n && !str_lists(STR("missing if_not_present never build"), ' ', policy));
 }
 
@@ -179,6 +191,11 @@ int images_look(struct deploy *d, struct err *e)
 			refuse(&d->findings,
 			       "%s: the image %s is missing, and pull_policy is never; pull or "
 			       "load it",
+			       service->name, name);
+		if (!built && !needs_pull(d, service) &&
+		    was_retagged(d, service, json_member(d->project.images, service->name)))
+			refuse(&d->findings,
+			       "%s: somebody has given the name %s to an image that is not from its registry; add --pull, or set `pull_policy: never` to run that image",
 			       service->name, name);
 		if (d->pull && !built && !needs_pull(d, service))
 			note(&d->findings,

@@ -190,7 +190,7 @@ static struct step step_make(struct arena *a, const struct stack *s, const struc
 		step.action = ACTION_RESTART;
 		add_once(a, &step.changes, STR("it has failed"));
 	}
-	if (step.action != ACTION_NONE && spec_runs_once(spec) && !returning)
+	if (step.action != ACTION_NONE && spec_runs_once(spec) && !returning && !is_parked(spec))
 		step.action = ACTION_RUN;
 	return step;
 }

@@ -243,6 +243,24 @@ static void left_data_note(struct deploy *d, const struct step *step)
 	}
 }
 
+/* A user who may not list the removed volumes gets no note. */
+static void removed_data_note(struct deploy *d, const struct plan *plan)
+{
+	const struct json *removed = NULL;
+	struct err ignored;
+
+	if (!json_first(d->stack.services) && !d->copy.source)
+		removed = deploy_get(d, d->a, STR("/triton/v1/removed-volumes"), &ignored);
+	for (size_t i = 0; i < plan->steps.n; i++) {
+		JSON_EACH (mount, json_at(plan->steps.v[i].spec, CONTAINER "Mounts")) {
+			const char *name = volume_behind(&d->stack, mount);
+
+			if (json_find(removed, "name", name) && !json_find(d->stack.volumes, "Name", name))
+				note(&d->findings, "%s starts empty; for the data that it had, first run `triton volume undelete %s`", name, name);
+		}
+	}
+}
+
 void show_plan(struct deploy *d, const struct plan *plan)
 {
 	struct strs reached = public_of(d, plan), volumes = { 0 };
@@ -279,6 +297,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	guards_note(d, plan);
 	differences_note(d, plan);
 	tree_note(d, plan);
+	removed_data_note(d, plan);
 	for (size_t i = 0; i < plan->steps.n; i++)
 		left_data_note(d, &plan->steps.v[i]);
 	show_notes(d, 0);

@@ -154,7 +154,7 @@ struct json *spec_checkable(struct deploy *d, const struct json *spec)
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
 		if (json_is(mount, "Type", "bind") ||
 		                    json_is(mount, "ImageOptions/Subpath", VERSION_TOP)
-		            ? (d->rollback && !mount_holds_data(mount)) ||
+		            ? (d->rollback && !d->restores_files && !mount_holds_data(mount)) ||
 		                      json_has(mount, "BindOptions/CreateMountpoint")
 		            : !strchr(json_text(mount, "Source"), '{'))
 			json_append(d->a, copy, CONTAINER "Mounts", mount);

@@ -187,6 +187,8 @@ static int origin_find(struct deploy *d, struct err *e)
 		return 0;
 	}
 	synced = d->tree.has_project || d->stack.bound_volume ? 0 : tree_has(d, d->directory, e);
+	if (synced > 0 && !binds_synced_files(d)) /* any bind leaves its empty directory */
+		synced = tree_writers(d, d->directory, e);
 	if (synced <= 0)
 		return synced;
 	if (binds_synced_files(d) ||

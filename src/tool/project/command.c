@@ -17,7 +17,7 @@ const char project_usage[] =
 	"       triton project remove [NAME]            with its names, images and data\n"
 	"\n"
 	"A project is an application that `triton deploy` has made. Without NAME, it is that of\n"
-	"this folder. A restore and a removal show their plan and ask, and both can be undone.\n"
+	"this folder. A restore and a removal show their plan and ask, and print the way back.\n"
 	"AT RISK is the writes that the loss of a server would cost. To make a copy, run\n"
 	"`triton deploy -p NEW --from NAME`.\n";
 

@@ -2,6 +2,7 @@
 #include "tool/project/verbs.h"
 
 #include "base/clock.h"
+#include "tool/deploy/translate.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -80,6 +81,19 @@ static int removal_await(struct project_call *c, struct err *e)
 	}
 }
 
+static struct str deploy_command(struct deploy *d)
+{
+	struct str line = arena_printf(d->a, "triton deploy -p %s", d->project.name);
+
+	JSON_EACH (host, hosts_resolve(&d->project, &d->stack, &(struct findings){ .a = d->a })) {
+		struct str flag = arena_printf(d->a, "%s=%s%s%s", host->name, json_text(host, "service"),
+		                               json_has(host, "port") ? ":" : "", json_text(host, "port"));
+
+		line = arena_printf(d->a, "%s --host %s", line.p, shell_quote(d->a, flag).p);
+	}
+	return line;
+}
+
 static void way_back_show(struct project_call *c)
 {
 	bool first = true;
@@ -90,10 +104,12 @@ static void way_back_show(struct project_call *c)
 			continue;
 		if (first)
 			deploy_say(&c->deploy,
-			           "To get it back, undelete its data before you deploy it again:");
+			           "To get it back, run this in its folder:");
 		deploy_say(&c->deploy, "  triton volume undelete %s", json_text(v, "name"));
 		first = false;
 	}
+	if (!first)
+		deploy_say(&c->deploy, "  %s", deploy_command(&c->deploy).p);
 }
 
 int project_remove(struct project_call *c, struct err *e)

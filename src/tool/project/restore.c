@@ -32,6 +32,10 @@ static int release_choose(struct restore *r, struct err *e)
 			e, ENOENT,
 			"%s has no services; deploy it, and then restore its data with --to N",
 			d->project.name);
+	if (!d->to && json_has(r->order, "deployed_meanwhile"))
+		return err_set(e, EINVAL,
+		               "release %s was deployed while the backup was being taken, so its migrations may be in the data; restore that deploy's snapshot from `triton project show %s`, or choose the release with --to N",
+		               json_text(r->order, "deployed_meanwhile"), d->project.name);
 	if (!d->to &&
 	    !json_has(json_find(releases, "number", json_text(r->order, "release")), "kept"))
 		return err_set(
@@ -91,7 +95,10 @@ static void plan_show(struct restore *r)
 			deploy_say(d, "    %s: %s%s%s", spec_key(step->spec),
 			           action_name(step->action), step->changes.n ? ": " : "",
 			           words_join(d->a, step->changes));
-	if (r->volumes.n)
+	if (r->volumes.n && json_has(r->order, "until"))
+		deploy_say(d, "  Data: %s, each without what was written after some instant from %s to %s", words_join(d->a, r->volumes),
+		           project_time(d->a, json_at(r->order, "taken")), project_time(d->a, json_at(r->order, "until")));
+	else if (r->volumes.n)
 		deploy_say(d, "  Data: %s, without what was written after %s",
 		           words_join(d->a, r->volumes),
 		           project_time(d->a, json_at(r->order, "taken")));
@@ -212,7 +219,7 @@ static int switch_recover(struct restore *r, struct err *e)
 	if ((now = history_read(d, &why)) && json_has(now, "deploying/restored"))
 		return 0;
 	if (now && deploy_undo(d, &(struct plan){ 0 }, &why) == 0)
-		return err_wrap(e, "nothing was restored, and %s runs again", d->project.name);
+		return err_wrap(e, "nothing was restored, and %s is as it was", d->project.name);
 	deploy_say(d, "Going back has failed: %s", why.msg);
 	return err_wrap(e, "%s may be stopped; see `triton project show %s`", d->project.name,
 	                d->project.name);

@@ -78,3 +78,16 @@ TEST(project_whose_specs_are_too_large_begins_no_deploy)
 	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/"), 0);
 	fixture_close(&f);
 }
+
+TEST(project_knows_a_deploy_that_overlaps_a_backup)
+{
+	struct release_period periods[] = { { 1, .since.ns = 20, .began.ns = 10 }, { 2, .since.ns = 60, .began.ns = 50 } };
+	const struct project_record p = { .periods = { periods, 2 } };
+
+	CHECK_INT(release_deployed_during(&p, 30, 40), 0);
+	CHECK_INT(release_deployed_during(&p, 30, 55), 2);
+	CHECK_INT(release_deployed_during(&p, 55, 70), 2);
+	CHECK_INT(release_deployed_during(&p, 65, 70), 0);
+	CHECK_INT(release_current_at(&p, 55), 1);
+	CHECK_INT(release_current_at(&p, 65), 2);
+}

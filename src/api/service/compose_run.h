@@ -1,0 +1,11 @@
+/* `docker compose run` binds paths of the laptop, which mean nothing here once the project is
+ * deployed. Its container gets what the deployed service has in their place. */
+#ifndef API_SERVICE_COMPOSE_RUN_H
+#define API_SERVICE_COMPOSE_RUN_H
+
+#include "api/api.h"
+
+/* Does nothing for any other container. EINVAL if it cannot tell which files are meant. */
+int compose_run_mounts(struct req *r, struct view_txn *t, struct container *c, struct err *e);
+
+#endif
