@@ -115,7 +115,7 @@ struct project_record {
 	struct strs former_services; /* as the Compose file called them, for their images' sake */
 
 	LIST_OF(struct release_period) periods; /* oldest first */
-	struct field_time deploy_began; /* of the one that is under way, or 0 */
+	struct field_time deploy_began;         /* of the one that is under way, or 0 */
 	struct project_snapshots snapshots;     /* likewise */
 	struct project_origin copy_of;
 

@@ -70,7 +70,7 @@ test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 
 test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 	people_begin
-	project_begin flags <<<'services: {web: {<<: *idle, environment: [DB]}}'
+	project_begin flags <<<'services: {web: {<<: *idle, environment: [DB], volumes: [/data]}}'
 	echo DB=live >.env && cp .env other.env
 	by owner deploy --yes
 	is "$(outcome by owner deploy --env-file other.env)" unchanged
@@ -78,9 +78,13 @@ test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 	echo DB=other >other.env
 	has "$(by owner deploy --yes --pull)" "bb:1 is not pulled"
 	is "$(inside flags_web 'echo $DB')" other
+	by owner project snapshot flags last
 	by owner project remove --yes
 	by owner deploy --yes
 	is "$(inside flags_web 'echo $DB')" live
+	refused "with --to N" by owner project restore last --yes
+	by owner deploy --yes --host flags.example.test=web:80
+	has "$(by owner project restore last --to 1 --dry-run)" "No longer open: https://flags.example.test"
 }
 
 test_a_copy_is_apart_and_a_removal_can_be_undone() {
@@ -117,7 +121,7 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	has "$removal" "blog-external stays, since it is external"
 	is "$(for kind in service volume network image secret; do ann $kind ls; done | grep -oE '(blog|trial|old)\S*' | xargs)" blog-external
 	refused "blog was removed" by owner project show blog
-	has "$removal" "triton deploy -p blog --host blog.example.test=web:80"
+	has "$removal" "triton deploy -p blog --host 'blog.example.test=web:80'"
 	has "$(by owner deploy --dry-run)" "blog_db starts empty"
 
 	awk '$3 == "undelete" { print $4 }' <<<"$removal" | while read -r volume; do by owner volume undelete "$volume"; done

@@ -352,7 +352,8 @@ def restore_is_interrupted(project):
     for at in draw.sample(["Unpacking", "Stopping", "Taking", "updating"], 2):
         interrupt(owner.start("project", "restore", project.name, label, "--yes"), at)
         if shown(project.name)["health"] == "unfinished":
-            check("triton deploy --rollback" in owner.attempt("status").stdout, "the status is silent")
+            status = owner.attempt("status", "--run-dir", os.environ["RUN"] + "/1").stdout
+            check(f"--rollback -p {project.name} --as ann" in status, "the status names no remedy")
             owner.triton("deploy", "--rollback", "--yes", "-p", project.name)
         now = project.look(owner)
         check(now in (project.seen, before[0]), f"interrupted at '{at}', code and data are mixed")

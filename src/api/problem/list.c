@@ -111,6 +111,9 @@ void problem_report(struct problem_search *s, struct problem p)
 		if (!s->account.n)
 			p.text = remedy_add_flag(s->lasting, p.text, "triton sync ", "--as",
 			                         p.account);
+		if (!s->account.n)
+			p.text = remedy_add_flag(s->lasting, p.text, "triton deploy ", "--as",
+			                         p.account);
 		append(s, p);
 		s->kept++;
 	} else {

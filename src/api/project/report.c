@@ -373,8 +373,13 @@ int project_report_read(struct req *r, struct str name, struct project_report *o
 
 	if (survey_take(&s, r, &t, name, e) || (exists = report_make(&s, name, &p, out, e)) < 0)
 		return -1;
-	if (!exists && view_get(&t, &r->arena, project_key(&r->arena, p.account, name), project_record_fields, &p, e) > 0)
-		return err_set(e, ENOENT, "project %.*s was removed; bring its volumes back from `triton volume list --removed`, from their snapshots or from a backup, and deploy it again", STR_ARG(name));
+	if (!exists && view_get(&t, &r->arena, project_key(&r->arena, p.account, name),
+	                        project_record_fields, &p, e) > 0)
+		return err_set(
+			e, ENOENT,
+			"project %.*s was removed; bring its volumes back from `triton volume list "
+			"--removed`, from their snapshots or from a backup, and deploy it again",
+			STR_ARG(name));
 	if (!exists)
 		return err_set(e, ENOENT,
 		               "account %.*s has no project %.*s; see `triton project list`",

@@ -13,14 +13,15 @@
 #define LABEL_WORKING_DIR LABEL_COMPOSE_PROJECT ".working_dir"
 
 /* With -v, another directory may stand in for the data, and must not become the live one. */
-static bool is_same_data(struct arena *a, const struct container *c, const struct mount_point *asked,
-                         const struct mount_point *deployed)
+static bool is_same_data(struct arena *a, const struct container *c,
+                         const struct mount_point *asked, const struct mount_point *deployed)
 {
 	struct str folder = pairs_value(&c->config.labels, LABEL_WORKING_DIR), below;
 
 	tree_path_project(deployed->source, &below);
 	return str_starts(asked->source, folder) &&
-	       str_eq(below, arena_printf(a, "/files%.*s", STR_ARG(str_drop(asked->source, folder.n))));
+	       str_eq(below,
+	              arena_printf(a, "/files%.*s", STR_ARG(str_drop(asked->source, folder.n))));
 }
 
 static int mounts_replace(struct arena *a, const struct stack_member *m, struct container *c,
@@ -31,8 +32,10 @@ static int mounts_replace(struct arena *a, const struct stack_member *m, struct 
 
 	c->mounts = (struct mount_points){ 0 };
 	for (const struct mount_point *it = asked.v; it < asked.v + asked.n; it++) {
-		const struct mount_point *has = FIND_BY(&m->template.mounts, destination, it->destination);
-		const struct secret_file *file = FIND_BY(&m->template.secrets, target, it->destination);
+		const struct mount_point *has =
+			FIND_BY(&m->template.mounts, destination, it->destination);
+		const struct secret_file *file =
+			FIND_BY(&m->template.secrets, target, it->destination);
 		struct mount_point given = *it;
 
 		if (mount_in_tree(it) && file) {
@@ -42,7 +45,11 @@ static int mounts_replace(struct arena *a, const struct stack_member *m, struct 
 		if (mount_in_tree(it) && has && !str_eq(it->source, has->source) &&
 		    (has->image_id.n || tree_path_project(has->source, &below).n)) {
 			if (has->rw && !is_same_data(a, c, it, has))
-				return err_set(e, EINVAL, "this would not get the deployed data at %.*s; use `triton service run %.*s -- COMMAND`", STR_ARG(str_head(it->destination, 100)), STR_ARG(m->service.spec.name));
+				return err_set(e, EINVAL,
+				               "this would not get the deployed data at %.*s; use "
+				               "`triton service run %.*s -- COMMAND`",
+				               STR_ARG(str_head(it->destination, 100)),
+				               STR_ARG(m->service.spec.name));
 			given = *has;
 			given.rw &= it->rw;
 			given.image_id = STR_NONE; /* it is looked up with the caller's rights */
@@ -66,7 +73,10 @@ int compose_run_mounts(struct req *r, struct view_txn *t, struct container *c, s
 	if ((found = project_get(state, who(r)->login, project, &p, e)) <= 0)
 		return found;
 	if (p.copy_of.project.n)
-		return err_set(e, EINVAL, "%.*s is a copy, and this could reach the volumes of its source; use `triton service run`", STR_ARG(p.name));
+		return err_set(e, EINVAL,
+		               "%.*s is a copy, and this could reach the volumes of its source; "
+		               "use `triton service run`",
+		               STR_ARG(p.name));
 	if (stack_members_read(state, p.account, p.name, &members, e))
 		return -1;
 	for (const struct stack_member *m = members.v; m < members.v + members.n; m++) {

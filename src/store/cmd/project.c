@@ -83,6 +83,21 @@ static int retired_evict(struct command_env *c, struct err *e)
 	return all.rc ?: key.n ? txn_del(c->t, key, e) ?: 1 : 0;
 }
 
+/* The snapshots of a removed project's volumes stay, so its successor can restore their data. One
+ * that a user has begun does not get them, since a copy would read them. */
+static int snapshots_inherit(struct command_env *c, struct project_record *p, struct err *e)
+{
+	struct project_record removed = { 0 };
+
+	if (txn_get(c->t, c->a, project_key(c->a, c->account, p->name), project_record_fields,
+	            &removed, e) < 0)
+		return -1;
+	p->snapshots = removed.snapshots;
+	for (size_t i = 0; i < p->snapshots.n; i++)
+		p->snapshots.v[i].release = 0;
+	return 0;
+}
+
 static int create(struct command_env *c, struct str name, struct project_record *p, struct err *e)
 {
 	struct strs all;
@@ -100,7 +115,7 @@ static int create(struct command_env *c, struct str name, struct project_record 
 		               "`triton project remove`",
 		               STR_ARG(c->account), PROJECTS_PER_ACCOUNT);
 	*p = (struct project_record){ c->account, name, .creator = author_of(gate_sender(c)) };
-	return 0;
+	return gate_sender(c).n ? 0 : snapshots_inherit(c, p, e);
 }
 
 /* It keeps the inputs, or the next deploy would run with the variables of another env file. */

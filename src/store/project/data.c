@@ -273,7 +273,7 @@ static int backup_choose(struct object_tree state, const struct project_record *
 	return err_set(
 		e, ENOENT,
 		"no scheduled backup that can be read has a volume of %.*s; an operator sees "
-		"the backups with `triton backup status`",
+		"the backups with `triton backup schedule`",
 		STR_ARG(p->name));
 }
 
@@ -295,8 +295,11 @@ static int volumes_choose(struct arena *a, const struct used_volumes *all,
 			               STR_ARG(*name), STR_ARG(label), STR_ARG(*name));
 		if (writer.n)
 			strs_add(a, &out->notes,
-			         arena_printf(a, "%.*s stays as it is, since %.*s uses it too",
-			                      STR_ARG(*name), STR_ARG(writer)));
+			         arena_printf(
+					 a,
+					 "%.*s stays as it is, since %.*s uses it too; remove "
+					 "that, or restore the volume with `triton volume restore`",
+					 STR_ARG(*name), STR_ARG(writer)));
 		else
 			strs_add(a, &out->volumes, *name);
 	}

@@ -79,7 +79,8 @@ int project_unfinished(struct object_tree state, const struct project_record *p,
 			"belongs to the data with `triton deploy --rollback -p %.*s`",
 			deploy.restored ? "after" : "before", STR_ARG(p->name));
 	else if (deploy.project.n)
-		*out = STR("its last deploy has not come to its end; deploy it again");
+		*out = STR("its last deploy has not come to its end; deploy it again, or restore "
+		           "the snapshot that it has taken");
 	return 0;
 }
 

@@ -149,7 +149,8 @@ void release_periods_follow(struct command_env *c, struct project_record *p)
 	p->periods.n = 0;
 	for (size_t i = count < RELEASES_LISTED ? 0 : 1; i < count; i++)
 		ARENA_APPEND(c->a, &p->periods, old[i]);
-	ARENA_APPEND(c->a, &p->periods, (struct release_period){ p->current, { c->now_ns }, p->deploy_began });
+	ARENA_APPEND(c->a, &p->periods,
+	             (struct release_period){ p->current, { c->now_ns }, p->deploy_began });
 }
 
 /* The snapshots of deploys do not count, or a busy project would keep a week's images. */

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #define ANNOUNCED_FILES   2000 /* take seconds */
-#define SINGLE_HASHES_MAX 50 /* beyond so many requests, the node reads the whole directory */
+#define SINGLE_HASHES_MAX 50   /* beyond so many requests, the node reads the whole directory */
 
 static struct str ledger_path(struct deploy *d, const struct folder *f)
 {
@@ -325,7 +325,8 @@ static int folder_apply(struct deploy *d, struct folder *f, struct err *e)
 
 	f->done = true;
 	if (folder_count(f, FILE_SENT) >= ANNOUNCED_FILES)
-		deploy_say(d, "Putting %zu files in place in %s", folder_count(f, FILE_SENT), f->shown);
+		deploy_say(d, "Putting %zu files in place in %s", folder_count(f, FILE_SENT),
+		           f->shown);
 	if (folder_count(f, FILE_DELETED) && ledger_write(d, f, true, e))
 		return -1;
 	for (size_t i = t->n; i-- > 0;)

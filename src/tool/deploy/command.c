@@ -176,7 +176,10 @@ static int recover(struct deploy *d, struct result *r, struct err *e)
 		                .p;
 	} else if (deploy_undo(d, &r->plan, &why)) {
 		deploy_say(d, "Going back has failed: %s", why.msg);
-		state = "Going back has failed too; deploy again, or try --rollback";
+		state = d->snapshot ? "Going back has failed too; if the old version cannot use "
+		                      "the data any more, restore the snapshot above; otherwise "
+		                      "deploy again, or try --rollback"
+		                    : "Going back has failed too; deploy again, or try --rollback";
 	} else {
 		r->outcome = "rolled-back";
 		state = arena_printf(d->a, "%s is back at the version before", name).p;

@@ -245,6 +245,8 @@ struct strs words_of(struct arena *a, const struct json *list);
 const char *words_join(struct arena *a, struct strs words); /* with commas */
 void show_refusals(struct deploy *d);
 void show_notes(struct deploy *d, size_t shown); /* but for the first so many */
+void show_public(struct deploy *d,
+                 const struct plan *plan); /* the names and ports that come and go */
 void show_plan(struct deploy *d, const struct plan *plan);
 /* Shows the lines of a task's log but for the first `*shown`, and counts them. */
 void show_log(struct deploy *d, const char *key, const struct json *task, const char *tail,

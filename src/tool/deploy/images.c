@@ -158,7 +158,8 @@ static bool was_retagged(struct deploy *d, const struct json *service, const str
 {
 	const struct json *present = json_find(d->stack.services, "Spec/" SPEC_KEY, service->name);
 
-	return image && json_has(d->history, "has_users") && !json_is(service, "pull_policy", "never") &&
+	return image && json_has(d->history, "has_users") &&
+	       !json_is(service, "pull_policy", "never") &&
 	       !strchr(json_text(image, "Pinned"), '@') &&
 	       str_starts(str_of(json_text(present, "Spec/" CONTAINER "Image")),
 	                  arena_printf(d->a, "%s@", image_name(d, service)));
@@ -195,7 +196,9 @@ int images_look(struct deploy *d, struct err *e)
 		if (!built && !needs_pull(d, service) &&
 		    was_retagged(d, service, json_member(d->project.images, service->name)))
 			refuse(&d->findings,
-			       "%s: somebody has given the name %s to an image that is not from its registry; add --pull, or set `pull_policy: never` to run that image",
+			       "%s: somebody has given the name %s to an image that is not from "
+			       "its registry; add --pull, or set `pull_policy: never` to run that "
+			       "image",
 			       service->name, name);
 		if (d->pull && !built && !needs_pull(d, service))
 			note(&d->findings,

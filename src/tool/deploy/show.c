@@ -132,6 +132,24 @@ static struct strs public_of(struct deploy *d, const struct plan *plan)
 	return all;
 }
 
+void show_public(struct deploy *d, const struct plan *plan)
+{
+	struct strs opened = public_of(d, plan), closed = { 0 }, before;
+	struct plan present = { 0 };
+
+	JSON_EACH (service, d->stack.services)
+		ARENA_APPEND(d->a, &present.steps,
+		             (struct step){ .spec = json_at(service, "Spec") });
+	before = public_of(d, &present);
+	for (size_t i = 0; i < before.n; i++)
+		if (!strs_has(&opened, before.v[i]))
+			strs_add(d->a, &closed, before.v[i]);
+	if (opened.n)
+		deploy_say(d, "Open to the world: %s", words_join(d->a, opened));
+	if (closed.n)
+		deploy_say(d, "No longer open: %s", words_join(d->a, closed));
+}
+
 /* The door holds only the requests that it sends to a service itself. */
 static void pauses_note(struct deploy *d, const struct plan *plan)
 {
@@ -249,21 +267,28 @@ static void removed_data_note(struct deploy *d, const struct plan *plan)
 	const struct json *removed = NULL;
 	struct err ignored;
 
-	if (!json_first(d->stack.services) && !d->copy.source)
-		removed = deploy_get(d, d->a, STR("/triton/v1/removed-volumes"), &ignored);
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		JSON_EACH (mount, json_at(plan->steps.v[i].spec, CONTAINER "Mounts")) {
 			const char *name = volume_behind(&d->stack, mount);
 
-			if (json_find(removed, "name", name) && !json_find(d->stack.volumes, "Name", name))
-				note(&d->findings, "%s starts empty; for the data that it had, first run `triton volume undelete %s`", name, name);
+			if (d->copy.source || !mount_holds_data(mount) ||
+			    json_find(d->stack.volumes, "Name", name))
+				continue;
+			removed = removed
+			                  ?: deploy_get(d, d->a, STR("/triton/v1/removed-volumes"),
+			                                &ignored);
+			if (json_find(removed, "name", name))
+				note(&d->findings,
+				     "%s starts empty; for the data that it had, first run `triton "
+				     "volume undelete %s`",
+				     name, name);
 		}
 	}
 }
 
 void show_plan(struct deploy *d, const struct plan *plan)
 {
-	struct strs reached = public_of(d, plan), volumes = { 0 };
+	struct strs volumes = { 0 };
 	int width = 0;
 
 	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name, d->admin.as,
@@ -291,8 +316,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	JSON_EACH (copied, d->copy.volumes)
 		deploy_say(d, "%s gets a copy of %s%s%s", copied->name, copied->text,
 		           d->copy.label ? "@" : "", d->copy.label ?: "");
-	if (reached.n)
-		deploy_say(d, "Open to the world: %s", words_join(d->a, reached));
+	show_public(d, plan);
 	pauses_note(d, plan);
 	guards_note(d, plan);
 	differences_note(d, plan);

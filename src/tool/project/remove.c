@@ -86,8 +86,9 @@ static struct str deploy_command(struct deploy *d)
 	struct str line = arena_printf(d->a, "triton deploy -p %s", d->project.name);
 
 	JSON_EACH (host, hosts_resolve(&d->project, &d->stack, &(struct findings){ .a = d->a })) {
-		struct str flag = arena_printf(d->a, "%s=%s%s%s", host->name, json_text(host, "service"),
-		                               json_has(host, "port") ? ":" : "", json_text(host, "port"));
+		struct str flag =
+			arena_printf(d->a, "%s=%s%s%s", host->name, json_text(host, "service"),
+		                     json_has(host, "port") ? ":" : "", json_text(host, "port"));
 
 		line = arena_printf(d->a, "%s --host %s", line.p, shell_quote(d->a, flag).p);
 	}
@@ -103,8 +104,7 @@ static void way_back_show(struct project_call *c)
 		if (!json_has(v, "own") || json_is(v, "state", "empty"))
 			continue;
 		if (first)
-			deploy_say(&c->deploy,
-			           "To get it back, run this in its folder:");
+			deploy_say(&c->deploy, "To get it back, run this in its folder:");
 		deploy_say(&c->deploy, "  triton volume undelete %s", json_text(v, "name"));
 		first = false;
 	}

@@ -34,7 +34,9 @@ static int release_choose(struct restore *r, struct err *e)
 			d->project.name);
 	if (!d->to && json_has(r->order, "deployed_meanwhile"))
 		return err_set(e, EINVAL,
-		               "release %s was deployed while the backup was being taken, so its migrations may be in the data; restore that deploy's snapshot from `triton project show %s`, or choose the release with --to N",
+		               "release %s was deployed while the backup was being taken, so its "
+		               "migrations may be in the data; restore that deploy's snapshot from "
+		               "`triton project show %s`, or choose the release with --to N",
 		               json_text(r->order, "deployed_meanwhile"), d->project.name);
 	if (!d->to &&
 	    !json_has(json_find(releases, "number", json_text(r->order, "release")), "kept"))
@@ -96,8 +98,12 @@ static void plan_show(struct restore *r)
 			           action_name(step->action), step->changes.n ? ": " : "",
 			           words_join(d->a, step->changes));
 	if (r->volumes.n && json_has(r->order, "until"))
-		deploy_say(d, "  Data: %s, each without what was written after some instant from %s to %s", words_join(d->a, r->volumes),
-		           project_time(d->a, json_at(r->order, "taken")), project_time(d->a, json_at(r->order, "until")));
+		deploy_say(d,
+		           "  Data: %s, each without what was written after some instant from %s "
+		           "to %s",
+		           words_join(d->a, r->volumes),
+		           project_time(d->a, json_at(r->order, "taken")),
+		           project_time(d->a, json_at(r->order, "until")));
 	else if (r->volumes.n)
 		deploy_say(d, "  Data: %s, without what was written after %s",
 		           words_join(d->a, r->volumes),
@@ -106,6 +112,7 @@ static void plan_show(struct restore *r)
 		deploy_say(d, "  Data: none");
 	for (size_t i = 0; i < d->deletions.n; i++)
 		deploy_say(d, "It %s", d->deletions.v[i].p);
+	show_public(d, &code);
 	deploy_say(d, "Once the data is unpacked and verified, all services pause. %s",
 	           r->undo ? "A snapshot keeps the present state."
 	                   : "No snapshot keeps the present state.");

@@ -81,7 +81,8 @@ TEST(project_whose_specs_are_too_large_begins_no_deploy)
 
 TEST(project_knows_a_deploy_that_overlaps_a_backup)
 {
-	struct release_period periods[] = { { 1, .since.ns = 20, .began.ns = 10 }, { 2, .since.ns = 60, .began.ns = 50 } };
+	struct release_period periods[] = { { 1, .since.ns = 20, .began.ns = 10 },
+		                            { 2, .since.ns = 60, .began.ns = 50 } };
 	const struct project_record p = { .periods = { periods, 2 } };
 
 	CHECK_INT(release_deployed_during(&p, 30, 40), 0);
