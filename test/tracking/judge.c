@@ -406,6 +406,29 @@ static void move(void)
 	tally.moves++;
 }
 
+/* As a database recycles its log, with no other writer: only the written pages may be sent. */
+static void move_renamed(void)
+{
+	auto_arena a = ARENA_INIT;
+	struct mover m;
+
+	replace_file();
+	writers_freeze();
+	writers_await();
+	syncfs(disk);
+	tracker_end(false); /* it may not have noticed an earlier fault yet */
+	m = mover_start("moved");
+	mover_pass(&m, COPY_ORDER_PASS);
+	MUST(renameat(tree, "replaced", tree, "renamed") == 0);
+	write_directly("renamed", 0, 1);
+	MUST(mover_pass(&m, COPY_ORDER_LAST) < COPY_BLOCK / 4);
+	compare(files_read(&a, tree), "moved");
+	mover_end(&m);
+	MUST(renameat(tree, "renamed", tree, "replaced") == 0);
+	writers_thaw(true);
+	tally.moves++;
+}
+
 static struct event events[] = {
 	{ "plain", snapshot, NULL, false },
 	{ "throttle", snapshot, write_throttled, false },
@@ -427,6 +450,7 @@ static struct event events[] = {
 	{ "move-hide", move, hide_events, false },
 	{ "move-kill", move, kill_tracker, false },
 	{ "move-swap", move, swap_names, false },
+	{ "move-rename", move_renamed, NULL, false },
 	{ "move-rest", move, rest, false },
 };
 

@@ -480,6 +480,53 @@ static int visit(struct scan *s, struct copy_node *n, int dir, struct err *e)
 	return copy_report(s->copy, e);
 }
 
+/* Gives the receiver's file `gone` the name of `fresh` too, and moves its part of the index there.
+ */
+static int rename_send(struct scan *s, struct copy_node *gone, struct copy_node *fresh,
+                       struct err *e)
+{
+	const struct str from =
+		arena_printf(&s->scratch, "%.*s/%s", (int)s->path.n, s->path.p, gone->name);
+	const struct str to =
+		arena_printf(&s->scratch, "%.*s/%s", (int)s->path.n, s->path.p, fresh->name);
+	char *name = fresh->name;
+
+	*fresh = *gone;
+	fresh->name = name;
+	fresh->settled = false;
+	*gone = (struct copy_node){ .name = gone->name, .kind = COPY_IS_FILE };
+	return copy_stream_put(&s->copy->stream,
+	                       &(struct copy_frame){ .type = COPY_LINK, .path = to, .data = from },
+	                       e);
+}
+
+/* A database that stops renames its used logs, which would all be sent again during the pause. A
+ * wrong guess does no harm, since the index still describes what the receiver holds. */
+static int renames_follow(struct scan *s, struct copy_node *n, struct copy_node *old, int fd,
+                          struct err *e)
+{
+	struct map tracked = { 0 }; /* inode number -> a child that has lost its name */
+	struct copy_node *gone;
+	struct stat st;
+	int rc = 0;
+
+	for (gone = old->children; gone < old->children + old->nchildren; gone++)
+		if (gone->version)
+			map_put(&tracked, str_make(&gone->stamp.inode, sizeof gone->stamp.inode),
+			        gone);
+	for (size_t i = 0; !rc && tracked.n && i < n->nchildren; i++) {
+		struct copy_node *fresh = &n->children[i];
+
+		if (fresh->kind != COPY_ABSENT ||
+		    fstatat(fd, fresh->name, &st, AT_SYMLINK_NOFOLLOW) || st.st_nlink != 1)
+			continue;
+		gone = map_del(&tracked, str_make(&st.st_ino, sizeof st.st_ino));
+		rc = gone ? rename_send(s, gone, fresh, e) : 0;
+	}
+	map_release(&tracked);
+	return rc;
+}
+
 /* Gives `n` a child for each name, and removes the others first, to make room. */
 static int children_update(struct scan *s, struct copy_node *n, int fd, const struct strs *skip,
                            struct err *e)
@@ -488,7 +535,7 @@ static int children_update(struct scan *s, struct copy_node *n, int fd, const st
 	auto_arena a = ARENA_INIT;
 	struct strs names;
 	size_t at = 0;
-	int rc = 0;
+	int rc;
 
 	if (path_list(&a, fd, ".", &names, e) && e->code != ENOENT)
 		return -1;
@@ -506,6 +553,7 @@ static int children_update(struct scan *s, struct copy_node *n, int fd, const st
 			copy_node_set_name(copy_node_add_child(n), names.v[i]);
 		}
 	}
+	rc = renames_follow(s, n, &old, fd, e);
 	for (size_t i = 0; !rc && i < old.nchildren; i++)
 		if (old.children[i].name)
 			rc = visit(s, &old.children[i], -1, e);
