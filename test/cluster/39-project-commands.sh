@@ -70,7 +70,7 @@ test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 
 test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 	people_begin
-	project_begin flags <<<'services: {web: {<<: *idle, environment: [DB], volumes: [/data]}}'
+	project_begin flags <<<'services: {web: {<<: *idle, command: httpd -f, environment: [DB], volumes: [/data]}}'
 	echo DB=live >.env && cp .env other.env
 	by owner deploy --yes
 	is "$(outcome by owner deploy --env-file other.env)" unchanged

@@ -161,6 +161,13 @@ test_compose_run_gets_the_deployed_files() {
 	is "$(docker compose run --rm -T web sh -c 'cat /data/row /static/index /conf; echo new >/data/row' | xargs)" "order page setting"
 	is "$(in_service once_web 'cat /data/row')" new
 	refused "triton service run once_web" docker compose run --rm -T -v "$PWD/other:/data" web true
+
+	docker stack rm once
+	docker create --name once-web-1 --label=com.docker.compose.{project=once,service=web,oneoff=False} busybox true
+	refused "the project's data is in the volume triton-binds.once" deploy
+	docker rm once-web-1
+	deploy
+	is "$(in_service once_web 'cat /data/row')" new
 }
 
 # limit test_the_commands_of_compose_work_or_say_what_to_type 150

@@ -182,6 +182,13 @@ static int origin_find(struct deploy *d, struct err *e)
 	int synced;
 
 	if (json_first(d->stack.containers) && !json_first(d->stack.services)) {
+		if (json_find(d->stack.volumes, "Name", d->stack.bound_volume ?: ""))
+			return err_set(
+				e, EEXIST,
+				"the project's data is in the volume %s, but `docker compose up` "
+				"runs on other files; to go on with the former, run `docker "
+				"compose down`, and with the latter, `docker volume rm %s`",
+				d->stack.bound_volume, d->stack.bound_volume);
 		d->tree.origin = json_text(d->stack.containers->first,
 		                           "Labels/" COMPOSE_PROJECT ".working_dir");
 		return 0;
