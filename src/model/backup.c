@@ -5,7 +5,6 @@ static const struct field run_fields[] = {
 	FIELD(2, backup_run, started, "started", 0),
 	FIELD(3, backup_run, expires, "expires", 0),
 	FIELD(4, backup_run, by_job, "by_job", FIELD_OMIT_EMPTY),
-	FIELD(9, backup_run, stored, "stored", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -24,6 +23,8 @@ static const struct field scheduled_fields[] = {
 	FIELD(7, scheduled_backups, good.started, "started", FIELD_OMIT_EMPTY),
 	FIELD(8, scheduled_backups, pending.name, "pending", FIELD_OMIT_EMPTY),
 	FIELD(9, scheduled_backups, pending.started, "pending_started", FIELD_OMIT_EMPTY),
+	FIELD(30, scheduled_backups, good.stored, "stored", FIELD_OMIT_EMPTY),
+	FIELD(31, scheduled_backups, pending.stored, "pending_stored", FIELD_NO_JSON),
 	FIELD(10, scheduled_backups, pending_lost.images, "lost_images", FIELD_NO_JSON),
 	FIELD(11, scheduled_backups, pending_lost.objects, "lost_objects", FIELD_NO_JSON),
 	FIELD(12, scheduled_backups, checked, "checked", FIELD_OMIT_EMPTY),

@@ -334,6 +334,7 @@ def restore(project, memory, *words):
     result = json.loads(owner.triton("project", "restore", project.name, *words, "--yes", "--json"))
     project.recall(memory)
     check(project.look(owner) == project.seen, "the restore has given other code or data")
+    check(result["taken"] != result["until"], "the plan does not know when the copy has ended")
     return result["undo"]
 
 

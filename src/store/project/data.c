@@ -10,6 +10,7 @@
 #include "model/node_volume.h"
 #include "model/placeholder.h"
 #include "object/reserved.h"
+#include "store/snapshot_list.h"
 #include "store/volume_copy.h"
 
 #include <errno.h>
@@ -239,9 +240,19 @@ static int snapshot_choose(struct object_tree state, const struct project_record
 	*out = (struct restore_plan){
 		.source = arena_printf(state.a, "the snapshot %.*s", STR_ARG(label)),
 		.taken = s->created,
+		.until = s->created,
 		.release = s->release,
 		.volumes = s->volumes,
 	};
+	for (size_t i = 0; i < s->volumes.n; i++) {
+		const struct volume_snapshot *part;
+		struct volume_snapshots all;
+
+		if (snapshots_list(state, p->account, s->volumes.v[i], &all, e))
+			return -1;
+		if ((part = FIND_BY(&all, name, label)) && part->began.ns < out->taken.ns)
+			out->taken = part->began;
+	}
 	return 0;
 }
 

@@ -53,7 +53,7 @@ struct project_snapshots project_snapshots_of(struct object_tree state,
 struct restore_plan {
 	struct str source;              /* in the words of a message */
 	struct str backup;              /* its name, if that is the source */
-	struct field_time taken, until; /* a backup has saved each volume between the two */
+	struct field_time taken, until; /* each volume was saved between the two */
 	int64_t release;
 	int64_t deployed_meanwhile; /* a release to which the data may belong just as well, or 0 */
 	struct strs volumes;

@@ -133,9 +133,8 @@ int copy_volumes_fill(struct deploy *d, struct err *e)
 {
 	const char *label = d->copy.label ?: snapshot_label(d->a, COPY_SNAPSHOT);
 	struct json *body =
-		json_make(d->a, "{'holder':'%s','of':{'project':'%s','snapshot':'%s','online':%s}}",
-	                  d->lock.token, json_text(d->copy.source, "name"), label,
-	                  JSON_BOOL_ARG(d->project.online));
+		json_make(d->a, "{'holder':'%s','of':{'project':'%s','online':%s}}", d->lock.token,
+	                  json_text(d->copy.source, "name"), JSON_BOOL_ARG(d->project.online));
 	struct strs sources = { 0 }, copies = { 0 };
 
 	JSON_EACH (it, json_set(d->a, body, "volumes", d->copy.volumes)) {
@@ -143,8 +142,10 @@ int copy_volumes_fill(struct deploy *d, struct err *e)
 		if (!d->copy.label && !strs_has(&sources, str_of(it->text)))
 			strs_add(d->a, &sources, str_of(it->text));
 	}
-	if (snapshots_take(d, sources, label, e) ||
-	    !deploy_send(d, "POST", project_target(d, "/copy"), body, e))
+	if (snapshots_take(d, sources, label, e))
+		return err_wrap(e, "nothing has changed");
+	json_put(d->a, body, "of/snapshot", json_string(d->a, d->snapshot ?: label));
+	if (!deploy_send(d, "POST", project_target(d, "/copy"), body, e))
 		return err_wrap(e, "nothing has changed");
 	d->snapshots.n = 0; /* they are not this project's */
 	d->snapshot = NULL;

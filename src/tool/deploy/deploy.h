@@ -213,6 +213,7 @@ int deploy_prepare(struct deploy *d, const struct json *release, struct err *e);
 /* --- volumes.c --- */
 
 const char *snapshot_label(struct arena *a, const char *prefix); /* with the time */
+/* Sets d->snapshot, which for an automatic label may be a later one. */
 int snapshots_take(struct deploy *d, struct strs volumes, const char *label, struct err *e);
 /* Waits until the restore of each volume has "staged" or "installed". */
 int restores_await(struct deploy *d, struct strs volumes, const char *goal, struct err *e);

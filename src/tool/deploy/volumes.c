@@ -8,6 +8,7 @@
 
 #define POLL_MS     50
 #define PROGRESS_MS 5000
+#define APART_MS    2000 /* that the snapshots of two volumes may be */
 
 static void progress_say(struct deploy *d, const struct json *status, int64_t *said_ms)
 {
@@ -68,34 +69,93 @@ static int snapshot_begin(struct deploy *d, const char *volume, const char *name
 {
 	struct str target = admin_query(&d->admin, snapshot_target(d, volume), "name", name);
 
-	deploy_say(d, "Taking a snapshot of %s", volume);
 	if (d->has_record)
 		target = admin_query(&d->admin, target, "alone", "1");
 	return snapshot_await(d, volume, NULL, e) || !deploy_send(d, "POST", target, NULL, e) ? -1
 	                                                                                      : 0;
 }
 
-/* They are taken side by side, so that they show nearly the same moment. */
+/* Takes them side by side, and moves the one for which it has waited last to the front. */
+static int round_take(struct deploy *d, struct strs volumes, const char *label, struct err *e)
+{
+	for (size_t i = 0; i < volumes.n; i++)
+		if (snapshot_begin(d, volumes.v[i].p, label, e))
+			return err_wrap(e, "no snapshot of %s", volumes.v[i].p);
+	for (size_t i = 0; i < volumes.n; i++) {
+		int64_t began_ms = clock_mono_ms();
+		struct str volume = volumes.v[i];
+
+		if (snapshot_await(d, volume.p, label, e))
+			return err_wrap(e, "no snapshot of %s", volume.p);
+		if (clock_mono_ms() - began_ms > APART_MS / 2) {
+			volumes.v[i] = volumes.v[0];
+			volumes.v[0] = volume;
+		}
+	}
+	return 0;
+}
+
+/* Those of a user who may not remove them expire. */
+static void round_discard(struct deploy *d, struct strs volumes, const char *label)
+{
+	const char *suffix = arena_printf(d->a, "@%s", label).p;
+	struct err refused;
+
+	for (size_t i = 0; i < volumes.n; i++)
+		if (!deploy_send(
+			    d, "DELETE",
+			    admin_path(&d->admin, "/triton/v1/snapshots/", volumes.v[i].p, suffix),
+			    NULL, &refused))
+			return;
+}
+
+/* A snapshot shows the moment at which it ends, so a large volume's is much later than a small
+ * one's. Then the first round only stores the bulk. In the second, the slowest volume goes first,
+ * and the others, which have little left to store, follow at once. Returns the label, or NULL. */
+static const char *rounds_take(struct deploy *d, struct strs volumes, const char *label,
+                               struct err *e)
+{
+	bool is_fixed = !snapshot_name_is_automatic(str_of(label));
+	const char *first = is_fixed ? snapshot_label(d->a, DEPLOY_SNAPSHOT) : label;
+	int64_t began_ms = clock_mono_ms();
+	size_t slow;
+	int rc;
+
+	if (round_take(d, volumes, first, e))
+		return NULL;
+	slow = clock_mono_ms() - began_ms > APART_MS;
+	if (!slow && !is_fixed)
+		return label;
+	if (!is_fixed)
+		label = snapshot_label(d->a,
+		                       arena_cstr(d->a, str_make(label, strcspn(label, ".") + 1)));
+	rc = round_take(d, (struct strs){ volumes.v, slow }, label, e)
+	             ?: round_take(d, (struct strs){ volumes.v + slow, volumes.n - slow }, label,
+	                           e);
+	round_discard(d, volumes, first);
+	return rc ? NULL : label;
+}
+
 int snapshots_take(struct deploy *d, struct strs volumes, const char *label, struct err *e)
 {
+	struct strs used = { 0 }, order = { 0 };
 	const struct json *homes = NULL;
-	struct strs begun = { 0 };
 
 	if (volumes.n && !(homes = deploy_get(d, d->a, STR("/triton/v1/volumes"), e)))
 		return -1;
 	for (size_t i = 0; i < volumes.n; i++) {
 		if (!json_has(json_find(homes, "name", volumes.v[i].p), "node"))
 			continue; /* no container has used it */
-		if (snapshot_begin(d, volumes.v[i].p, label, e))
-			return err_wrap(e, "no snapshot of %s", volumes.v[i].p);
-		strs_add(d->a, &begun, volumes.v[i]);
+		deploy_say(d, "Taking a snapshot of %s", volumes.v[i].p);
+		strs_add(d->a, &used, volumes.v[i]);
+		strs_add(d->a, &order, volumes.v[i]);
 	}
-	for (size_t i = 0; i < begun.n; i++) {
-		if (snapshot_await(d, begun.v[i].p, label, e))
-			return err_wrap(e, "no snapshot of %s", begun.v[i].p);
-		strs_add(d->a, &d->snapshots, arena_printf(d->a, "%s@%s", begun.v[i].p, label));
-		d->snapshot = label;
-	}
+	if (used.n < 2 || d->restores ? round_take(d, order, label, e)
+	                              : !(label = rounds_take(d, order, label, e)))
+		return -1;
+	for (size_t i = 0; i < used.n; i++)
+		strs_add(d->a, &d->snapshots, arena_printf(d->a, "%s@%s", used.v[i].p, label));
+	d->snapshot = used.n ? label : NULL;
 	return 0;
 }
 

@@ -97,17 +97,13 @@ static void plan_show(struct restore *r)
 			deploy_say(d, "    %s: %s%s%s", spec_key(step->spec),
 			           action_name(step->action), step->changes.n ? ": " : "",
 			           words_join(d->a, step->changes));
-	if (r->volumes.n && json_has(r->order, "until"))
+	if (r->volumes.n)
 		deploy_say(d,
 		           "  Data: %s, each without what was written after some instant from %s "
 		           "to %s",
 		           words_join(d->a, r->volumes),
 		           project_time(d->a, json_at(r->order, "taken")),
 		           project_time(d->a, json_at(r->order, "until")));
-	else if (r->volumes.n)
-		deploy_say(d, "  Data: %s, without what was written after %s",
-		           words_join(d->a, r->volumes),
-		           project_time(d->a, json_at(r->order, "taken")));
 	else
 		deploy_say(d, "  Data: none");
 	for (size_t i = 0; i < d->deletions.n; i++)
@@ -140,6 +136,7 @@ static int plan_make(struct restore *r, struct err *e)
 	RESULT_SET(r->c, "label", "'%s'", r->c->label ?: "");
 	RESULT_SET(r->c, "release", "%lld", (long long)d->release);
 	json_set(d->a, r->c->result, "taken", json_at(r->order, "taken"));
+	json_set(d->a, r->c->result, "until", json_at(r->order, "until"));
 	json_set(d->a, r->c->result, "volumes", json_at(r->order, "volumes"));
 	return 0;
 }
