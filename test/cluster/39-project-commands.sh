@@ -89,6 +89,14 @@ test_a_snapshot_saves_the_quick_volumes_after_the_slow_one() {
 		select(.volume | startswith("pair")) | .volume + "@" + .name' | xargs)" "pair_slow@both pair_a@both"
 }
 
+test_the_plan_names_a_port_that_a_program_of_the_server_has() {
+	people_begin
+	project_begin taken <<<'services: {web: {<<: *idle, ports: ["8123:80", "8124:80"]}}'
+	on 1 timeout 60 busybox nc -l -p 8123 </dev/null &
+	until_ok 10 says :8123 on 1 ss -ltn
+	is "$(by owner deploy --dry-run | grep -o 'answers on port [0-9]*')" "answers on port 8123"
+}
+
 test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 	people_begin
 	project_begin flags <<<'services: {web: {<<: *idle, command: httpd -f, environment: [DB], volumes: [/data]}}'

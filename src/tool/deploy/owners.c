@@ -125,8 +125,9 @@ static void doubt_note(struct deploy *d, const struct source_file *s, const stru
 
 	if (c->differ && s->kind != SOURCE_SECRET)
 		note(&d->findings,
-		     "%s belongs to user %s of %s, but another service that binds it has another "
-		     "user",
+		     "what is sent to %s is given to user %s of %s, but another service that binds "
+		     "it has another user; give them the same `user`, or let both use the files by "
+		     "their modes",
 		     s->shown, json_text(c->user, "uid"), c->user->name);
 	else if (!c->user && c->root && owner && !json_first(d->stack.services))
 		note(&d->findings,

@@ -10,6 +10,7 @@
 #define CHECK_PATH STR("/triton/v1/services/check")
 #define ANSWER_MAX (128 << 20)
 #define OUTAGE_MS  60000
+#define PROBE_MS   200
 #define RETRY_MS   500
 #define CHANGE_MS  900000 /* a change may copy an image, or wait for a task to stop */
 
@@ -194,6 +195,26 @@ static int removal_check(struct deploy *d, const struct json *spec, struct err *
 	return 0;
 }
 
+/* The data center knows only the ports that it has opened itself. */
+static void listeners_note(struct deploy *d, const struct json *spec)
+{
+	JSON_EACH (port, json_at(spec, "EndpointSpec/Ports")) {
+		struct http_client probe = { .host = d->admin.http.host,
+			                     .address = d->admin.http.address,
+			                     .port = (uint16_t)json_int(port, "PublishedPort"),
+			                     .connect_ms = PROBE_MS };
+		struct err closed;
+
+		if (probe.host.n && probe.port && json_is(port, "Protocol", "tcp") &&
+		    !port_is_ours(&d->stack, port) && http_client_connect(&probe, &closed) == 0)
+			note(&d->findings,
+			     "%s: another program answers on port %d of %.*s, and keeps it; stop "
+			     "that, or publish another port",
+			     spec_key(spec), probe.port, STR_ARG(probe.host));
+		http_client_release(&probe);
+	}
+}
+
 int release_check(struct deploy *d, const struct json *release, struct err *e)
 {
 	d->hosts = json_make(d->a, "{}");
@@ -210,6 +231,8 @@ int release_check(struct deploy *d, const struct json *release, struct err *e)
 			return -1;
 		if (!verdict)
 			refusal_add(d, spec_key(spec), e->msg);
+		if (verdict && !json_has(verdict, "refusals"))
+			listeners_note(d, spec);
 		json_set(d->a, d->hosts, spec->name, json_at(verdict, "hosts"));
 		JSON_EACH (why, json_at(verdict, "refusals"))
 			refusal_add(d, spec_key(spec), why->text);
