@@ -72,21 +72,21 @@ test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 test_a_snapshot_saves_the_quick_volumes_after_the_slow_one() {
 	local api
 	people_begin
-	volume_on n1 pair_a && volume_on n2 pair_slow
+	volume_on n1 pair_quick && volume_on n2 pair_slow
 	project_begin pair <<-'END'
-		services: {one: {<<: *idle, volumes: [a:/v]}, two: {<<: *idle, volumes: [slow:/v]}}
-		volumes: {a: {}, slow: {}}
+		services: {one: {<<: *idle, volumes: [quick:/v]}, two: {<<: *idle, volumes: [slow:/v]}}
+		volumes: {quick: {}, slow: {}}
 	END
 	by owner deploy --yes --no-snapshot
 	api=$(awk '$1 == "api" { print $2 }' "$RUN/2/roles")
 	kill -STOP "$api"
 	by owner project snapshot pair both &
-	until_ok 60 says 'pair_a@b' by owner volume snapshots
+	until_ok 60 says 'pair_quick@b' by owner volume snapshots
 	sleep 3
 	kill -CONT "$api"
 	wait $!
 	is "$(by owner volume snapshots --json | jq -r 'map(select(.name | startswith("b"))) | sort_by(.created)[] |
-		select(.volume | startswith("pair")) | .volume + "@" + .name' | xargs)" "pair_slow@both pair_a@both"
+		select(.volume | startswith("pair")) | .volume + "@" + .name' | xargs)" "pair_slow@both pair_quick@both"
 }
 
 test_the_plan_names_a_port_that_a_program_of_the_server_has() {
