@@ -195,3 +195,16 @@ test_the_plan_says_what_a_service_would_lose() {
 	rm api.env
 	refused "api.env is missing or empty here" deploy
 }
+
+test_a_new_user_does_not_take_half_of_the_data() {
+	folder_begin handed
+	compose_file <<<'services: {web: {<<: *idle, user: "$WHO", volumes: [./data:/data]}}'
+	mkdir data && echo 1 >data/sent
+	WHO=1000 deploy
+	in_service handed_web 'echo 1 >/data/written'
+	has "$(WHO=1001 deploy)" "-v /deploy/handed/files/data:/d busybox chown -R 1001:"
+	is "$(in_service handed_web 'stat -c %u /data /data/*' | xargs)" "1000 1000 1000"
+	docker run --rm -v /deploy/handed/files/data:/d busybox chown -R 1001:0 /d
+	is "$(WHO=1001 deploy --json | jq -r .outcome)" unchanged
+	in_service handed_web 'touch /data/new /data/*'
+}

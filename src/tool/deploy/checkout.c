@@ -66,9 +66,11 @@ void stored_read(struct deploy *d, struct folder *f)
 /* What only containers know of takes no memory. */
 static int there_add(void *folder, const struct sync_message *entry, struct err *e)
 {
-	struct file_row *row = file_row_find(&((struct folder *)folder)->files, entry->path);
+	struct folder *f = folder;
+	struct file_row *row = file_row_find(&f->files, entry->path);
 
 	(void)e;
+	f->has_data |= S_ISREG(entry->mode) && (!row || entry->writer != WRITER_SYNC);
 	if (row) {
 		row->there = file_state_of(entry);
 		row->written = S_ISREG(entry->mode) && entry->writer != WRITER_SYNC;

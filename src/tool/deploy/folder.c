@@ -165,14 +165,30 @@ static void ignored_mark(struct folder *f)
 	}
 }
 
+/* A deploy could change the owner only of what it has sent, and then neither the new user nor the
+ * old one could use the data. */
+static bool owner_stays(struct deploy *d, const struct folder *f, const struct source_file *s,
+                        const struct file_row *top)
+{
+	if (!f->has_data || !top || !top->there.mode || top->there.uid == s->uid)
+		return false;
+	if (!(top->there.mode & S_IWOTH))
+		note(&d->findings,
+		     "the data in %s belongs to user %u, and its service runs as %u; to hand it "
+		     "over, run `docker run --rm -v %s:/d busybox chown -R %u:%u /d`",
+		     f->shown, top->there.uid, s->uid, shell_quote(d->a, str_of(f->live)).p, s->uid,
+		     s->gid);
+	return true;
+}
+
 /* Without a user to give them to, the files of whoever owns the folder here get the owner that it
  * has there, so that every laptop sends the same. */
-static void owners_set(const struct deploy *d, struct folder *f, const struct source_file *s)
+static void owners_set(struct deploy *d, struct folder *f, const struct source_file *s)
 {
 	const struct file_row *top = file_row_find(&f->files, STR(""));
 	uint32_t local = top ? top->wanted.uid : 0;
 
-	f->rules.sets_owner = s->has_one_user && d->has_record;
+	f->rules.sets_owner = s->has_one_user && d->has_record && !owner_stays(d, f, s, top);
 	for (size_t i = 0; i < f->files.n; i++) {
 		struct file_state *it = &f->files.v[i]->wanted;
 

@@ -23,6 +23,7 @@ struct folder {
 	LIST_OF(struct sync_message) databases;
 	bool is_new;       /* its version has yet to be stored */
 	bool ledger_stale; /* it must be written, even if no file changes */
+	bool has_data;     /* files that no deploy manages are there */
 	bool done;         /* it has been checked out */
 };
 
