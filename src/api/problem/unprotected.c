@@ -41,8 +41,9 @@ static bool is_expected_to_have_copy(const struct exposure *x, struct arena *a,
 	struct volume_restore last = { 0 };
 	struct node home = { 0 };
 
-	if (x->s->now_ns - v->created.ns < UNPROTECTED_NS || volume_has_opted_out(v) || volume_is_of_copy(v) ||
-	    (x->declined && volume_follows_default(v)) || !volume_is_lasting(x->lasting, v))
+	if (x->s->now_ns - v->created.ns < UNPROTECTED_NS || volume_has_opted_out(v) ||
+	    volume_is_of_copy(v) || (x->declined && volume_follows_default(v)) ||
+	    !volume_is_lasting(x->lasting, v))
 		return false;
 	view_get(x->s->t, a, key_make(a, KEY_NODE, v->node), node_fields, &home, NULL);
 	view_get(x->s->t, a, key_make(a, KEY_RESTORE, v->account, v->name), volume_restore_fields,
