@@ -213,6 +213,11 @@ static int choose_subnet(struct command_env *c, struct network *net, const struc
 	net->subnet = last_resort;
 	if (last_resort.n)
 		return 0;
+	for (int i = 0; i < 1024; i++) {              /* each project has a network, so it goes on in 10.208.0.0/12 */
+		net->subnet = arena_printf(c->a, "10.%d.%d.0/22", 208 + i / 64, i % 64 * 4);
+		if (subnet_free(v, n, net->subnet) && !hides_a_node(&nodes, net->subnet))
+			return 0;
+	}
 	return err_set(e, EINVAL, "could not find an available, non-overlapping IPv4 address pool among the defaults to assign "
 	               "to the network");
 }

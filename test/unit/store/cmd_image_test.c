@@ -244,21 +244,27 @@ TEST(a_record_leaves_room_for_what_nodes_report)
 TEST(a_subnet_with_an_address_of_a_node_is_chosen_last)
 {
 	struct node node = { .id = STR("node1"), .memory = 1 << 30, .address = STR("172.31.5.9:2377") };
-	struct network made[30] = { 0 };
+	struct network made[32] = { 0 };
 
 	fixture_open(&f);
 	strs_add(&f.a, &node.other_ips, STR("fd00::1"));
 	strs_add(&f.a, &node.other_ips, STR("192.168.1.7"));
+	strs_add(&f.a, &node.other_ips, STR("10.208.5.1"));
 	f.from_node = true;
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &node, NULL, NULL), f.e);
 	f.from_node = false;
-	for (int i = 0; i < 30; i++)
+	for (int i = 0; i < 32; i++)
 		REQUIRE_OK(fixture_run(&f, CMD_NETWORK_CREATE, network_fields, &(struct network){ .name = arena_printf(&f.a, "n%d", i) },
 		                       network_fields, &made[i]), f.e);
 	CHECK_STR(made[12].subnet, "172.30.0.0/16");
 	CHECK_STR(made[13].subnet, "192.168.16.0/20");
 	CHECK_STR(made[28].subnet, "172.31.0.0/16");
 	CHECK_STR(made[29].subnet, "192.168.0.0/20");
+	CHECK_STR(made[30].subnet, "10.208.0.0/22");
+	CHECK_STR(made[31].subnet, "10.208.8.0/22");
+	for (int i = 30; i < 32; i++)
+		REQUIRE_OK(RUN(&f, CMD_NETWORK_REMOVE, by_id, { made[i].id }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NETWORK_CREATE, network, { .name = STR("wide"), .subnet = STR("10.208.0.0/12") }), f.e);
 	CHECK_ERR(RUN(&f, CMD_NETWORK_CREATE, network, { .name = STR("more") }), f.e, "could not find an available");
 	fixture_close(&f);
 }
