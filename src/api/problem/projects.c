@@ -2,7 +2,10 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
+#include "base/clock.h"
 #include "store/project/read.h"
+
+#define USUAL_PAUSE_NS (60 * NS_PER_SECOND)
 
 int check_project_restore(struct problem_search *s, const void *record, struct err *e)
 {
@@ -14,10 +17,19 @@ int check_project_restore(struct problem_search *s, const void *record, struct e
 
 	if (deploying_get(state, project->account, project->name, &deploy, e) < 0)
 		return -1;
-	if (!deploy.stops || project_lock_holds(project, s->now_ns))
+	if (!deploy.stops)
 		return 0;
-	if (project_unfinished(state, project, &p.text, e))
+	if (project_lock_holds(project, s->now_ns)) {
+		if (s->now_ns - project->deploy_began.ns < USUAL_PAUSE_NS)
+			return 0;
+		p.level = PROBLEM_WARNING;
+		p.wait = WAIT_USUAL;
+		p.text = STR(
+			"its services were stopped for a restore, which is still under way; see "
+			"what that command waits for, and `triton volume list`");
+	} else if (project_unfinished(state, project, &p.text, e)) {
 		return -1;
+	}
 	problem_report(s, p);
 	return 0;
 }
