@@ -12,6 +12,7 @@
 #include "model/binds.h"
 #include "model/rbac.h"
 #include "model/volume_restore.h"
+#include "store/project/tree_paths.h"
 
 #include <errno.h>
 
@@ -33,6 +34,7 @@ struct deploy_state {
 	bool supported, has_tree, has_users;
 	struct project_record record;
 	struct deploy_begin deploying;
+	struct str folder_obstacle;
 };
 static const struct field deploy_state_fields[] = {
 	FIELD(0, deploy_state, supported, "supported", 0),
@@ -40,8 +42,34 @@ static const struct field deploy_state_fields[] = {
 	FIELD(0, deploy_state, has_users, "has_users", 0),
 	FIELD_OBJ(0, deploy_state, record, "record", 0, project_record_fields),
 	FIELD_OBJ(0, deploy_state, deploying, "deploying", 0, deploy_begin_fields),
+	FIELD(0, deploy_state, folder_obstacle, "folder_obstacle", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
+
+/* As project_folder_check(), which cannot see the files whose place the folder would take. */
+static int folder_check(struct req *r, struct str project, struct str folder, struct err *e)
+{
+	struct str files =
+		arena_printf(&r->arena, PROJECTS_PATH "/%.*s/" PROJECT_FILES, STR_ARG(project));
+	auto_tree_session s = { .r = r };
+	struct project_record p;
+	auto_view t = { 0 };
+	uint32_t mode;
+
+	if (bind_tree_authorize(r, "syncfiles", e) || api_project_get(r, project, &p, e) < 0)
+		return -1;
+	if (p.has_volume)
+		return str_eq(p.folder, folder)
+		               ? 0
+		               : err_set(e, EBUSY, "the project has had bound data of its own");
+	if (tree_mode_read(&s, files, &mode, e))
+		return -1;
+	if (mode)
+		return err_set(e, EBUSY, "the project has other data in %s", files.p);
+	return api_view(r, &t, e)
+	               ?: project_folder_check(object_tree_of(&t, &r->arena), who(r)->login,
+	                                       project, folder, e);
+}
 
 int admin_deploy_state(struct req *r, struct err *e)
 {
@@ -49,7 +77,7 @@ int admin_deploy_state(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct object_tree state = object_tree_of(&t, &r->arena);
 	struct err older;
-	struct str name;
+	struct str name, folder = req_query(r, "folder");
 
 	out.supported = records_need(r, RECORDS_PROJECTS, "a project", &older) == 0;
 	if (admin_project_named(r, &name, e) || api_view(r, &t, e) ||
@@ -59,6 +87,11 @@ int admin_deploy_state(struct req *r, struct err *e)
 		return -1;
 	out.has_users = view_count(&t, key_prefix(&r->arena, KEY_USER, who(r)->login)) > 0;
 	view_end(&t);
+	if (folder.n && folder_check(r, name, folder, e)) {
+		if (e->code != EBUSY)
+			return -1;
+		out.folder_obstacle = arena_str(&r->arena, str_of(e->msg));
+	}
 	return reply(r, 200, deploy_state_fields, &out, e);
 }
 
@@ -166,7 +199,8 @@ static int is_in_tree(struct req *r, struct str project, bool *found, struct err
 
 int admin_project_volume_ensure(struct req *r, struct err *e)
 {
-	struct project_volume_ensure q = { .holder = req_query(r, "holder") };
+	struct project_volume_ensure q = { .holder = req_query(r, "holder"),
+		                           .folder = req_query(r, "folder") };
 	struct volume_restore move = { 0 };
 	struct service_request writer;
 	struct str body;
@@ -176,6 +210,7 @@ int admin_project_volume_ensure(struct req *r, struct err *e)
 	    bind_tree_authorize(r, "syncfiles", e) || req_body(r, REQ_JSON_MAX, &body, e) ||
 	    service_decode(&r->arena, body, &writer, e) || service_roles_relax(r, &writer, e) ||
 	    admin_spec_plan(r, &writer, &q.writer, e) || is_in_tree(r, q.project, &q.in_tree, e) ||
+	    (q.folder.n && folder_check(r, q.project, q.folder, e)) ||
 	    api_command(r, CMD_PROJECT_VOLUME_ENSURE, project_volume_ensure_fields, &q,
 	                volume_restore_fields, &move, e))
 		return -1;

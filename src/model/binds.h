@@ -33,6 +33,7 @@
 #define PROJECT_VOLUME_PREFIX BIND_TREE "."
 /* Below a project's path, a sync can read each image of the account at /images/HEX. */
 #define PROJECT_IMAGES "/images"
+#define PROJECT_FILES  "files" /* the directory there that stands for the project's folder */
 
 static inline struct str project_volume_name(struct arena *a, struct str project)
 {
@@ -73,6 +74,12 @@ static inline struct str path_name_after(struct str path, struct str top, struct
 static inline struct str tree_path_project(struct str path, struct str *below)
 {
 	return path_name_after(path, STR(PROJECTS_PATH), below);
+}
+
+/* Both are clean. */
+static inline bool tree_path_is_within(struct str path, struct str top)
+{
+	return str_starts(path, top) && (top.n == 1 || path.n == top.n || path.p[top.n] == '/');
 }
 
 static inline bool tree_path_has_projects(struct str path)

@@ -65,7 +65,14 @@ const struct field project_record_fields[] = {
 	FIELD(21, project_record, removed, "removed", FIELD_OMIT_EMPTY),
 	FIELD(22, project_record, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
 	FIELD(23, project_record, deploy_began, "deploy_began", FIELD_NO_JSON),
+	FIELD(24, project_record, folder, "folder", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
+	FIELD_END,
+};
+
+const struct field project_folder_fields[] = {
+	FIELD(2, project_record, name, "name", 0),
+	FIELD(24, project_record, folder, "folder", 0),
 	FIELD_END,
 };
 
@@ -139,6 +146,7 @@ const struct field project_volume_ensure_fields[] = {
 	FIELD(2, project_volume_ensure, holder, "holder", 0),
 	FIELD(3, project_volume_ensure, in_tree, "in_tree", 0),
 	FIELD_OBJ(4, project_volume_ensure, writer, "writer", 0, container_fields),
+	FIELD(5, project_volume_ensure, folder, "folder", 0),
 	FIELD_END,
 };
 

@@ -12,7 +12,7 @@
  *    what the gate has admitted. Going back names a release, whose services get the rights of their
  *    authors. What the kept releases need cannot be removed (store/project/releases.c).
  * 3. The writable binds of paths in the folder are in the project's own volume, to which
- *    /deploy/NAME in the account's tree leads (store/project/bound_data.c).
+ *    /deploy/NAME in the account's tree leads (store/project/bound_data.c and tree_paths.h).
  * 4. What is missing on the laptop is no order to delete (tool/deploy/merge.c and inputs.c).
  * 5. The plan compares with the files, routes and ports that are there (tool/deploy/checkout.c).
  * 6. A key that is limited to host names touches only the projects of those names
@@ -111,6 +111,7 @@ struct project_record {
 
 	bool has_volume;
 	struct field_time left_tree; /* when its bound data moved there, if it was in the tree */
+	struct str folder;           /* that has moved along (store/project/tree_paths.h) */
 	struct raw last_inputs;      /* of its last deploy, unless the current release has them */
 	struct strs former_services; /* as the Compose file called them, for their images' sake */
 
@@ -125,6 +126,7 @@ struct project_record {
 	struct str unknown;
 };
 extern const struct field project_record_fields[];
+extern const struct field project_folder_fields[]; /* only that, and the name */
 DEFINE_LIST(project_records, struct project_record);
 
 struct release_service {
@@ -201,6 +203,7 @@ extern const struct field release_apply_fields[];
 struct project_volume_ensure {
 	struct str project, holder;
 	bool in_tree;            /* the account's tree has files of the project */
+	struct str folder;       /* in the tree, which has its data */
 	struct container writer; /* whose placement gives a new volume its home */
 };
 extern const struct field project_volume_ensure_fields[];

@@ -33,6 +33,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(110, volume_restore, from_backup, "from_backup", FIELD_OMIT_EMPTY),
 	FIELD(111, volume_restore, backup, "backup", FIELD_OMIT_EMPTY),
 	FIELD(130, volume_restore, from_tree, "from_tree", FIELD_OMIT_EMPTY),
+	FIELD(131, volume_restore, folder, "folder", FIELD_NO_JSON),
 	FIELD(140, volume_restore, project, "project", FIELD_OMIT_EMPTY),
 	FIELD(141, volume_restore, holder, "holder", FIELD_NO_JSON),
 	FIELD(142, volume_restore, staged, "staged", FIELD_OMIT_EMPTY),

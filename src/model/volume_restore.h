@@ -31,6 +31,7 @@ struct volume_restore {
 	struct str backup; /* its name, unless a release up to 0.6.0 took it */
 	bool from_tree; /* its source is a project's files in the tree (store/project/bound_data.c)
 	                 */
+	struct str folder; /* of the volume's project (store/project/tree_paths.h) */
 	/* In the restore of a project, it is `staged` and then waits for that to switch it, for as
 	 * long as `holder` has the project's lock. */
 	struct str project, holder;

@@ -15,11 +15,52 @@ old_site_begin() { # NAME
 	inside "$1_web" 'echo early >/data/upload'
 }
 
+compose_site_begin() {
+	project_begin wiki <<<'services: {web: {<<: *idle, volumes: [./static:/static:ro, ./data:/data]}}'
+	mkdir static data
+	version_set 1
+	older owner sync .
+	ann run --rm -v "$PWD:/f" bb:1 sh -c 'echo early | tee /f/data/upload /f/stray'
+	older owner volume snapshot triton-binds composed
+	older owner deploy --yes
+}
+
+# Its specs name the path of the folder, which must go on leading to the data.
+compose_site_moves() {
+	local parent=$PEOPLE/owner
+	cd "$parent/wiki"
+	inside wiki_web 'echo late >/data/upload'
+	ann create --name above -v "$parent:/p" bb:1 true
+	has "$(by owner deploy --dry-run)" "in no snapshot or copy of the project" "binds $parent"
+	ann rm above
+	has "$(by owner deploy --dry-run)" "triton bind remove $PWD/stray"
+	by owner bind remove --force "$PWD/stray"
+	version_set 2
+	has "$(by owner deploy --yes)" "moves from the account's tree to the volume triton-binds.wiki"
+	is "$(ann run --rm -v triton-binds:/t -v "$PWD/data:/d" bb:1 sh -c "ls /t$parent; cat /d/upload")" late
+	has "$(by owner bind list "$parent")" "$PWD"
+	has "$(by guest bind list "$PWD" 2>&1)" "host names"
+	by ci deploy --yes -p trial --from wiki
+	inside trial_web 'echo copy >>/data/upload'
+	is "$(seen trial), $(seen wiki)" "2 2 late copy, 2 2 late"
+	by owner deploy --yes --rollback
+	is "$(seen wiki)" "1 1 late"
+	by owner deploy --yes
+	older owner volume snapshot triton-binds moved
+	is "$(older owner volume get triton-binds@moved "$PWD/data/upload" | tar -xO)" late
+	by owner project remove blog --yes # it is younger than that snapshot
+	older owner volume restore triton-binds composed
+	is "$(ann run --rm -v "$PWD/data:/d" bb:1 cat /d/upload)" early
+	version_set 3 && by owner deploy --yes
+	is "$(seen wiki)" "3 3 early"
+}
+
 test_data_rollbacks_and_snapshots_outlast_the_takeover() {
 	older_need
 	cp "$OLDER" "$TRITON-last"
 	NODES=1 TRITON=$TRITON-last cluster_create
 	people_begin
+	compose_site_begin
 	old_site_begin blog
 	version_set 2 && by owner deploy --yes
 	is "$(seen blog)" "2 2 early" "with an older data center"
@@ -45,7 +86,7 @@ test_data_rollbacks_and_snapshots_outlast_the_takeover() {
 	[ "$(inside shop_web 'wc -l </data/count')" -ge "$(ann logs writer | wc -l)" ] || fail "writes were lost"
 	ann rm writer
 	is "$(seen shop) $(inside shop_web 'stat -c %h /data/link')" "3 3 late 2"
-	is "$(ann run --rm -v triton-binds:/t bb:1 sh -c 'ls /t/deploy')" blog
+	is "$(ann run --rm -v triton-binds:/t bb:1 sh -c 'ls /t/deploy' | xargs)" "blog wiki"
 	by owner deploy --yes --rollback
 	is "$(seen shop)" "2 2 late"
 
@@ -69,4 +110,5 @@ test_data_rollbacks_and_snapshots_outlast_the_takeover() {
 	by owner volume undelete triton-binds.shop
 	by owner deploy --yes
 	is "$(seen shop)" "5 5 late"
+	compose_site_moves
 }

@@ -222,3 +222,16 @@ test_the_table_of_keys_has_all_of_composes_schema() {
 	compose_file <<<'services: {app: {build: {context: ., ssh: [id=/key]}}}'
 	refused "load the key with ssh-add" deploy
 }
+
+test_a_failed_deploy_says_if_the_version_before_does_not_run_either() {
+	folder_begin both
+	compose_file <<-'END'
+		services:
+		  db: {<<: *idle, restart: "no", command: "sh -c 'until [ -e /end ]; do sleep 0.1; done; exit 1'"}
+	END
+	deploy
+	in_service both_db '(sleep 0.3; touch /end) >/dev/null 2>&1 &'
+	wait_for 10 eval 'docker service ps both_db | grep -q Failed'
+	printf 'services: {gate: {image: busybox, command: "false"}, db: {depends_on: {gate: {condition: service_completed_successfully}}}}' >gate.yaml
+	refused "the version before, in which these do not run: db" deploy -f compose.yaml -f gate.yaml
+}

@@ -242,12 +242,15 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	is "$(in_service app "$look")" "$before"
 	is "$(docker ps -aqf label=com.docker.compose.project=taken)" ""
 	is "$(planned)" "db unchanged, app unchanged"
+	"$TRITON" project snapshot taken first
+	in_service app 'echo later >/bound/f'
+	"$TRITON" project restore taken first --yes
 
 	refused "already runs this as service taken_*docker stack rm taken" docker compose up -d
 	is "$(docker ps -aqf label=com.docker.compose.project=taken)" ""
 	docker stack rm taken
 	wait_for 30 docker compose up -d
-	is "$(docker compose exec -T app cat /named/f)" kept
+	is "$(docker compose exec -T app cat /named/f /bound/f | xargs)" "kept kept"
 	docker compose down
 }
 

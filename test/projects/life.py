@@ -455,14 +455,19 @@ def step(name, project):
     events[name][0](project)
     for each in projects:
         now = each.look(owner)
-        check(now == each.seen, f"after {name} of {project.name}, {each.name} differs in "
-                                f"{sorted(set(now.items()) ^ set(each.seen.items()))}")
+        check(now == each.seen, f"after {name} of {project.name}, {each.name} has lost "
+                                f"{sorted(each.seen.items() - now.items())} and gained "
+                                f"{sorted(now.items() - each.seen.items())}")
         each.seen = now
         each.written &= files_of(now)
 
 
 projects = [Project(f"{name}{SEED}", TOP, env_file)
             for name, env_file in (("shop", ".env"), ("blog", "live.env"), ("wiki", ".env"))]
+if SEED % 2 == 0:  # two have run under Compose, and one still does
+    for it in projects[1:]:
+        owner.triton("sync", it.folder.path)
+    assert owner.docker("compose", "--project-directory", projects[1].folder.path, "up", "-d").returncode == 0
 for it in projects[:2]:
     deploy(it, owner, it.folder, "--host", f"{it.host}=web:80", "--env-file", it.env_file)
 older_deploy(projects[2], "--host", f"{projects[2].host}=web:80")

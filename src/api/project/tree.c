@@ -9,6 +9,7 @@
 #include "codec/crypto/sha256.h"
 #include "model/binds.h"
 #include "os/fd.h"
+#include "store/project/tree_paths.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -136,8 +137,8 @@ static int project_enter(struct tree_session *s, struct str name, struct err *e)
 	return 0;
 }
 
-int tree_route(struct tree_session *s, struct str path, bool create, struct tree_route *out,
-               struct err *e)
+static int route_resolved(struct tree_session *s, struct str path, bool create,
+                          struct tree_route *out, struct err *e)
 {
 	struct str in_project, project = tree_path_project(path, &in_project), in_image;
 	struct str hex = path_name_after(in_project, STR(PROJECT_IMAGES), &in_image);
@@ -164,6 +165,43 @@ int tree_route(struct tree_session *s, struct str path, bool create, struct tree
 	return rc;
 }
 
+int tree_folders_read(struct tree_session *s, struct err *e)
+{
+	auto_view t = { 0 };
+
+	if (s->knows_folders)
+		return 0;
+	arena_release(&s->a);
+	if (api_view(s->r, &t, e) ||
+	    project_folders_read(object_tree_of(&t, &s->a), who(s->r)->login, &s->folders, e))
+		return -1;
+	s->knows_folders = true;
+	return 0;
+}
+
+int tree_route(struct tree_session *s, struct str path, bool create, struct tree_route *out,
+               struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str resolved;
+
+	if (tree_folders_read(s, e))
+		return -1;
+	resolved = tree_path_resolve(&a, &s->folders, path);
+	if (route_resolved(s, resolved, create, out, e))
+		return -1;
+	if (str_eq(resolved, path))
+		return 0;
+	if (!s->project_has_volume)
+		return err_set(e, EAGAIN, "project %s has been removed meanwhile", s->project);
+	if (out->below.n > SYNC_PATH_MAX)
+		return err_set(e, ENAMETOOLONG, "a path is too long");
+	out->inner = strlen("/" PROJECT_FILES);
+	out->top = str_head(path, path.n - (out->below.n - out->inner));
+	out->below.p = memcpy(out->buffer, out->below.p, out->below.n);
+	return 0;
+}
+
 int tree_flush(struct tree_session *s, struct err *e)
 {
 	struct err later;
@@ -172,6 +210,7 @@ int tree_flush(struct tree_session *s, struct err *e)
 	for (size_t i = 0; i < TREE_PARTS_OPEN; i++)
 		rc |= part_flush(s, &s->parts[i], rc ? &later : e);
 	s->project[0] = 0;
+	s->knows_folders = false;
 	return rc;
 }
 
@@ -198,6 +237,8 @@ void tree_session_end(struct tree_session *s)
 {
 	for (size_t i = 0; i < TREE_PARTS_OPEN; i++)
 		part_close(&s->parts[i]);
+	arena_release(&s->a);
+	s->knows_folders = false;
 }
 
 int tree_check_account(struct req *r, struct err *e)
@@ -210,12 +251,9 @@ int tree_check_account(struct req *r, struct err *e)
 	               STR_ARG(who(r)->login));
 }
 
-int tree_remove_project(struct req *r, struct str project, struct err *e)
+static int remove_from_tree(struct req *r, struct str path, struct err *e)
 {
-	const struct sync_message removal = {
-		.kind = SYNC_REMOVE,
-		.path = arena_printf(&r->arena, PROJECTS_PATH "/%.*s", STR_ARG(project)),
-	};
+	const struct sync_message removal = { .kind = SYNC_REMOVE, .path = path };
 	auto_tree_session s = { .r = r };
 	struct tree_part *tree = NULL;
 
@@ -225,4 +263,12 @@ int tree_remove_project(struct req *r, struct str project, struct err *e)
 		return 0;
 	tree->changed = true;
 	return sync_send(&tree->stream, &removal, e) ?: tree_flush(&s, e);
+}
+
+int tree_remove_project(struct req *r, struct str project, struct str folder, struct err *e)
+{
+	struct str own = arena_printf(&r->arena, PROJECTS_PATH "/%.*s", STR_ARG(project));
+	int rc = folder.n ? remove_from_tree(r, folder, e) : 0;
+
+	return remove_from_tree(r, own, e) ?: rc;
 }

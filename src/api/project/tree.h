@@ -3,6 +3,7 @@
  *
  *     /                             the volume BIND_TREE
  *     /deploy/PROJECT               that project's volume, if it has one
+ *     a project's folder            /files in its volume (store/project/tree_paths.h)
  *     /deploy/PROJECT/images/HEX    the files of an image, read-only and in no listing above it
  *
  * Everything here blocks. */
@@ -29,6 +30,9 @@ struct tree_session { /* zeroed, but for `r` */
 	struct tree_part parts[TREE_PARTS_OPEN];
 	char project[PROJECT_NAME_MAX + 1]; /* that was last authorized */
 	bool project_has_volume;
+	struct arena a; /* of the folders, which are read again after each flush */
+	struct pairs folders;
+	bool knows_folders;
 	int64_t uses;
 	int64_t pruned; /* as the parts have reported */
 };
@@ -38,7 +42,11 @@ void tree_session_end(struct tree_session *s);
 struct tree_route {
 	struct tree_part *part; /* NULL: nothing is there. It outlasts the next route */
 	struct str top, below;  /* the part's path, empty for "/", and the path in the part */
+	size_t inner;           /* so much of `below` is the directory to which `top` leads */
+	char buffer[SYNC_PATH_MAX];
 };
+
+int tree_folders_read(struct tree_session *s, struct err *e); /* into s->folders */
 
 /* Opens the part that has `path`, and with `create` makes its volume. EPERM if the path is of a
  * project that the caller may not touch. */
@@ -52,7 +60,7 @@ int tree_mode_read(struct tree_session *s, struct str path, uint32_t *mode,
 /* EINVAL for an operator, who has no tree. */
 int tree_check_account(struct req *r, struct err *e);
 /* Removes what BIND_TREE itself has of a project whose files have left it. */
-int tree_remove_project(struct req *r, struct str project, struct err *e);
+int tree_remove_project(struct req *r, struct str project, struct str folder, struct err *e);
 
 /* --- tree_relay.c --- */
 

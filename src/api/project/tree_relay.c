@@ -6,6 +6,7 @@
 #include "base/budget.h"
 #include "base/pattern.h"
 #include "model/binds.h"
+#include "store/project/tree_paths.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -28,6 +29,7 @@ struct answering {
 	struct str top;
 	/* Of a listing that begins above the projects, whose entries come from several parts. */
 	const struct sync_message *above;
+	size_t inner; /* as in struct tree_route */
 };
 
 static int entry_pass(void *ctx, const struct sync_message *found, struct err *e)
@@ -36,6 +38,10 @@ static int entry_pass(void *ctx, const struct sync_message *found, struct err *e
 	struct sync_message entry = *found;
 	auto_arena a = ARENA_INIT;
 
+	entry.path = str_drop(entry.path, x->inner);
+	if (!x->top.n &&
+	    !str_eq(tree_path_resolve(&a, &x->relay->s->folders, entry.path), entry.path))
+		return 0; /* a restore of the tree has brought back a folder that has left it */
 	if (x->top.n)
 		entry.path = entry.path.n > 1 ? key_join(&a, x->top, entry.path) : x->top;
 	if (x->above && entry.path.n > x->above->path.n &&
@@ -55,6 +61,7 @@ static int ask(struct answering x, struct sync_message m, struct err *e)
 	if (!route.part)
 		return 0;
 	x.top = route.top;
+	x.inner = route.inner;
 	m.path = route.below;
 	return sync_ask(&route.part->stream, &m, entry_pass, &x, e) ?: 1;
 }
@@ -101,7 +108,7 @@ static int list_with_projects(struct relay *relay, const struct sync_message *m,
 	struct sync_message directory = { .kind = SYNC_ENTRY,
 		                          .path = m->path,
 		                          .mode = S_IFDIR | 0755 };
-	struct answering x = { relay, STR(""), m };
+	struct answering x = { .relay = relay, .above = m };
 	auto_arena a = ARENA_INIT;
 	struct children all = { .a = &a };
 	struct sync_message part = *m;
@@ -126,6 +133,25 @@ static int list_with_projects(struct relay *relay, const struct sync_message *m,
 	return 0;
 }
 
+/* Without them, a sync of the directory above would take their files for missing. */
+static int list_folders_below(struct relay *relay, const struct sync_message *m, struct err *e)
+{
+	const struct pairs *folders = &relay->s->folders;
+
+	if (tree_folders_read(relay->s, e))
+		return -1;
+	for (size_t i = 0; i < folders->n; i++) {
+		const struct sync_message part = { SYNC_LIST, folders->v[i].val,
+			                           .hashes = m->hashes };
+
+		if (part.path.n > m->path.n && tree_path_is_within(part.path, m->path) &&
+		    ask((struct answering){ .relay = relay, .above = m }, part, e) < 0 &&
+		    e->code != EPERM)
+			return -1;
+	}
+	return 0;
+}
+
 static int question_pass(struct relay *relay, const struct sync_message *m, uint32_t *mode,
                          struct err *e)
 {
@@ -134,8 +160,10 @@ static int question_pass(struct relay *relay, const struct sync_message *m, uint
 	if (m->kind == SYNC_STAT)
 		return tree_mode_read(relay->s, m->path, mode, e);
 	if (m->kind == SYNC_LIST && tree_path_has_projects(m->path))
-		return list_with_projects(relay, m, e);
-	return ask((struct answering){ .relay = relay }, *m, e) < 0 ? -1 : 0;
+		return list_with_projects(relay, m, e) ?: list_folders_below(relay, m, e);
+	if (ask((struct answering){ .relay = relay }, *m, e) < 0)
+		return -1;
+	return m->kind == SYNC_LIST ? list_folders_below(relay, m, e) : 0;
 }
 
 static int answer(struct relay *relay, const struct sync_message *m, struct err *e)
@@ -163,8 +191,8 @@ static int data_pass(void *stream, const struct sync_message *data, struct err *
 }
 
 /* Gives a copy its source's path in the same part, or else sends that file's contents ahead. */
-static int source_pass(struct tree_session *s, struct tree_part *to, struct sync_message *m,
-                       struct err *e)
+static int source_pass(struct tree_session *s, struct arena *a, struct tree_part *to,
+                       struct sync_message *m, struct err *e)
 {
 	struct sync_message read = { .kind = SYNC_READ };
 	struct tree_route from;
@@ -174,7 +202,7 @@ static int source_pass(struct tree_session *s, struct tree_part *to, struct sync
 	if (tree_route(s, m->data, false, &from, e))
 		return -1;
 	if (from.part == to) {
-		m->data = from.below;
+		m->data = arena_str(a, from.below);
 		return 0;
 	}
 	read.path = from.below;
@@ -221,6 +249,7 @@ static int volume_remove(struct tree_session *s, struct tree_part *part, struct 
 static int change_pass(struct tree_session *s, struct sync_message m, struct err *e)
 {
 	bool removes = m.kind == SYNC_PRUNE || m.kind == SYNC_REMOVE;
+	auto_arena a = ARENA_INIT;
 	struct tree_route to;
 
 	if (tree_route(s, m.path, !removes, &to, e))
@@ -233,10 +262,10 @@ static int change_pass(struct tree_session *s, struct sync_message m, struct err
 	if (to.part->image.n)
 		return err_set(e, EROFS, "%.*s is a part of a release, which never changes",
 		               STR_ARG(str_head(m.path, 300)));
-	if (removes && str_eq(to.top, m.path))
+	if (removes && !to.inner && str_eq(to.top, m.path))
 		return m.kind == SYNC_REMOVE ? volume_remove(s, to.part, e) : 0;
 	m.path = to.below;
-	if (m.kind == SYNC_COPY && source_pass(s, to.part, &m, e))
+	if (m.kind == SYNC_COPY && source_pass(s, &a, to.part, &m, e))
 		return -1;
 	return change_send(to.part, &m, e);
 }

@@ -1,11 +1,13 @@
 #include "api/project/tree_snapshots.h"
 
 #include "api/project/projects.h"
+#include "api/project/tree.h"
 #include "api/sizes.h"
 #include "base/clock.h"
 #include "base/find.h"
 #include "image/change.h"
 #include "model/binds.h"
+#include "store/project/tree_paths.h"
 
 #include <errno.h>
 
@@ -133,6 +135,8 @@ static int source_find(struct req *r, struct str volume, struct str name, struct
 		return 0;
 	has = api_volume_snapshot_has(
 		r, &tree, arena_printf(&r->arena, PROJECTS_PATH "/%.*s", STR_ARG(project)), e);
+	if (!has && p.folder.n)
+		has = api_volume_snapshot_has(r, &tree, p.folder, e);
 	if (has > 0)
 		*out = in_tree;
 	return has < 0 ? -1 : 0;
@@ -140,14 +144,16 @@ static int source_find(struct req *r, struct str volume, struct str name, struct
 
 int tree_snapshot_route(struct req *r, struct str *ref, struct str *path, struct err *e)
 {
-	struct str volume, name, below, project, source;
+	struct str volume, name, below, project, source, clean;
+	auto_tree_session s = { .r = r };
 	bool above;
 
 	if (!str_cut(*ref, '@', &volume, &name) || !volume_holds_binds(volume))
 		return 0;
-	project = tree_path_project(
-		path_clean(&r->arena, arena_printf(&r->arena, "/%.*s", STR_ARG(*path)), &above),
-		&below);
+	if (tree_folders_read(&s, e))
+		return -1;
+	clean = path_clean(&r->arena, arena_printf(&r->arena, "/%.*s", STR_ARG(*path)), &above);
+	project = tree_path_project(tree_path_resolve(&r->arena, &s.folders, clean), &below);
 	if (!project_name_is_valid(project))
 		return 0;
 	source = *ref;

@@ -12,23 +12,32 @@
 
 #define LABEL_WORKING_DIR LABEL_COMPOSE_PROJECT ".working_dir"
 
+/* Below /deploy/PROJECT; empty for a mount of anything else. */
+static struct str path_in_project(const struct mount_point *m)
+{
+	struct str below;
+
+	if (mount_in_tree(m) && volume_name_project(m->name).n)
+		return m->subpath;
+	return tree_path_project(m->source, &below).n ? below : STR("");
+}
+
 /* With -v, another directory may stand in for the data, and must not become the live one. */
 static bool is_same_data(struct arena *a, const struct container *c,
                          const struct mount_point *asked, const struct mount_point *deployed)
 {
-	struct str folder = pairs_value(&c->config.labels, LABEL_WORKING_DIR), below;
+	struct str folder = pairs_value(&c->config.labels, LABEL_WORKING_DIR);
 
-	tree_path_project(deployed->source, &below);
 	return str_starts(asked->source, folder) &&
-	       str_eq(below,
-	              arena_printf(a, "/files%.*s", STR_ARG(str_drop(asked->source, folder.n))));
+	       str_eq(path_in_project(deployed),
+	              arena_printf(a, "/" PROJECT_FILES "%.*s",
+	                           STR_ARG(str_drop(asked->source, folder.n))));
 }
 
 static int mounts_replace(struct arena *a, const struct stack_member *m, struct container *c,
                           struct err *e)
 {
 	struct mount_points asked = c->mounts;
-	struct str below;
 
 	c->mounts = (struct mount_points){ 0 };
 	for (const struct mount_point *it = asked.v; it < asked.v + asked.n; it++) {
@@ -43,7 +52,7 @@ static int mounts_replace(struct arena *a, const struct stack_member *m, struct 
 			continue;
 		}
 		if (mount_in_tree(it) && has && !str_eq(it->source, has->source) &&
-		    (has->image_id.n || tree_path_project(has->source, &below).n)) {
+		    (has->image_id.n || path_in_project(has).n)) {
 			if (has->rw && !is_same_data(a, c, it, has))
 				return err_set(e, EINVAL,
 				               "this would not get the deployed data at %.*s; use "

@@ -149,7 +149,8 @@ static int finish(struct driver *d, struct err *e)
 	struct err why;
 	int rc = 0;
 
-	if (it->from_tree && tree_remove_project(d->r, volume_name_project(it->volume), &why))
+	if (it->from_tree &&
+	    tree_remove_project(d->r, volume_name_project(it->volume), it->folder, &why))
 		log_failed("the tree keeps an unused copy of a project's files", &why,
 		           L("volume", it->volume));
 	for (size_t i = 0; !rc && i < it->containers.n; i++)

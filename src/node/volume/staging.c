@@ -134,8 +134,30 @@ static int trash(struct node_role *n, struct arena *a, const char *dir, struct s
 	return renameat(n->rt.data, from, n->rt.data, to) ? err_sys(e, "remove %s", from) : 0;
 }
 
+/* Puts the project's folder where a project without one has its files. `dir` holds a tree. */
+static int folder_graft(int dir, struct str project, struct str folder, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	size_t slash = (size_t)str_rfind(folder, '/');
+	const char *above = arena_printf(&a, "_data%.*s", STR_ARG(str_head(folder, slash))).p;
+	auto_fd parent = path_open(dir, above, O_PATH | O_DIRECTORY, 0, e), own = -1;
+	const char *name = arena_cstr(&a, str_drop(folder, slash + 1));
+
+	if (parent < 0)
+		return path_is_absent(e->code) ? 0 : -1;
+	if (fstatat(parent, name, &(struct stat){ 0 }, AT_SYMLINK_NOFOLLOW) && errno == ENOENT)
+		return 0;
+	own = path_mkdirs(dir, arena_printf(&a, "_data" PROJECTS_PATH "/%s", project.p).p, 0755, e);
+	if (own < 0)
+		return -1;
+	if (renameat(parent, name, own, PROJECT_FILES) && errno != ENOTEMPTY && errno != EEXIST)
+		return err_sys(e, "take the folder of %s out of the tree", project.p);
+	return 0;
+}
+
 /* A project's own volume has no directory "deploy", so staged files that have one are a tree. */
-int staging_narrow(struct node_role *n, const struct tree_paths *p, struct err *e)
+int staging_narrow(struct node_role *n, const struct tree_paths *p, const struct volume_restore *r,
+                   struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str project = arena_str(&a, volume_name_project(str_of(p->name)));
@@ -145,6 +167,9 @@ int staging_narrow(struct node_role *n, const struct tree_paths *p, struct err *
 	if (!project.n)
 		return 0;
 	dir = path_open(n->rt.data, path, O_PATH | O_DIRECTORY, 0, e);
+	if (dir >= 0 && r->folder.n && str_starts(r->snapshot, STR(BIND_TREE "@")) &&
+	    folder_graft(dir, project, r->folder, e))
+		return -1;
 	projects = dir < 0 ? -1 : path_open(dir, "_data" PROJECTS_PATH, O_PATH | O_DIRECTORY, 0, e);
 	if (projects < 0)
 		return path_is_absent(e->code) ? 0 : -1;

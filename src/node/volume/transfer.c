@@ -250,9 +250,28 @@ static int home_ensure(struct local_transfer *t, const struct member *m, struct 
 	return m->kind == TREE_CONTAINER ? runtime_create(&t->n->rt, m->name, m->quota, e) : 0;
 }
 
+/* The project's folder is a second tree, whose copy lies in that of the first. */
+static void folder_add(struct local_transfer *t, struct copy_worker *w, struct str path)
+{
+	w->copy.count = 2;
+	w->copy.trees = arena_new_n(t->a, struct copy_tree, 2);
+	strs_add(t->a, &w->copy.trees[0].skip, STR(PROJECT_FILES));
+	strs_add(t->a, &w->paths, path);
+}
+
+static int folder_target_set(struct local_transfer *t, struct copy_worker *w, struct err *e)
+{
+	struct str path = arena_printf(t->a, "%s/" PROJECT_FILES, w->paths.v[0].p);
+	auto_fd dir = path_mkdirs(t->n->rt.data, path.p, 0700, e);
+
+	folder_add(t, w, path);
+	return dir < 0 ? -1 : 0;
+}
+
 /* Its sender reads the project's directory in the account's tree. */
 static int tree_source_set(struct local_transfer *t, struct copy_worker *w, struct err *e)
 {
+	const char *top = arena_printf(t->a, "%s/" BIND_TREE "/_data", t->members->paths.home).p;
 	struct str project = volume_name_project(t->restore.volume);
 	struct volume tree = { 0 };
 
@@ -260,8 +279,9 @@ static int tree_source_set(struct local_transfer *t, struct copy_worker *w, stru
 		return -1;
 	if (!str_eq(tree.node, t->n->id) || tree.hold.n)
 		return outdated(e);
-	w->paths.v[0] = arena_printf(t->a, "%s/" BIND_TREE "/_data" PROJECTS_PATH "/%.*s",
-	                             t->members->paths.home, STR_ARG(project));
+	w->paths.v[0] = arena_printf(t->a, "%s" PROJECTS_PATH "/%.*s", top, STR_ARG(project));
+	if (t->restore.folder.n)
+		folder_add(t, w, arena_printf(t->a, "%s%.*s", top, STR_ARG(t->restore.folder)));
 	return drbd_volumes_check(t->n, &t->txn, tree.account, tree.name, e);
 }
 
@@ -345,6 +365,8 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 		if (staging_ensure(&t, &t.members[i], e))
 			return -1;
 	w = worker_of(&t, true, stream);
+	if (t.restore.from_tree && t.restore.folder.n && folder_target_set(&t, &w, e))
+		return -1;
 	w.copy.disk_fd = lock;
 	w.copy.reclaimable = removed_reclaimable();
 	w.copy.has_note = t.call->reuse && w.copy.archive;
@@ -451,7 +473,7 @@ static int install(struct local_transfer *t, const struct member *m, struct err 
 		return err_set(e, EAGAIN, "the target is still removing an earlier copy");
 	if (m->kind == TREE_VOLUME)
 		unlinkat(t->n->rt.data, note_path(t, m), 0);
-	if (staging_narrow(t->n, &m->paths, e) || staging_install(t->n, &m->paths, e))
+	if (staging_narrow(t->n, &m->paths, &t->restore, e) || staging_install(t->n, &m->paths, e))
 		return -1;
 	return m->kind == TREE_VOLUME ? home_ensure(t, m, e) : 0;
 }

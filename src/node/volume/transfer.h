@@ -55,7 +55,9 @@ void staging_note_holder(int lock, pid_t pid);
 bool staging_kill_holder(struct node_role *n, struct str id);
 /* If a project's volume is restored from a snapshot of the whole tree, leaves only its own files.
  */
-int staging_narrow(struct node_role *n, const struct tree_paths *p, struct err *e);
+struct volume_restore;
+int staging_narrow(struct node_role *n, const struct tree_paths *p, const struct volume_restore *r,
+                   struct err *e);
 int staging_install(struct node_role *n, const struct tree_paths *p, struct err *e);
 /* The other way. Does nothing if the staging directory has that tree already. */
 int staging_retire(struct node_role *n, const struct tree_paths *p, struct err *e);

@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup_schedule.h"
+#include "model/binds.h"
 #include "store/account_limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
@@ -128,10 +129,13 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 	};
 	struct volume v = { 0 };
 	struct node home = { 0 };
+	struct project_record owner;
 
 	if (records_require(c, RECORDS_RESTORE, "a restore in place", e) ||
-	    volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0)
+	    volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0 ||
+	    project_get(command_state(c), c->account, volume_name_project(v.name), &owner, e) < 0)
 		return -1;
+	r.folder = r.from_tree && !owner.has_volume ? q->folder : owner.folder;
 	if (r.from_backup)
 		r.snapshot = arena_printf(c->a, BACKUP_JOB "@%.*s", STR_ARG(r.id));
 	r.source = r.target = v.node;

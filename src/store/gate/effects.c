@@ -17,14 +17,15 @@ static enum effect_kind volume_kind(const struct container *ct, const struct mou
 	return EFFECT_VOLUME;
 }
 
-/* A volume of the tree that is mounted by its name gives all that is in it. */
+/* A volume of the tree that is mounted by its name gives all that is in it. A path in a
+ * project's folder counts as that project's. */
 static struct str tree_path_of(struct arena *a, const struct mount_point *m)
 {
 	struct str project = volume_name_project(m->name);
 
-	if (m->source.n)
-		return m->source;
-	return project.n ? arena_printf(a, PROJECTS_PATH "/%.*s", STR_ARG(project)) : STR("/");
+	if (project.n && !tree_path_is_within(m->source, STR(PROJECTS_PATH)))
+		return arena_printf(a, PROJECTS_PATH "/%.*s", STR_ARG(project));
+	return m->source.n ? m->source : STR("/");
 }
 
 static void mount_add(struct arena *a, const struct container *ct, const struct mount_point *m,

@@ -13,6 +13,7 @@
 #include "model/sizing.h"
 #include "store/booking.h"
 #include "store/migration.h"
+#include "store/project/tree_paths.h"
 #include "store/restore.h"
 #include "store/service/service.h"
 
@@ -85,7 +86,11 @@ int project_leave_tree(struct command_env *c, const struct volume_restore *r, st
 		return -1;
 	if (!p.name.n || !str_eq(tree.node, r->target))
 		return err_set(e, EBUSY, "the project was removed, or " BIND_TREE " has moved");
+	if (r->folder.n && !p.has_volume &&
+	    project_folder_check(command_state(c), c->account, p.name, r->folder, e))
+		return -1;
 	p.has_volume = true;
+	p.folder = r->folder;
 	p.left_tree.ns = c->now_ns;
 	return project_save(c, &p, e) || templates_route(c, e) || containers_route(c, &own, e) ? -1
 	                                                                                       : 0;
@@ -116,7 +121,7 @@ static bool is_unfinished(const struct volume_restore *r)
 }
 
 static int move_begin(struct command_env *c, const struct volume *tree, struct volume v,
-                      struct volume_restore *last, struct err *e)
+                      struct str folder, struct volume_restore *last, struct err *e)
 {
 	struct volume there = { 0 };
 
@@ -134,7 +139,7 @@ static int move_begin(struct command_env *c, const struct volume *tree, struct v
 	v.disk = tree->disk;
 	if (!there.hold.n && !last->switched && volume_ensure(c, &v, e))
 		return -1;
-	*last = (struct volume_restore){ .volume = v.name, .from_tree = true };
+	*last = (struct volume_restore){ .volume = v.name, .from_tree = true, .folder = folder };
 	return restore_begin(c, last, e);
 }
 
@@ -177,8 +182,11 @@ COMMAND(cmd_project_volume_ensure)
 	}
 	if (restore_load(c, v.name, &last, e) < 0)
 		return -1;
-	if (p.has_volume ? is_unfinished(&last) : q->in_tree) {
-		if (move_begin(c, &tree, v, &last, e))
+	if (q->folder.n && !p.has_volume &&
+	    project_folder_check(command_state(c), c->account, p.name, q->folder, e))
+		return err_wrap(e, "the folder cannot move");
+	if (p.has_volume ? is_unfinished(&last) : q->in_tree || q->folder.n) {
+		if (move_begin(c, &tree, v, q->folder, &last, e))
 			return -1;
 		*result = rec_encode_arena(c->a, volume_restore_fields, &last);
 		return 0;

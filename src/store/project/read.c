@@ -1,7 +1,6 @@
 #include "store/project/read.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/route_labels.h"
@@ -166,17 +165,4 @@ void container_hosts_add(struct arena *a, const struct container *ct, struct str
 			if (!strs_has(out, hosts.v[k]))
 				strs_add(a, out, hosts.v[k]);
 	}
-}
-
-int tree_place_find(struct object_tree state, struct str account, struct str path,
-                    struct tree_place *out, struct err *e)
-{
-	struct str below, name = tree_path_project(path, &below);
-	struct project_record p;
-
-	if (project_get(state, account, name, &p, e) < 0)
-		return -1;
-	*out = p.has_volume ? (struct tree_place){ project_volume_name(state.a, name), below }
-	                    : (struct tree_place){ STR(BIND_TREE), path };
-	return 0;
 }

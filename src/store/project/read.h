@@ -37,11 +37,4 @@ int template_container_get(struct object_tree state, const struct service *s, st
 /* Adds those of the container's host names that `out` lacks. */
 void container_hosts_add(struct arena *a, const struct container *ct, struct strs *out);
 
-/* The volume that holds this path of the account's tree, and the path in it. */
-struct tree_place {
-	struct str volume, path;
-};
-int tree_place_find(struct object_tree state, struct str account, struct str path,
-                    struct tree_place *out, struct err *e);
-
 #endif

@@ -15,7 +15,10 @@ static struct str ledger_path(struct deploy *d, const struct folder *f)
 {
 	struct str below;
 
-	if (!tree_path_project(str_of(f->live), &below).n)
+	if (d->tree.origin && path_is_within(f->live, d->tree.origin))
+		below = arena_printf(d->a, "/" PROJECT_FILES "%s",
+		                     f->live + strlen(d->tree.origin));
+	else if (!tree_path_project(str_of(f->live), &below).n)
 		below = str_of(f->live);
 	return arena_printf(d->a, "%s/%s", tree_path(d, "/sent").p, short_hash(d->a, below));
 }

@@ -125,7 +125,7 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 
 static bool leaves_tree(const struct deploy *d)
 {
-	return project_wants_volume(d) && d->tree.has_project &&
+	return project_wants_volume(d) && (d->tree.has_project || d->stack.folder) &&
 	       !json_has(d->history, "record/has_volume");
 }
 
@@ -163,10 +163,22 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 
 /* --- changing the stack --- */
 
+/* Going back does not watch a service that it need not change. */
+static const char *failed_services(struct deploy *d)
+{
+	struct strs keys = { 0 };
+
+	JSON_EACH (service, d->stack.services)
+		if (json_is(service, "Progress/state", "failed") &&
+		    !service_has_finished(service) && !spec_is_job(json_at(service, "Spec")))
+			strs_add(d->a, &keys, str_of(spec_key(json_at(service, "Spec"))));
+	return words_join(d->a, keys);
+}
+
 /* `e` has the failure, and gets what has become of the stack. */
 static int recover(struct deploy *d, struct result *r, struct err *e)
 {
-	const char *name = d->project.name, *state;
+	const char *name = d->project.name, *state, *down = "";
 	struct err cause = *e, why;
 
 	if (!json_has(d->history, "base") && !json_first(d->stack.containers)) {
@@ -182,9 +194,13 @@ static int recover(struct deploy *d, struct result *r, struct err *e)
 		                    : "Going back has failed too; deploy again, or try --rollback";
 	} else {
 		r->outcome = "rolled-back";
-		state = arena_printf(d->a, "%s is back at the version before", name).p;
-		if (services_refresh(d, &why) == 0)
+		if (services_refresh(d, &why) == 0) {
+			down = failed_services(d);
 			deploy_tidy(d);
+		}
+		state = arena_printf(d->a, "%s is back at the version before%s%s", name,
+		                     *down ? ", in which these do not run: " : "", down)
+		                .p;
 	}
 	show_snapshots(d, &r->plan);
 	return err_set(e, cause.code, "%s. %s", table_clean(d->a, str_of(cause.msg)).p, state);

@@ -203,6 +203,11 @@ int tree_has(struct deploy *d, const char *path, struct err *e); /* 1, 0, -1 */
 int tree_writers(struct deploy *d, const char *path, struct err *e);
 void tree_versions_tidy(struct deploy *d);
 
+/* --- origin.c --- */
+
+/* Once the sources are known: sets d->stack.folder, or notes why the data stays in the tree. */
+int origin_survey(struct deploy *d, struct err *e);
+
 /* --- prepare.c; no service changes --- */
 
 /* Whether its code may get rights that other users lack, so that it must not trust their files. */

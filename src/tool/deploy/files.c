@@ -383,6 +383,8 @@ int files_survey(struct deploy *d, struct err *e)
 		JSON_EACH (ref, json_at(service, "configs"))
 			reference_survey(&v, SOURCE_CONFIG, ref);
 	}
+	if (origin_survey(d, e))
+		return -1;
 	sync_disconnect(&d->tree.stream);
 	return 0;
 }

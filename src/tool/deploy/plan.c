@@ -60,7 +60,7 @@ static const struct part {
 	{ "Mode", "replicas" },
 	{ SPEC_HOSTS, "host names" },
 	{ SPEC_AFTER, "depends_on" },
-	{ SPEC_PREPARES, "its dependents" },
+	{ SPEC_PREPARES, "what waits for it" },
 	{ "Labels", "labels" },
 	{ "TaskTemplate", "settings" },
 	{ "UpdateConfig", "update policy" },
@@ -251,6 +251,8 @@ const char *volume_behind(const struct stack *s, const struct json *mount)
 		return BIND_TREE;
 	if (!json_is(mount, "Type", "bind"))
 		return source;
+	if (s->bound_volume && s->folder && path_is_within(source, s->folder))
+		return s->bound_volume;
 	return s->bound_volume && str_eq(volume_name_project(str_of(s->bound_volume)),
 	                                 tree_path_project(str_of(source), &below))
 	               ? s->bound_volume

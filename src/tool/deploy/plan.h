@@ -35,6 +35,7 @@ struct stack {
 	struct json *containers; /* of `docker compose up` */
 	struct json *networks, *volumes, *secrets, *configs;
 	const char *bound_volume; /* of the project, if it has one or is about to */
+	const char *folder;       /* likewise, the path that leads to its files there */
 };
 
 enum source_kind {

@@ -237,7 +237,7 @@ static void tree_note(struct deploy *d, const struct plan *plan)
 {
 	struct strs paths = shared_paths(d, plan);
 
-	if (paths.n && d->has_record && !d->tree.origin)
+	if (paths.n && d->has_record)
 		note(&d->findings,
 		     "the account's tree, which all projects share, holds %s; a restore of this "
 		     "project leaves that as it is",

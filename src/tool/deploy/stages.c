@@ -45,6 +45,8 @@ int deploy_project_read(struct deploy *d, struct err *e)
 		return -1;
 	if (json_has(d->history, "record/has_volume"))
 		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
+	if (json_has(d->history, "record/folder"))
+		d->stack.folder = d->tree.origin = json_text(d->history, "record/folder");
 	return 0;
 }
 

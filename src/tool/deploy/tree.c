@@ -163,18 +163,20 @@ static bool binds_synced_files(const struct deploy *d)
 	return false;
 }
 
+/* A copy has its source's link. */
 static int own_entry_note(void *deploy, const struct sync_message *entry, struct err *e)
 {
 	struct deploy *d = deploy;
 
 	(void)e;
 	d->tree.has_project = true;
-	if (str_is(entry->path, "/origin") && S_ISLNK(entry->mode))
+	if (str_is(entry->path, "/origin") && S_ISLNK(entry->mode) && !d->stack.folder &&
+	    !json_has(d->history, "record/copy_of/project"))
 		d->tree.origin = arena_cstr(d->a, entry->data);
 	return 0;
 }
 
-/* Data that Compose's containers have written stays where it is. After `docker compose down`, only
+/* Data that Compose's containers have written keeps its path. After `docker compose down`, only
  * the directory tells of it; but a project that is named otherwise, such as a second one for
  * staging, must not get that data. */
 static int origin_find(struct deploy *d, struct err *e)
@@ -228,10 +230,6 @@ int tree_open(struct deploy *d, struct err *e)
 			e, EINVAL,
 			"%s cannot hold the project's files; run `triton bind remove %.*s/origin`",
 			shell_quote(d->a, origin).p, STR_ARG(list.path));
-	if (origin.p)
-		note(&d->findings,
-		     "what containers have written below %s stays in use, in the account's tree",
-		     origin.p);
 	d->tree.is_known = true;
 	return 0;
 }
@@ -249,12 +247,12 @@ const char *tree_live_path(struct deploy *d, const char *relative)
 		return arena_printf(d->a, "%s/%s", tree_path(d, "/outside").p,
 		                    short_hash(d->a, str_of(relative)))
 		        .p;
-	return arena_printf(d->a, "%s%s", tree_path(d, "/files").p, relative + 1).p;
+	return arena_printf(d->a, "%s%s", tree_path(d, "/" PROJECT_FILES).p, relative + 1).p;
 }
 
 const char *tree_shown_path(struct deploy *d, const char *live)
 {
-	const char *top = d->tree.origin ?: tree_path(d, "/files").p;
+	const char *top = d->tree.origin ?: tree_path(d, "/" PROJECT_FILES).p;
 
 	return path_is_within(live, top) ? arena_printf(d->a, ".%s", live + strlen(top)).p : live;
 }

@@ -15,7 +15,7 @@ bool project_wants_volume(const struct deploy *d)
 {
 	for (size_t i = 0; i < d->project.sources.n; i++)
 		if (d->project.sources.v[i].kind == SOURCE_LIVE)
-			return d->has_record && !d->tree.origin;
+			return d->has_record && (!d->tree.origin || d->stack.folder);
 	return false;
 }
 
@@ -32,7 +32,8 @@ static struct json *writer_choose(struct deploy *d, const struct json *release)
 		JSON_EACH (mount, json_at(spec, CONTAINER "Mounts")) {
 			ties += mount_holds_data(mount);
 			writes |= mount_holds_data(mount) &&
-			          path_is_within(json_text(mount, "Source"), tree_path(d, "").p);
+			          path_is_within(json_text(mount, "Source"),
+			                         d->stack.folder ?: tree_path(d, "").p);
 		}
 		if (writes && ties > most) {
 			most = ties;
@@ -61,7 +62,9 @@ static int volume_ensure(struct deploy *d, const struct json *release, struct er
 {
 	struct str target =
 		admin_query(&d->admin, project_target(d, "/volume"), "holder", d->lock.token);
-	const struct json *answer = deploy_send(d, "POST", target, writer_of(d, release), e);
+	const struct json *answer = deploy_send(
+		d, "POST", admin_query(&d->admin, target, "folder", d->stack.folder ?: ""),
+		writer_of(d, release), e);
 	struct volume_restore move = { 0 };
 
 	if (!answer && (e->code != EIO || json_has(d->history, "record/has_volume")))
@@ -148,14 +151,26 @@ static int source_upload(struct deploy *d, struct source_file *s, struct err *e)
 	return directory_ensure(d, s, e);
 }
 
-int files_upload(struct deploy *d, const struct json *release, struct err *e)
+/* The client of 0.6.0 knows the folder only by this link. */
+static int origin_write(struct deploy *d, struct err *e)
 {
 	const struct sync_message link = { SYNC_ENTRY, tree_path(d, "/origin"),
 		                           str_of(d->tree.origin), .mode = S_IFLNK };
+	int rc = tree_send(d, &link, e)
+	                 ?: directory_ensure(d, &(struct source_file){ .name = d->tree.origin }, e);
 
-	if (project_wants_volume(d) && volume_ensure(d, release, e))
-		return -1;
-	if (d->tree.origin && !d->rollback && (tree_send(d, &link, e) || tree_await(d, e)))
+	sync_disconnect(&d->tree.stream);
+	return rc;
+}
+
+int files_upload(struct deploy *d, const struct json *release, struct err *e)
+{
+	bool has_origin = d->tree.origin && !d->rollback;
+	bool has_moved = json_has(d->history, "record/folder");
+
+	if ((has_origin && !has_moved && origin_write(d, e)) ||
+	    (project_wants_volume(d) && volume_ensure(d, release, e)) ||
+	    (has_origin && has_moved && origin_write(d, e)))
 		return -1;
 	for (size_t i = 0; i < d->project.sources.n; i++)
 		if (source_upload(d, &d->project.sources.v[i], e))

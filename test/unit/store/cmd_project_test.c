@@ -3,6 +3,7 @@
 
 #include "base/version.h"
 #include "model/project.h"
+#include "store/project/tree_paths.h"
 
 static struct fixture f;
 
@@ -76,6 +77,37 @@ TEST(project_whose_specs_are_too_large_begins_no_deploy)
 	CHECK_ERR(RUN(&f, CMD_DEPLOY_BEGIN, deploy_begin, { STR("p1"), STR("me"), .goal = goal }),
 	          f.e, "at most 1000 KiB of specs");
 	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/"), 0);
+	fixture_close(&f);
+}
+
+TEST(project_folder_is_a_second_name_of_its_files_and_of_nothing_else)
+{
+	struct pair folder = { STR("shop"), STR("/home/ann/shop") };
+	const struct pairs all = { &folder, 1 };
+	auto_arena a = ARENA_INIT;
+
+	CHECK_STR(tree_path_resolve(&a, &all, folder.val), "/deploy/shop/files");
+	CHECK_STR(tree_path_resolve(&a, &all, STR("/home/ann/shop/db")), "/deploy/shop/files/db");
+	CHECK_STR(tree_path_resolve(&a, &all, STR("/home/ann/shop2")), "/home/ann/shop2");
+	CHECK_STR(tree_path_resolve(&a, &all, STR("/home/ann")), "/home/ann");
+}
+
+TEST(project_takes_no_folder_that_is_unclean_or_of_another_project)
+{
+	const struct project_record other = { STR("alice"), STR("p2"), .has_volume = true,
+		                              .folder = STR("/srv/blog") };
+	struct str rest = STR("/ srv /a/ //a /a/../b /deploy /deploy/p2 /srv /srv/blog/sub"), path;
+	struct txn t;
+
+	begin();
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put(&t, key_of(2), project_record_fields, &other, &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+	REQUIRE_OK(lock("p1"), f.e);
+	while (str_next(&rest, ' ', &path))
+		CHECK_ERR(RUN(&f, CMD_PROJECT_VOLUME_ENSURE, project_volume_ensure,
+		              { STR("p1"), STR("me"), .folder = path }),
+		          f.e, "the folder cannot move");
 	fixture_close(&f);
 }
 
