@@ -208,6 +208,16 @@ def deploy_fails(project):
     check(result["outcome"] in ("rolled-back", "refused"), f"it has not gone back: {result['said']}")
 
 
+@event(0)
+def deploy_fails_without_a_deleted_file(project):
+    project.folder.write("data/code/doomed", word())
+    deploy(project, owner, project.folder)
+    project.inside(owner, "rm /data/code/doomed")
+    del project.seen["./code/doomed"]
+    os.remove(os.path.join(project.folder.path, "data/code/doomed"))
+    deploy_fails(project)
+
+
 @event(1)
 def folder_is_renamed(project):
     path = project.folder.path

@@ -231,6 +231,9 @@ static void return_limit(struct folder *f, const struct folder *undone)
 			row->ignored = undone ? !row->requested : !row->stored.mode;
 		} else if (was && was->fate == FILE_DELETED) {
 			row->tracked = was->tracked;
+		} else if (was && !was->there.mode && !row->there.mode && row->path.n) {
+			row->sent = row->wanted; /* the ledger has forgotten that it was deleted */
+			row->tracked = was->tracked;
 		}
 	}
 }
