@@ -50,7 +50,8 @@ static int layers_mount(int all, const struct strs *layers, struct err *e)
  * returns that. For an image, `files` is the directory of all layers. */
 static int confine_to(int files, const struct strs *layers, struct err *e)
 {
-	static const char *const calls[] = { "@base", "@files", "fsetxattr", "fgetxattr", NULL };
+	static const char *const calls[] = { "@base",     "@files", "fsetxattr", "fgetxattr",
+		                             "lgetxattr", "fchdir", NULL };
 	const struct sandbox box = {
 		.caps = CAP_BIT(CHOWN) | CAP_BIT(DAC_OVERRIDE) | CAP_BIT(FOWNER),
 		.syscalls = calls,

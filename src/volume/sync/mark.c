@@ -3,9 +3,9 @@
 #include "os/path.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #define MARK_MAX      128
 #define UNFINISHED    "-"
@@ -39,20 +39,19 @@ int sync_mark_complete(int fd, struct str digest, struct err *e)
 		fd, sync_mark_text(&a, st.st_size, st.st_mtim, str_head(digest, DIGEST_DIGITS)), e);
 }
 
-void sync_mark_read(struct arena *a, int dir, const char *name, struct sync_message *entry)
+void sync_mark_read(struct arena *a, int dir, const char *name, const struct stat *st,
+                    struct sync_message *entry)
 {
-	auto_fd fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	char *value = arena_alloc(a, MARK_MAX);
-	ssize_t n = fd < 0 ? -1 : fgetxattr(fd, SYNC_MARK, value, MARK_MAX);
+	ssize_t n = fchdir(dir) ?: lgetxattr(name, SYNC_MARK, value, MARK_MAX);
 	struct str found, untouched;
-	struct stat st;
 
-	if (n <= 0 || fstat(fd, &st)) {
+	if (n <= 0) {
 		entry->writer = n < 0 && errno == ENODATA ? WRITER_CONTAINER : WRITER_UNKNOWN;
 		return;
 	}
 	found = str_make(value, (size_t)n);
-	untouched = sync_mark_text(a, st.st_size, st.st_mtim, STR(""));
+	untouched = sync_mark_text(a, st->st_size, st->st_mtim, STR(""));
 	entry->writer = str_is(found, UNFINISHED) ? WRITER_SYNC : WRITER_CONTAINER;
 	if (str_starts(found, untouched)) {
 		entry->writer = WRITER_SYNC;

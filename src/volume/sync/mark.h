@@ -6,6 +6,7 @@
 
 #include "volume/sync/protocol.h"
 
+#include <sys/stat.h>
 #include <time.h>
 
 #define SYNC_MARK "user.triton.synced"
@@ -25,7 +26,9 @@ int sync_mark(int fd, struct err *e);
 /* Marks a file as it is now. */
 int sync_mark_complete(int fd, struct str digest, struct err *e);
 
-/* Sets entry->writer and entry->digest for the regular file `name`. */
-void sync_mark_read(struct arena *a, int dir, const char *name, struct sync_message *entry);
+/* Sets entry->writer and entry->digest for the regular file `name`. It makes `dir` the working
+ * directory, which is cheaper than opening the file. */
+void sync_mark_read(struct arena *a, int dir, const char *name, const struct stat *st,
+                    struct sync_message *entry);
 
 #endif

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
+#define READ_AHEAD  (16 << 10)
 #define QUEUE_BYTES (64 << 10)
 
 static const struct field message_fields[] = {
@@ -39,6 +40,7 @@ void sync_stream_release(struct sync_stream *s)
 {
 	buf_release(&s->queued);
 	buf_release(&s->received);
+	s->taken = 0;
 }
 
 int sync_send(struct sync_stream *s, const struct sync_message *m, struct err *e)
@@ -80,25 +82,46 @@ static int cut_off(struct err *e)
 	return err_set(e, ECONNRESET, "the connection ended early; run the command again");
 }
 
+/* Returns 1 with the next `n` bytes, 0 if the stream has ended before the first, or -1. */
+static int take(struct sync_stream *s, size_t n, struct str *out, struct err *e)
+{
+	struct buf *b = &s->received;
+
+	b->max = SYNC_MESSAGE_MAX + READ_AHEAD;
+	while (b->n - s->taken < n) {
+		size_t wanted = n - (b->n - s->taken) + READ_AHEAD;
+		ssize_t got;
+
+		if (s->taken)
+			buf_consume(b, s->taken);
+		s->taken = 0;
+		got = source_read(s->in, buf_reserve(b, wanted), wanted, e);
+		if (got <= 0)
+			return got < 0 ? -1 : b->n ? cut_off(e) : 0;
+		b->n += (size_t)got;
+	}
+	*out = str_make(b->p + s->taken, n);
+	s->taken += n;
+	return 1;
+}
+
 int sync_receive(struct sync_stream *s, struct sync_message *m, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
+	struct str bytes = STR("");
 	uint32_t length;
-	ssize_t n = source_read_full(s->in, &length, sizeof length, e);
-	char *bytes;
+	int got = take(s, sizeof length, &bytes, e);
 
 	*m = (struct sync_message){ 0 };
-	if (n != sizeof length)
-		return n > 0 ? cut_off(e) : (int)n;
+	if (got != 1)
+		return got;
+	memcpy(&length, bytes.p, sizeof length);
 	length = ntohl(length);
 	if (length == 0 || length > SYNC_MESSAGE_MAX)
 		return err_set(e, EBADMSG, "a sync message of %u bytes", length);
-	s->received.max = SYNC_MESSAGE_MAX;
-	bytes = buf_reserve(&s->received, length);
-	n = source_read_full(s->in, bytes, length, e);
-	if (n != length)
-		return n < 0 ? -1 : cut_off(e);
-	if (rec_decode(&a, str_make(bytes, length), message_fields, m, e))
+	if ((got = take(s, length, &bytes, e)) != 1)
+		return got ?: cut_off(e);
+	if (rec_decode(&a, bytes, message_fields, m, e))
 		return -1;
 	if (m->kind == SYNC_FLUSH || m->kind == SYNC_DATA || m->kind == SYNC_END ||
 	    sync_path_is_clean(m->path))

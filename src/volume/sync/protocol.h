@@ -52,6 +52,7 @@ struct sync_stream {
 	struct source in;
 	int (*write)(void *ctx, struct str bytes, struct err *e); /* gets in.ctx */
 	struct buf queued, received;
+	size_t taken; /* of `received`, which may have the next messages too */
 };
 #define auto_sync_stream __attribute__((cleanup(sync_stream_release))) struct sync_stream
 

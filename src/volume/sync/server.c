@@ -175,16 +175,16 @@ static bool is_spared(struct arena *a, const struct place *p, const struct sync_
 
 	if (!m->spare || !S_ISREG(p->st.st_mode))
 		return false;
-	sync_mark_read(a, p->dir, p->name, &found);
+	sync_mark_read(a, p->dir, p->name, &p->st, &found);
 	return found.writer != WRITER_SYNC;
 }
 
-static void describe_by_contents(struct arena *a, int dir, const char *name,
+static void describe_by_contents(struct arena *a, int dir, const char *name, const struct stat *st,
                                  struct sync_message *entry)
 {
 	auto_fd fd = openat(dir, name, O_RDONLY | OPEN_FLAGS);
 
-	sync_mark_read(a, dir, name, entry);
+	sync_mark_read(a, dir, name, st, entry);
 	entry->digest = sync_digest(a, fd);
 }
 

@@ -49,7 +49,7 @@ static int report(const struct sync_walk *w, int dir, const char *name, struct s
 		return 0;
 	}
 	if (S_ISREG(st->st_mode) && w->describe)
-		w->describe(&a, dir, name, &entry);
+		w->describe(&a, dir, name, st, &entry);
 	return w->each(w->ctx, &entry, e);
 }
 

@@ -4,6 +4,8 @@
 
 #include "volume/sync/protocol.h"
 
+#include <sys/stat.h>
+
 #define SYNC_DEPTH_MAX 200
 
 struct sync_walk {
@@ -12,7 +14,8 @@ struct sync_walk {
 	sync_entry_fn *each;
 	void *ctx;
 	/* Adds to the entry of a regular file; may be NULL. */
-	void (*describe)(struct arena *a, int dir, const char *name, struct sync_message *entry);
+	void (*describe)(struct arena *a, int dir, const char *name, const struct stat *st,
+	                 struct sync_message *entry);
 	struct str base; /* if set, a directory above the root to which `excludes` are relative */
 };
 
