@@ -1,6 +1,7 @@
 #include "admin/deploy.h"
 
 #include "api/auth/access.h"
+#include "api/auth/resource.h"
 #include "api/create_steps.h"
 #include "api/handler.h"
 #include "api/labels.h"
@@ -11,10 +12,12 @@
 #include "base/find.h"
 #include "base/version.h"
 #include "model/cns.h"
+#include "model/deploy.h"
 #include "model/route_labels.h"
 #include "store/gate/judge.h"
 #include "store/project/claims.h"
 #include "store/service/endpoint_trial.h"
+#include "store/service/service.h"
 
 #include <errno.h>
 
@@ -74,6 +77,42 @@ static int action_check(struct req *r, const char *action, struct str name, stru
 static int present_check(struct req *r, struct service_request *q, struct err *e)
 {
 	return action_check(r, "updateservice", q->spec.name, e);
+}
+
+/* Those of `docker compose up` whose place the service takes. */
+static int replaced_find(struct req *r, const struct service_spec *spec, struct strs *ids,
+                         struct err *e)
+{
+	auto_view t = { 0 };
+	auto_state_walk all = { .state = object_tree_of(&t, &r->arena),
+		                .prefix = key_prefix(&r->arena, KEY_CONTAINER, who(r)->login) };
+	struct container c;
+	int more = api_view(r, &t, e);
+
+	while (more >= 0 && (more = STATE_NEXT(&all, container_fields, &c, e)) > 0)
+		if (!c.task.service.n && service_identity(&all.a, &c).n &&
+		    str_eq(labels_project(&c.config.labels), service_project(spec)) &&
+		    str_eq(pairs_value(&c.config.labels, LABEL_COMPOSE_SERVICE),
+		           pairs_value(&spec->labels, LABEL_DEPLOY_SERVICE)))
+			strs_add(&r->arena, ids, arena_str(&r->arena, c.id));
+	return more;
+}
+
+static int takeover_check(struct req *r, struct service_request *q, struct err *e)
+{
+	struct strs ids = { 0 };
+
+	if (who(r)->user.n && replaced_find(r, &q->spec, &ids, e))
+		return -1;
+	for (size_t i = 0; i < ids.n; i++)
+		if (!resource_allows(r, "stopmachine", "machines", ids.v[i]) ||
+		    !resource_allows(r, "deletemachine", "machines", ids.v[i]))
+			return err_set(
+				e, EPERM,
+				"user %.*s may not stop and remove the container of `docker "
+				"compose up`; make the first deploy with the account's own key",
+				STR_ARG(who(r)->user));
+	return 0;
 }
 
 /* --- the spec --- */
@@ -185,8 +224,8 @@ static int ports_check(struct req *r, struct service_request *q, struct err *e)
 int admin_service_check(struct req *r, struct err *e)
 {
 	static int (*const checks[])(struct req *, struct service_request *, struct err *) = {
-		spec_labels_check, container_check, files_check,
-		routes_check,      ports_check,     present_check,
+		spec_labels_check, container_check, files_check,    routes_check,
+		ports_check,       present_check,   takeover_check,
 	};
 	struct spec_verdict verdict = { 0 };
 	struct service_request q;

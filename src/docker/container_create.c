@@ -2,6 +2,7 @@
 #include "docker/docker.h"
 #include "api/create_steps.h"
 #include "api/create.h"
+#include "api/service/compose_run.h"
 
 struct created { struct str id; struct strs warnings; };
 static const struct field created_fields[] = {
@@ -18,7 +19,7 @@ int container_create(struct req *r, struct err *e)
 	struct str body;
 
 	if (req_body(r, REQ_JSON_MAX, &body, e) || create_decode(&r->arena, body, &q, e) ||
-	    api_container_create(r, req_query(r, "name"), req_query(r, "platform"), &q, &out, e))
+	    api_container_create(r, req_query(r, "name"), req_query(r, "platform"), &q, &out, e) || compose_run_authorize(r, &out, e))
 		return -1;
 	done.id = out.id;
 	done.warnings = q.warnings;

@@ -82,6 +82,19 @@ static inline bool tree_path_is_within(struct str path, struct str top)
 	return str_starts(path, top) && (top.n == 1 || path.n == top.n || path.p[top.n] == '/');
 }
 
+/* `folders` has pairs of a project and its folder (store/project/tree_paths.h). Returns the name
+ * that a path in one of them has below /deploy, and any other path as it is. */
+static inline struct str tree_path_resolve(struct arena *a, const struct pairs *folders,
+                                           struct str path)
+{
+	for (size_t i = 0; i < folders->n; i++)
+		if (tree_path_is_within(path, folders->v[i].val))
+			return arena_printf(a, PROJECTS_PATH "/%.*s/" PROJECT_FILES "%.*s",
+			                    STR_ARG(folders->v[i].key),
+			                    STR_ARG(str_drop(path, folders->v[i].val.n)));
+	return path;
+}
+
 static inline bool tree_path_has_projects(struct str path)
 {
 	return str_is(path, "/") || str_is(path, PROJECTS_PATH);

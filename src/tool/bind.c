@@ -1,6 +1,7 @@
 /* `triton bind`: lists and removes paths of the account's tree. */
 #include "tool/sync.h"
 
+#include "codec/json_tree.h"
 #include "model/binds.h"
 #include "tool/request.h"
 #include "volume/sync/client.h"
@@ -113,8 +114,25 @@ static const struct field listed_fields[] = {
 	FIELD_END,
 };
 
+/* An older data center has none. */
+static struct pairs folders_read(struct admin *c)
+{
+	struct pairs all = { 0 };
+	struct err older;
+
+	if (admin_do(c, "GET", STR("/triton/v1/projects"), &older))
+		return all;
+	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
+		if (json_has(project, "folder"))
+			pairs_add(&c->arena, &all, str_of(json_text(project, "name")),
+			          str_of(json_text(project, "folder")));
+	return all;
+}
+
 static int check_unused(struct admin *c, struct str path, struct err *e)
 {
+	struct pairs folders = folders_read(c);
+	struct str resolved = tree_path_resolve(&c->arena, &folders, path);
 	LIST_OF(struct listed) all = { 0 };
 
 	if (admin_get_list(c, STR("/containers/json?all=1"), listed_fields, &all, e))
@@ -123,7 +141,10 @@ static int check_unused(struct admin *c, struct str path, struct err *e)
 		for (size_t k = 0; k < all.v[i].mounts.n; k++) {
 			const struct mount_point *m = &all.v[i].mounts.v[k];
 
-			if (str_is(m->type, "bind") && is_within(m->source, path))
+			if (str_is(m->type, "bind") &&
+			    (is_within(m->source, path) ||
+			     is_within(tree_path_resolve(&c->arena, &folders, m->source),
+			               resolved)))
 				return err_set(e, EBUSY,
 				               "container %.*s binds %.*s; remove it first, or use "
 				               "--force",

@@ -2,6 +2,7 @@
 #include "tool/volume.h"
 
 #include "base/find.h"
+#include "model/binds.h"
 #include "model/migration.h"
 #include "model/removed_volume.h"
 
@@ -95,6 +96,22 @@ static void print_undelete(struct arena *a, const struct volume_restore *r)
 		fprintf(stderr, "warning: %.*s\n", STR_ARG(table_clean(a, r->notes.v[i])));
 }
 
+/* A restore of the tree has replaced the projects' volumes too. */
+static void mention_projects(struct arena *a, const struct removed_listings *all)
+{
+	struct strs named = { 0 };
+
+	for (const struct removed_listing *it = all->v; it < all->v + all->n; it++) {
+		if (!volume_name_project(it->name).n || !str_is(it->reason, REASON_REPLACED) ||
+		    strs_has(&named, it->name))
+			continue;
+		strs_add(a, &named, it->name);
+		printf("Project %.*s stays as it is. To undo its last restore: triton volume "
+		       "undelete %.*s --replace\n",
+		       STR_ARG(volume_name_project(it->name)), STR_ARG(it->name));
+	}
+}
+
 /* The newest of a name may be the empty volume of a second deploy. The files that were replaced
  * have the name of their volume, whatever was typed. */
 static void mention_others(struct admin *c, struct str typed, const struct volume_restores *done)
@@ -104,6 +121,8 @@ static void mention_others(struct admin *c, struct str typed, const struct volum
 
 	if (fetch(c, "GET", STR(REMOVED), &all, &ignored))
 		return;
+	if (FIND_BY(done, volume, STR(BIND_TREE)))
+		mention_projects(&c->arena, &all);
 	for (const struct removed_listing *it = all.v; it < all.v + all.n; it++)
 		if ((str_eq(it->name, typed) || FIND_BY(done, volume, it->name)) &&
 		    !str_is(it->reason, REASON_MOVED) && !str_is(it->state, REMOVED_AT_RISK))

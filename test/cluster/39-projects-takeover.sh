@@ -39,6 +39,8 @@ compose_site_moves() {
 	has "$(by owner deploy --yes)" "moves from the account's tree to the volume triton-binds.wiki"
 	is "$(ann run --rm -v triton-binds:/t -v "$PWD/data:/d" bb:1 sh -c "ls /t$parent; cat /d/upload")" late
 	has "$(by owner bind list "$parent")" "$PWD"
+	has "$(by owner bind remove /deploy/wiki/files 2>&1)" "binds $PWD/data"
+	has "$(older owner bind remove /deploy/wiki 2>&1)" "in use"
 	has "$(by guest bind list "$PWD" 2>&1)" "host names"
 	by ci deploy --yes -p trial --from wiki
 	inside trial_web 'echo copy >>/data/upload'
@@ -51,6 +53,7 @@ compose_site_moves() {
 	by owner project remove blog --yes # it is younger than that snapshot
 	older owner volume restore triton-binds composed
 	is "$(ann run --rm -v "$PWD/data:/d" bb:1 cat /d/upload)" early
+	has "$(by owner volume undelete triton-binds --replace)" "undelete triton-binds.wiki --replace"
 	version_set 3 && by owner deploy --yes
 	is "$(seen wiki)" "3 3 early"
 }

@@ -357,6 +357,21 @@ def project_is_restored(project):
         restore(project, after, undo)
 
 
+@event(0)
+def containers_are_left_behind(project):
+    label, before = snapshot_and_move_on(project)
+    run = ("compose", "--project-directory", project.folder.path, "run", "-T", "web", "sh", "-c", ":")
+    check("triton service run" in ci.docker(*run).stderr, "CI is not told why it cannot run this")
+    assert owner.docker(*run).returncode == 0
+    other = owner.docker("create", "-v", f"{own_volume(project)}:/v", "bb:1", "true").stdout.strip()
+    check(owner.attempt("project", "restore", project.name, label, "--yes").returncode,
+          "a restore of no data succeeds")
+    owner.docker("rm", other)
+    restore(project, before, label)
+    project_is_removed_and_comes_back(project)
+    check("-run-" not in owner.docker("ps", "-a").stdout, "a removal leaves a container")
+
+
 @event(2)
 def restore_is_interrupted(project):
     label, before = snapshot_and_move_on(project)
@@ -478,6 +493,7 @@ if SEED % 2 == 0:  # two have run under Compose, and one still does
     for it in projects[1:]:
         owner.triton("sync", it.folder.path)
     assert owner.docker("compose", "--project-directory", projects[1].folder.path, "up", "-d").returncode == 0
+    check(deploy_attempt(ci, projects[1].folder)["outcome"] == "refused", "CI begins a takeover that it cannot end")
 for it in projects[:2]:
     deploy(it, owner, it.folder, "--host", f"{it.host}=web:80", "--env-file", it.env_file)
 older_deploy(projects[2], "--host", f"{projects[2].host}=web:80")

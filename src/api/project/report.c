@@ -57,6 +57,7 @@ static const struct field volume_report_fields[] = {
 		FIELD(0, project_report, author, "author", 0),                                    \
 		FIELD(0, project_report, deployed, "deployed", FIELD_OMIT_EMPTY),                 \
 		FIELD(0, project_report, at_risk, "at_risk", 0),                                  \
+		FIELD(0, project_report, folder, "folder", FIELD_OMIT_EMPTY),                     \
 		FIELD(0, project_report, copy_of, "copy_of", 0),                                  \
 		FIELD(0, project_report, online, "online", 0)
 
@@ -290,6 +291,7 @@ static int report_make(struct survey *s, struct str name, struct project_record 
 	*out = (struct project_report){ .name = name,
 		                        .release = p->current,
 		                        .copy_of = p->copy_of.project,
+		                        .folder = p->folder,
 		                        .online = !p->copy_of.project.n || p->copy_of.online,
 		                        .releases = { p->releases.v, p->releases.n } };
 	if (exists < 0)

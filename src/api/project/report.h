@@ -31,6 +31,7 @@ struct project_report {
 	struct field_time deployed;
 	struct str at_risk; /* the most that the loss of one node would cost */
 	struct str copy_of;
+	struct str folder; /* another path of its bound data, if that came from Compose */
 	bool online;
 
 	LIST_OF(struct project_service_report) services;

@@ -6,7 +6,6 @@
 #include "base/budget.h"
 #include "base/pattern.h"
 #include "model/binds.h"
-#include "store/project/tree_paths.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -222,12 +221,14 @@ static int change_send(struct tree_part *part, const struct sync_message *m, str
 	return sync_send(&part->stream, m, e);
 }
 
-/* The volume goes, so that it can be undeleted. One that is in use can only be emptied. */
+/* The volume goes, so that it can be undeleted. One that is in use can only be emptied, unless it
+ * has a folder: the client of 0.6.0 takes that for something else, and would not ask. */
 static int volume_remove(struct tree_session *s, struct tree_part *part, struct err *e)
 {
 	struct sync_message m = { .kind = SYNC_LIST, .path = STR("/"), .data = STR("*/*") };
 	auto_arena a = ARENA_INIT;
 	struct children all = { .a = &a };
+	bool has_folder = pairs_get(&s->folders, volume_name_project(part->volume));
 
 	if (tree_flush(s, e))
 		return -1;
@@ -236,7 +237,7 @@ static int volume_remove(struct tree_session *s, struct tree_part *part, struct 
 		tree_session_end(s);
 		return 0;
 	}
-	if ((e->code != EBUSY && e->code != EPERM) ||
+	if ((e->code != EBUSY && e->code != EPERM) || has_folder ||
 	    sync_ask(&part->stream, &m, child_add, &all, e))
 		return -1;
 	for (size_t i = 1; i < all.paths.n; i++)

@@ -7,7 +7,6 @@
 #include "base/find.h"
 #include "image/change.h"
 #include "model/binds.h"
-#include "store/project/tree_paths.h"
 
 #include <errno.h>
 

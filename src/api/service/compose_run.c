@@ -1,5 +1,6 @@
 #include "api/service/compose_run.h"
 
+#include "api/auth/resource.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "base/find.h"
@@ -76,8 +77,7 @@ int compose_run_mounts(struct req *r, struct view_txn *t, struct container *c, s
 	struct project_record p;
 	int found;
 
-	if (!str_is(pairs_value(&c->config.labels, LABEL_COMPOSE_ONEOFF), "True") ||
-	    pairs_get(&c->config.labels, STR(LABEL_STACK)))
+	if (!container_is_compose_run(c) || pairs_get(&c->config.labels, STR(LABEL_STACK)))
 		return 0;
 	if ((found = project_get(state, who(r)->login, project, &p, e)) <= 0)
 		return found;
@@ -95,4 +95,16 @@ int compose_run_mounts(struct req *r, struct view_txn *t, struct container *c, s
 		return mounts_replace(&r->arena, m, c, e);
 	}
 	return 0;
+}
+
+int compose_run_authorize(struct req *r, const struct container *c, struct err *e)
+{
+	struct err ignored;
+
+	if (!container_is_compose_run(c) || !who(r)->user.n ||
+	    resource_authorize(r, "startmachine", STR("machines"), c->id, e) == 0)
+		return 0;
+	api_command(r, CMD_CONTAINER_REMOVE, container_remove_fields,
+	            &(struct container_remove){ c->id, .force = true }, NULL, NULL, &ignored);
+	return err_wrap(e, "use `triton service run` in place of `docker compose run`");
 }

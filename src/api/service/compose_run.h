@@ -7,5 +7,7 @@
 
 /* Does nothing for any other container. EINVAL if it cannot tell which files are meant. */
 int compose_run_mounts(struct req *r, struct view_txn *t, struct container *c, struct err *e);
+/* EPERM if the caller may not start this new one. Then it is removed, as they could not do that. */
+int compose_run_authorize(struct req *r, const struct container *c, struct err *e);
 
 #endif

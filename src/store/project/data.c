@@ -10,6 +10,7 @@
 #include "model/node_volume.h"
 #include "model/placeholder.h"
 #include "object/reserved.h"
+#include "store/service/service.h"
 #include "store/snapshot_list.h"
 #include "store/volume_copy.h"
 
@@ -107,6 +108,8 @@ static int containers_add(struct object_tree state, struct str account, struct u
 			return -1;
 		if (ct.task.service.n) /* of `triton service run` */
 			continue;
+		if (container_is_compose_run(&ct))
+			use.run_of = arena_str(state.a, labels_project(&ct.config.labels));
 		use.user = arena_printf(state.a, "container %.*s", STR_ARG(ct.name));
 		uses_add(state.a, &ct, use, STR(""), out);
 	}
@@ -140,6 +143,8 @@ static struct project_volume volume_seen_by(struct arena *a, const struct used_v
 			out.is_own &= !use->is_external;
 			continue;
 		}
+		if (str_eq(use->run_of, p->name))
+			continue;
 		out.other_user = use->user;
 		if (use->writes || (use->stack.n && str_eq(use->stack, it->project)))
 			out.other_writer = use->user;
@@ -314,6 +319,9 @@ static int volumes_choose(struct arena *a, const struct used_volumes *all,
 		else
 			strs_add(a, &out->volumes, *name);
 	}
+	if (saved.n && !out->volumes.n)
+		return err_set(e, EBUSY, "no data would go back: %s",
+		               out->notes.v[out->notes.n - 1].p);
 	return 0;
 }
 

@@ -12,6 +12,7 @@ struct volume_use {
 	struct str user;  /* "service NAME" or "container NAME" */
 	struct str place; /* SERVICE:PATH, as a Compose file has them */
 	bool writes, is_external;
+	struct str run_of; /* the project, if `docker compose run` has made the container */
 };
 
 struct used_volume {

@@ -3,6 +3,7 @@
 
 #include "codec/rec.h"
 #include "store/project/data.h"
+#include "store/service/service.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -52,7 +53,8 @@ static bool mounts_any(const struct container *ct, const struct strs *volumes)
 	return false;
 }
 
-/* Removes those of `triton service run`. Returns how many have yet to go from nodes that are up. */
+/* Removes those of `triton service run` and `docker compose run`. Returns how many have yet to go
+ * from nodes that are up. */
 static int containers_remove(struct command_env *c, const struct project_record *p, struct err *e)
 {
 	auto_scan all =
@@ -62,8 +64,8 @@ static int containers_remove(struct command_env *c, const struct project_record 
 	int left = 0;
 
 	while (SCAN_NEXT(&all, &ct)) {
-		bool is_own = ct.task.service.n &&
-		              str_eq(pairs_value(&ct.config.labels, LABEL_STACK), p->name);
+		bool is_own = (ct.task.service.n || container_is_compose_run(&ct)) &&
+		              str_eq(labels_project(&ct.config.labels), p->name);
 
 		if (is_own && !ct.task.id.n && ct.want != WANT_REMOVED)
 			strs_add(c->a, &runs, arena_str(c->a, ct.id));

@@ -36,16 +36,6 @@ int project_folders_read(struct object_tree state, struct str account, struct pa
 	return found;
 }
 
-struct str tree_path_resolve(struct arena *a, const struct pairs *folders, struct str path)
-{
-	for (size_t i = 0; i < folders->n; i++)
-		if (tree_path_is_within(path, folders->v[i].val))
-			return arena_printf(a, PROJECTS_PATH "/%.*s/" PROJECT_FILES "%.*s",
-			                    STR_ARG(folders->v[i].key),
-			                    STR_ARG(str_drop(path, folders->v[i].val.n)));
-	return path;
-}
-
 int tree_place_find(struct object_tree state, struct str account, struct str path,
                     struct tree_place *out, struct err *e)
 {

@@ -11,8 +11,6 @@
 /* Pairs of a project and its folder. No folder lies in another. */
 int project_folders_read(struct object_tree state, struct str account, struct pairs *out,
                          struct err *e);
-/* The name that `path` has below /deploy, if it is in one of the folders; otherwise `path`. */
-struct str tree_path_resolve(struct arena *a, const struct pairs *folders, struct str path);
 
 struct tree_place {
 	struct str volume, path;

@@ -15,8 +15,7 @@ static bool read_labels(const struct container *ct, struct service_labels *l)
 	l->project = pairs_value(&ct->config.labels, LABEL_COMPOSE_PROJECT);
 	l->service = pairs_value(&ct->config.labels, LABEL_COMPOSE_SERVICE);
 	l->number = pairs_value(&ct->config.labels, LABEL_COMPOSE_NUMBER);
-	return l->project.n && l->service.n && l->number.n &&
-	       !str_is(pairs_value(&ct->config.labels, LABEL_COMPOSE_ONEOFF), "True");
+	return l->project.n && l->service.n && l->number.n && !container_is_compose_run(ct);
 }
 
 struct str service_identity(struct arena *a, const struct container *ct)

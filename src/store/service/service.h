@@ -10,6 +10,11 @@
 #define LABEL_COMPOSE_NUMBER  "com.docker.compose.container-number"
 #define LABEL_COMPOSE_ONEOFF  "com.docker.compose.oneoff"
 
+static inline bool container_is_compose_run(const struct container *ct)
+{
+	return str_is(pairs_value(&ct->config.labels, LABEL_COMPOSE_ONEOFF), "True");
+}
+
 struct service_copy {
 	struct str id, node, number;
 	struct own_address own;

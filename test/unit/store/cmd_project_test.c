@@ -2,8 +2,8 @@
 #include "unit/store/fixture.h"
 
 #include "base/version.h"
+#include "model/binds.h"
 #include "model/project.h"
-#include "store/project/tree_paths.h"
 
 static struct fixture f;
 
