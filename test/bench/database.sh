@@ -1,11 +1,12 @@
 # shellcheck shell=bash
-# Part "database" of test/bench/nodes: default snapshots, a restore, a backup and a move of a
-# PostgreSQL on ext4 that does not fit in its memory. It needs about six times its size of disk.
+# Part "database" of test/bench/nodes: snapshots, a restore, a backup and a move of a PostgreSQL that
+# does not fit in its memory. Nodes 4 and 5 hold all data, on ext4, and need five times its size of disk.
 #
 #   DATABASE_MIB=10240    DATABASE_MEMORY=1g
 #   DATABASE_RATE=200     random updates a second
 #   DATABASE_EVERY=300    seconds between default snapshots
-#   DATABASE_FOR=1800     seconds, after the first one
+#   DATABASE_FOR=1800     seconds with default snapshots
+#   DATABASE_STEPS="snapshots restore check by_hand backup move sparse"   "chain" can replace the first
 
 database_plan() { curl -sf --unix-socket "$RUN/4/docker.sock" http://d/triton/v1/volumes/pg/snapshot; }
 database_read() { awk '$1 == "read_bytes:" { print $2 }' "/proc/$(role_pid 4 node)/io"; } # with its children
@@ -27,14 +28,13 @@ database_changed() { # SNAPSHOT SNAPSHOT: bytes of the second's pages of 8 KiB t
 }
 
 database_snapshots() {
-	local names=(none) until=$((SECONDS + 7200)) name pause read added changed before commits began=$SECONDS
+	local names=(none) until=$((SECONDS + ${DATABASE_FOR:-1800})) name pause read added changed before commits began=$SECONDS
 	before=$(database_read) commits=$(database_commits)
 	default_snapshot "${DATABASE_EVERY:-300}s"
 	while ((SECONDS < until)); do
 		sleep 2
 		read -r name pause < <(database_plan | jq -r '"\(.default.snapshot // "" | sub("^$"; "none")) \(.last_pause_ms)"') || continue
 		[ "$name" != "${names[-1]}" ] || continue
-		[ ${#names[@]} -gt 1 ] || until=$((SECONDS + ${DATABASE_FOR:-1800}))
 		sleep 1
 		read=$(($(database_read) - before)) before=$(database_read)
 		added=$(snapshot_cli snapshots pg --json | jq '.[-1].added')
@@ -51,16 +51,71 @@ database_snapshots() {
 		"$(busy_ratio "$read" "$changed"), $(busy_ratio "$added" "$changed")"
 }
 
+database_trim() { sync -f "$C"/[45]/data && fstrim "$C/4/data" && fstrim "$C/5/data"; }
+database_evict() { find "$C"/[45]/data -xdev -type f -size +64k -exec dd if={} iflag=nocache count=0 status=none \; 2>/dev/null || true; }
+database_stored() { du -smcx --exclude fs "$C"/[45]/data 2>/dev/null | awk 'END { print $1 }'; } # MiB
+
+database_forget() { # its snapshots, to make room
+	local name
+	for name in $(snapshot_cli snapshots pg --json | jq -r '.[].name'); do snapshot_cli remove-snapshot "pg@$name" >/dev/null; done
+	until_ok 60 eval '(($(database_stored) < 500))' || true
+	database_trim
+}
+
+# A deploy takes the same kind.
+database_by_hand() {
+	local i ms
+	for i in 1 2 3; do
+		read -r ms _ < <(snapshot_once pg)
+		figure "snapshot $i by hand: pause, ms (goal 300); s in all; load" \
+			"$(jq .frozen_ms "$C/plan"); $((ms / 1000)); $(cut -d ' ' -f 1 /proc/loadavg)"
+	done
+	database_forget
+}
+
+# The longest there is: one more snapshot would be an audit.
+database_chain() {
+	local i added
+	for i in {1..300}; do
+		((i < 300)) || sleep "${DATABASE_EVERY:-300}"
+		snapshot_cli snapshot pg "$i" --json | jq .frozen_ms
+		((i < 3)) || snapshot_cli remove-snapshot "pg@$((i - 2))" >/dev/null
+	done | sort -n >"$C/frozen"
+	figure "300 snapshots in a row: pause, ms (p50, p99, worst)" "$(sed -n '150p;297p;300p' "$C/frozen" | xargs)"
+	docker_at 4 rm -f db >/dev/null
+	added=$(snapshot_cli snapshots pg --json | jq '.[-1].added')
+	figure "the last: times its changed pages, stored (goal 1.5)" "$(busy_ratio "$added" "$(database_changed 299 300)")"
+}
+
+# Both read from the disk.
 database_restore() {
 	local copy ms
-	copy=$(busy_ms database_copy)
-	rm -r "$C/4/data/copy" && sync -f "$C/4/data" && fstrim "$C/4/data"
+	default_snapshot off
+	find "$(snapshot_files pg)" -mindepth 1 -delete
+	database_trim
+	database_evict
 	ms=$(busy_ms snapshot_cli restore pg --json)
+	database_forget
+	database_evict
+	copy=$(busy_ms database_copy)
+	rm -r "$C/4/data/copy"
+	database_trim
 	figure "restore, ms (times cp and sync; goal 3)" "$ms ($(busy_ratio "$ms" "$copy"))"
+}
+
+database_check() {
 	database true
 	in_db pg_amcheck --install-missing --heapallindexed
 	is "$(in_db psql -qAtc 'select sum(delta) = (select sum(abalance) from pgbench_accounts) from pgbench_history')" t
 	figure ". pg_amcheck, and the sum of the accounts" right
+	database_load
+}
+
+database_move() {
+	snapshot_cli move pg --json >"$C/said"
+	figure "move: pause with PostgreSQL's stop, ms (goal 1500 without)" "$(jq .downtime_ms "$C/said")"
+	figure ". from its stop to the container's start, ms" "$(docker_at 4 inspect -f '{{.State.FinishedAt}}
+		{{.State.StartedAt}}' db | date -f - +%s%3N | xargs | awk '{ print $2 - $1 }')"
 }
 
 # It reports no pause, so this watches the freezer.
@@ -98,25 +153,17 @@ database_sparse() {
 }
 
 part_database() {
-	local sampler DATABASE_MEMORY=${DATABASE_MEMORY:-1g}
+	local sampler step node DATABASE_MEMORY=${DATABASE_MEMORY:-1g}
 	snapshot_node_add ext4
+	snapshot_node_add ext4 5
+	for node in n1 n2 n3; do "$TRITON" node drain $node --run-dir "$RUN/1" >/dev/null; done
 	"$TRITON" datacenter set keep-removed off --run-dir "$RUN/1" >/dev/null
 	database_fill "${DATABASE_MIB:-10240}"
 	rm -f "$C/over"
 	snapshot_memory 4 >"$C/memory" &
 	sampler=$!
 	database_load
-	database_snapshots
-	database_restore
-	default_snapshot off
-	fstrim "$C/4/data"
-	database_load
-	database_backup
-	snapshot_cli move pg n2 --json >"$C/said"
-	figure "move: pause with PostgreSQL's stop, ms (goal 1500 without)" "$(jq .downtime_ms "$C/said")"
-	figure ". from its stop to the container's start, ms" "$(docker_at 4 inspect -f '{{.State.FinishedAt}}
-		{{.State.StartedAt}}' db | date -f - +%s%3N | xargs | awk '{ print $2 - $1 }')"
-	database_sparse
+	for step in ${DATABASE_STEPS:-snapshots restore check by_hand backup move sparse}; do "database_$step"; done
 	touch "$C/over"
 	wait $sampler
 	figure "peak memory, MiB (goal 64)" "$(<"$C/memory")"
