@@ -20,6 +20,7 @@ const char *tracking_reason(uint32_t tracking)
 		[TRACKING_TOO_LARGE] =
 			"its files are too many, too large or too fragmented to track",
 		[TRACKING_DISTRUSTED] = "an audit found a change that its node had not tracked",
+		[TRACKING_UNCONFIRMED] = "its disk was too busy to confirm the tracked writes",
 	};
 
 	return tracking < sizeof reasons / sizeof *reasons ? reasons[tracking] : NULL;

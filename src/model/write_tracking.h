@@ -28,6 +28,7 @@ enum tracking {
 	TRACKING_ODD_FILE = 12,
 	TRACKING_TOO_LARGE = 13,
 	TRACKING_DISTRUSTED = 14,
+	TRACKING_UNCONFIRMED = 15,
 };
 
 /* Why whole files were read, to follow "because". NULL if there is nothing to say. */

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <sys/sysmacros.h>
 
-/* Documentation/block/stat.rst */
-enum { STAT_WRITTEN = 6, STAT_IN_FLIGHT = 8, STAT_FIELDS };
+/* Documentation/ABI/stable/sysfs-block */
+enum { STAT_WRITTEN = 6, INFLIGHT_WRITES = 1 };
 
 static const char *attribute(struct arena *a, int dir, const char *name)
 {
@@ -59,19 +59,30 @@ int block_device_open(struct block_device *d, dev_t device, struct err *e)
 	d->sectors = strtoll(attribute(&a, dir, "size"), NULL, 10);
 	d->setting = *attribute(&a, disk, "queue/iostats");
 	d->stat = openat(dir, "stat", O_RDONLY | O_CLOEXEC);
+	d->inflight = openat(dir, "inflight", O_RDONLY | O_CLOEXEC);
 	d->iostats = openat(disk, "queue/iostats", O_RDONLY | O_CLOEXEC);
-	return d->stat < 0 || d->iostats < 0 ? err_sys(e, "open the statistics of %s", path) : 0;
+	if (d->stat < 0 || d->inflight < 0 || d->iostats < 0)
+		return err_sys(e, "open the statistics of %s", path);
+	return 0;
 }
 
+static bool field_read(int fd, int index, int64_t *out)
+{
+	char text[512] = "", *at = text;
+
+	if (pread(fd, text, sizeof text - 1, 0) <= 0)
+		return false;
+	for (int i = 0; i <= index; i++)
+		*out = strtoll(at, &at, 10);
+	return true;
+}
+
+/* In this order, a write that ends meanwhile is not missing from both. */
 bool block_device_count(const struct block_device *d, struct block_count *out)
 {
-	char text[512] = "", *at = text, on = 0;
-	int64_t fields[STAT_FIELDS];
+	char on;
 
-	if (pread(d->stat, text, sizeof text - 1, 0) <= 0 || pread(d->iostats, &on, 1, 0) != 1)
-		return false;
-	for (size_t i = 0; i < STAT_FIELDS; i++)
-		fields[i] = strtoll(at, &at, 10);
-	*out = (struct block_count){ fields[STAT_WRITTEN], fields[STAT_IN_FLIGHT] };
-	return on == d->setting;
+	return field_read(d->inflight, INFLIGHT_WRITES, &out->in_flight) &&
+	       field_read(d->stat, STAT_WRITTEN, &out->written) &&
+	       pread(d->iostats, &on, 1, 0) == 1 && on == d->setting;
 }

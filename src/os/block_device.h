@@ -13,13 +13,13 @@ struct block_device {
 	/* The letters that begin the disk's name, without those that number it: "sd", "nvme". Or
 	 * "lvm", or the level of an md array: "raid1". */
 	char kind[16];
-	int stat, iostats; /* they last as long as the process */
-	char setting;      /* of iostats, at first. In Linux 6.1, LVM counts although it is off */
+	int stat, inflight, iostats; /* they last as long as the process */
+	char setting; /* of iostats, at first. In Linux 6.1, LVM counts although it is off */
 };
 
 struct block_count {
 	int64_t written;   /* sectors, without discards */
-	int64_t in_flight; /* requests of any kind */
+	int64_t in_flight; /* requests other than reads */
 };
 
 int block_device_open(struct block_device *d, dev_t device, struct err *e);

@@ -22,7 +22,7 @@ int block_trace_fd(const struct block_trace *t);
 enum block_verdict {
 	BLOCKS_DROPPED, /* events found no room */
 	BLOCKS_LOST,    /* a write went unreported, perhaps before the last call */
-	BLOCKS_PENDING, /* requests are in flight, and could hide a loss of their size for now */
+	BLOCKS_PENDING, /* writes are in flight, and could hide a loss of their size for now */
 	BLOCKS_PROVEN,
 };
 

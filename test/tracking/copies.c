@@ -15,6 +15,7 @@ struct stored_pack {
 static struct map store; /* id -> struct stored_pack */
 static int tracker = -1;
 pid_t tracker_pid;
+uint32_t confirm_ms;
 
 /* --- the node --- */
 
@@ -51,7 +52,8 @@ static pid_t reader_start(int stream, int control)
 {
 	struct copy_worker w = {
 		.copy = { &(struct copy_tree){ 0 }, 1, copy_stream_of(stream),
-		          .archive = control < 0, .tracking.from_bytes = 1 },
+		          .archive = control < 0,
+		          .tracking = { .from_bytes = 1, .confirm_ms = confirm_ms } },
 		.dir = disk,
 		.paths = { &STR("tree"), 1 },
 		.control = control,

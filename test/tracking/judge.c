@@ -40,7 +40,10 @@ bool emulated;
 int disk, tree;
 
 static struct str without;
-static int64_t *uncounted; /* sectors that the tracker is not shown; shared with it */
+static struct {
+	int64_t uncounted; /* sectors */
+	bool busy;         /* a large write is in flight at every moment */
+} * shown;                 /* to the tracker, with which this is shared */
 static struct block_device device;
 
 static const struct event *event;
@@ -81,7 +84,8 @@ bool __wrap_block_device_count(const struct block_device *d, struct block_count 
 {
 	bool counts = __real_block_device_count(d, out);
 
-	out->written -= *uncounted;
+	out->written -= shown->uncounted + (shown->busy ? device.sectors : 0);
+	out->in_flight += shown->busy;
 	return counts;
 }
 
@@ -195,7 +199,7 @@ static void write_unseen(bool counted)
 	if (!counted) {
 		syncfs(disk);
 		__real_block_device_count(&device, &after);
-		*uncounted += after.written - before.written;
+		shown->uncounted += after.written - before.written;
 	}
 	kill(tracker_pid, SIGCONT);
 }
@@ -203,6 +207,13 @@ static void write_unseen(bool counted)
 static void hide_events(void)
 {
 	write_unseen(!str_is(without, "count"));
+}
+
+/* The count shows the loss only after the round. */
+static void hide_behind_writes(void)
+{
+	shown->busy = true;
+	write_unseen(true);
 }
 
 static void kill_tracker(void)
@@ -276,6 +287,7 @@ static void chain_remove(size_t i)
 static struct snapshot *take(struct snapshot previous, bool audits, int limit_ms)
 {
 	struct snapshot *s;
+	int64_t thawed_ms;
 	struct packer p;
 
 	reach(BEFORE);
@@ -294,12 +306,14 @@ static struct snapshot *take(struct snapshot previous, bool audits, int limit_ms
 	s->truth = files_read(&s->arena, tree);
 	writers_thaw(draw(2));
 	reach(THAWED);
+	thawed_ms = clock_mono_ms();
 	packer_order(&p, PACK_FINISH, 0);
 	packer_end(&p);
 	unlinkat(disk, "filler", 0);
 	if (!p.failed)
 		return s;
 	MUST(event->may_fail || why.code == EAGAIN);
+	MUST(shown->busy || clock_mono_ms() - thawed_ms < confirm_ms); /* this device gives proof */
 	tally.failed++;
 	snapshot_free(s);
 	return NULL;
@@ -384,7 +398,7 @@ static void deceive(void)
 	tally.resignations += tracker_has_resigned();
 	commit(s);
 	tracker_end(false);
-	*uncounted = 0;
+	shown->uncounted = 0;
 }
 
 static void move(void)
@@ -434,6 +448,7 @@ static struct event events[] = {
 	{ "throttle", snapshot, write_throttled, false },
 	{ "overflow", snapshot, overflow_ring, false },
 	{ "hide", snapshot, hide_events, false },
+	{ "hide-late", snapshot, hide_behind_writes, false },
 	{ "kill", snapshot, kill_tracker, false },
 	{ "restart", snapshot, restart_node, false },
 	{ "full", snapshot, fill_disk, true },
@@ -448,6 +463,7 @@ static struct event events[] = {
 	{ "lose-pack", lose_pack, NULL, false },
 	{ "move-throttle", move, write_throttled, false },
 	{ "move-hide", move, hide_events, false },
+	{ "move-hide-late", move, hide_behind_writes, false },
 	{ "move-kill", move, kill_tracker, false },
 	{ "move-swap", move, swap_names, false },
 	{ "move-rename", move_renamed, NULL, false },
@@ -458,7 +474,9 @@ static void play(const struct event *next)
 {
 	event = next;
 	moment = without.n ? FREEZING : (enum moment)draw(MOMENTS);
+	confirm_ms = event->fault == hide_behind_writes ? 100 : TRACKED_CONFIRM_MS;
 	event->round();
+	shown->busy = false;
 	if (tracker_has_resigned())
 		errx(1, "round %ld (%s): an audit has found an untracked change", round_number,
 		     event->name);
@@ -500,8 +518,8 @@ int main(int argc, char **argv)
 	srandom((unsigned)strtoul(argv[3], NULL, 10));
 	emulated = getenv("JUDGE_EMULATED");
 	without = str_of(getenv("JUDGE_WITHOUT"));
-	uncounted = mmap(NULL, sizeof *uncounted, PROT_READ | PROT_WRITE,
-	                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	shown = mmap(NULL, sizeof *shown, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
+	             0);
 	disk = open(argv[1], O_RDONLY);
 	MUST(!mkdirat(disk, "fs", 0700) && !mkdirat(disk, "tree", 0700) && !chdir(argv[2]));
 	tree = openat(disk, "tree", O_RDONLY);

@@ -63,6 +63,7 @@ struct packer {
 };
 
 extern pid_t tracker_pid;
+extern uint32_t confirm_ms; /* of the copies that start from now on */
 void tracker_end(bool kill);
 bool tracker_has_resigned(void);
 

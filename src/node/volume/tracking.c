@@ -116,6 +116,7 @@ pid_t tracking_worker_start(struct node_role *n, struct view_txn *t, struct copy
 	self.n = n;
 	tracking_sweep(t);
 	w->copy.tracking = (struct copy_tracking){ .from_bytes = TRACKED_TREE_BYTES,
+		                                   .confirm_ms = TRACKED_CONFIRM_MS,
 		                                   .refusal = refusal_of(t) };
 	if (w->copy.tracking.refusal || !w->paths.n)
 		return copy_worker_start(w, e);

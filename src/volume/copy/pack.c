@@ -342,7 +342,11 @@ static int tracking_end(struct packer *p, struct copy_frame *begin, struct err *
 
 	tracking_confirm(t);
 	if (t->doubts != doubts && p->any_patched && !p->was_given_up)
-		return err_set(e, EAGAIN, "the node lost track of writes during the snapshot");
+		return err_set(e, EAGAIN, "%s",
+		               t->refusal == TRACKING_UNCONFIRMED
+		                       ? "the node's disk was too busy to confirm the tracked "
+		                         "writes; try again when less is written to it"
+		                       : "the node lost track of writes during the snapshot");
 	if (t->doubts != p->doubts || !t->begun) /* without a mark, the next one reads all again */
 		return 0;
 	begin->rdev = tracking_keep(t);

@@ -104,8 +104,9 @@ bool tracking_ask(struct copy_tracking *t, int fd, uint64_t version, bool final,
 
 void tracking_confirm(struct copy_tracking *t)
 {
-	if (tracking_is_on(t))
-		call(t, CHANGES_CONFIRM, 0, -1, NULL);
+	if (tracking_is_on(t) &&
+	    call(t, CHANGES_CONFIRM, t->confirm_ms, -1, NULL).status == TRACKING_UNCONFIRMED)
+		stop(t, TRACKING_UNCONFIRMED);
 }
 
 uint64_t tracking_keep(struct copy_tracking *t)

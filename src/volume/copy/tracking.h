@@ -10,10 +10,12 @@
 #include <sys/stat.h>
 
 #define TRACKED_TREE_BYTES (256 << 20) /* a smaller tree is soon read */
+#define TRACKED_CONFIRM_MS 30000
 
 struct copy_tracking {
 	int helper;
 	int64_t from_bytes;    /* of the trees; 0: there is no tracking */
+	uint32_t confirm_ms;   /* how long tracking_confirm() may wait */
 	enum tracking refusal; /* why not to ask, or not any more; or 0 */
 
 	bool begun;
@@ -46,7 +48,8 @@ bool tracking_covers(struct copy_tracking *t, const struct stat *st, bool busy, 
 bool tracking_ask(struct copy_tracking *t, int fd, uint64_t version, bool final,
                   struct file_changes *out);
 
-void tracking_confirm(struct copy_tracking *t);  /* after the last answer; it may add a doubt */
+/* After the last answer. Adds a doubt unless the device's count confirms all answers. */
+void tracking_confirm(struct copy_tracking *t);
 uint64_t tracking_keep(struct copy_tracking *t); /* then: a mark, or 0 */
 void tracking_distrust(struct copy_tracking *t); /* an answer was wrong */
 

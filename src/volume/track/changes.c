@@ -10,11 +10,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 
 #define FILES_MAX   4096
 #define EXTENTS_MAX (1 << 18) /* of all files: 6 MiB */
 #define ANSWER_MS   30000
-#define CONFIRM_MS  100
+#define PROOFS      4
 #define UNUSED_MS   (INT64_C(26) * 3600 * 1000)
 #define CROWDED_MS  (INT64_C(600) * 1000) /* the same, once half of a limit is reached */
 
@@ -93,13 +94,19 @@ static bool take(struct changes *c)
 	return true;
 }
 
-/* A disk that is never idle gives no proof. A loss then shows later, and ends the kept mark. */
-static void confirm(struct changes *c)
+/* Only a moment without a write in flight shows that none went unreported. It takes several, since
+ * a write is reported just before it is in flight, and could make up for a lost one of its size. */
+static enum tracking confirm(struct changes *c, int64_t limit_ms)
 {
-	const int64_t until_ms = clock_mono_ms() + CONFIRM_MS;
+	const int64_t until_ms = clock_mono_ms() + limit_ms;
 
-	while (take(c) && !c->last.proven && clock_mono_ms() < until_ms)
-		clock_sleep_ms(1);
+	for (int proofs = 0; take(c); clock_sleep_ms(1)) {
+		if (c->last.proven && ++proofs == PROOFS)
+			return TRACKING_WORKS;
+		if (clock_mono_ms() > until_ms)
+			return TRACKING_UNCONFIRMED;
+	}
+	return TRACKING_LOST;
 }
 
 /* --- from one copy to the next --- */
@@ -251,7 +258,7 @@ struct changes_answer changes_serve(struct changes *c, struct changes_request q,
 	if (q.op == CHANGES_BEGIN)
 		a.status = begin(c, q.id);
 	else if (q.op == CHANGES_CONFIRM)
-		confirm(c);
+		a.status = confirm(c, (int64_t)MIN(q.id, INT32_MAX));
 	else if (q.op == CHANGES_KEEP)
 		a.id = keep(c);
 	else if (q.op == CHANGES_DISTRUST)

@@ -19,7 +19,7 @@ enum changes_op {
 	CHANGES_BEGIN = 1, /* id: the mark of an earlier copy, whose versions then hold; or 0 */
 	CHANGES_LIVE,      /* with a file; id: a version, or 0 */
 	CHANGES_FINAL,     /* the same, and it includes every write that has begun */
-	CHANGES_CONFIRM,   /* gives a loss the time to show */
+	CHANGES_CONFIRM,   /* that no loss can show later; id: the ms to wait for that */
 	CHANGES_KEEP,      /* the answer's id is a mark */
 	CHANGES_DISTRUST,
 };
