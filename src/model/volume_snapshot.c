@@ -44,6 +44,7 @@ const struct field volume_snapshot_fields[] = {
 	FIELD(7, volume_snapshot, added, "added", 0),
 	FIELD(8, volume_snapshot, by_default, "default", FIELD_OMIT_EMPTY),
 	FIELD(9, volume_snapshot, scheduled, "scheduled", FIELD_OMIT_EMPTY),
+	FIELD(10, volume_snapshot, suspect, "suspect", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -241,4 +242,32 @@ struct volume_snapshots snapshots_expired(struct arena *a, const struct snapshot
 			ARENA_APPEND(a, &out, all->v[i]);
 	}
 	return out;
+}
+
+/* Default snapshots build only on each other, and so have audits of their own. */
+struct volume_snapshots snapshots_in_doubt(struct arena *a, const struct volume_snapshots *all,
+                                           struct str node)
+{
+	struct volume_snapshots out = { 0 };
+	size_t first[2] = { 0 };
+
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq(all->v[i].tracker, node) && (all->v[i].audited || all->v[i].suspect))
+			first[all->v[i].by_default] = i;
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq(all->v[i].tracker, node) && !all->v[i].suspect &&
+		    i >= first[all->v[i].by_default])
+			ARENA_APPEND(a, &out, all->v[i]);
+	return out;
+}
+
+int snapshot_check_trusted(const struct volume_snapshot *s, struct err *e)
+{
+	if (!s->suspect)
+		return 0;
+	return err_set(
+		e, EINVAL,
+		"snapshot %.*s@%.*s may be wrong, because its node has failed an audit since; "
+		"use another, or examine it with `docker volume create -o from=SNAPSHOT`",
+		STR_ARG(s->volume), STR_ARG(s->name));
 }

@@ -82,6 +82,8 @@ struct volume_snapshot {
 	struct field_time began; /* it may lack the writes since then, as storing it takes time */
 	bool by_default, scheduled;
 	struct str blob;
+	struct str tracker; /* these three: see their headers in object/reserved.h */
+	bool audited, suspect;
 };
 extern const struct field volume_snapshot_fields[];
 
@@ -92,5 +94,11 @@ DEFINE_LIST(volume_snapshots, struct volume_snapshot);
  * have a snapshot count, so a long outage costs none. */
 struct volume_snapshots snapshots_expired(struct arena *a, const struct snapshot_schedule *s,
                                           const struct volume_snapshots *all);
+
+/* Of a volume's snapshots, oldest first, returns those that a failed audit on `node` puts in doubt
+ * and that do not say so yet: all that it has tracked, from the last audit that passed on. */
+struct volume_snapshots snapshots_in_doubt(struct arena *a, const struct volume_snapshots *all,
+                                           struct str node);
+int snapshot_check_trusted(const struct volume_snapshot *s, struct err *e); /* EINVAL */
 
 #endif

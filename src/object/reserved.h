@@ -15,8 +15,11 @@
 #define SNAPSHOT_BEGAN_HEADER    "m-volume-began" /* ns: it has every write from before */
 #define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
 #define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
-#define SNAPSHOT_TAKING_HEADER   "m-volume-taking" /* only on the upload */
-#define SNAPSHOT_ROLES_HEADER    "m-volume-roles"  /* its volume's role tags, or "none" */
+#define SNAPSHOT_TAKING_HEADER   "m-volume-taking"  /* only on the upload */
+#define SNAPSHOT_ROLES_HEADER    "m-volume-roles"   /* its volume's role tags, or "none" */
+#define SNAPSHOT_TRACKER_HEADER  "m-volume-tracker" /* the node whose write tracking it rests on */
+#define SNAPSHOT_AUDITED_HEADER  "m-volume-audited" /* it was an audit, which passed */
+#define SNAPSHOT_SUSPECT_HEADER  "m-volume-suspect" /* a later audit on that node has failed */
 
 /* Is the path that directory, or below it? If so, `owner` is the name of the volume, or the id of
  * the service; it is empty for the directory itself. */

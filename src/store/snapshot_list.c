@@ -57,6 +57,9 @@ static struct volume_snapshot snapshot_of(struct arena *a, struct str directory,
 		.scheduled = pairs_get(&o->meta.headers, STR(SNAPSHOT_SCHEDULE_HEADER)),
 		.by_default = str_starts(directory, STR(DEFAULT_SNAPSHOT_ROOT)),
 		.blob = arena_str(a, o->blob),
+		.tracker = arena_str(a, pairs_value(&o->meta.headers, SNAPSHOT_TRACKER_HEADER)),
+		.audited = pairs_get(&o->meta.headers, STR(SNAPSHOT_AUDITED_HEADER)),
+		.suspect = pairs_get(&o->meta.headers, STR(SNAPSHOT_SUSPECT_HEADER)),
 	};
 }
 

@@ -117,11 +117,11 @@ int snapshot_is_readable(struct object_tree state, const struct volume_snapshot 
 	return readable;
 }
 
-/* `it` may be NULL. Returns whether it is readable, or -1. */
+/* `it` may be NULL. Returns whether it is readable and trusted, or -1. */
 static int snapshot_offer(struct search *s, const struct volume_snapshot *it, int64_t time_ns,
                           struct err *e)
 {
-	int readable = it ? snapshot_is_readable(s->state, it, s->q, e) : 0;
+	int readable = it && !it->suspect ? snapshot_is_readable(s->state, it, s->q, e) : 0;
 
 	if (readable > 0)
 		offer(s, (struct volume_copy){ .kind = VOLUME_COPY_SNAPSHOT,

@@ -272,6 +272,12 @@ static int snapshots(struct admin *c, char **word, struct err *e)
 		table_cell(&t, table_size(&c->arena, all.v[i].added));
 	}
 	admin_report_table(c, &t);
+	for (size_t i = 0; i < all.n; i++) {
+		struct err why;
+
+		if (snapshot_check_trusted(&all.v[i], &why))
+			fprintf(stderr, "warning: %s\n", why.msg);
+	}
 	return 0;
 }
 

@@ -115,6 +115,10 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	touch "$C/1/data/tracking-failed"
 	snapshot distrusted
 	has "$(operator status)" "an audit found a change that its node had not tracked"
+	is "$(operator volume snapshots db --json | jq -r 'map(select(.suspect).name) | join(" ")')" "second third restarted"
+	has "$(operator volume snapshots db 2>&1)" "warning: snapshot db@third may be wrong"
+	refused "snapshot db@third may be wrong" operator volume restore db third
+	operator volume get db@third table | tar -xO | cmp - "$(files 1 copy-third)/table"
 	rm "$C/1/data/tracking-failed"
 
 	operator volume move db n2

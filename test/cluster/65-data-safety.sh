@@ -439,6 +439,25 @@ test_a_default_snapshot_fails_rather_than_pause_for_long() {
 	has "$(laptop status)" "No problems."
 }
 
+test_a_default_snapshot_that_a_restore_overtakes_has_not_failed() {
+	local node copy deadline=$((SECONDS + 90))
+	small_disk 1 2048
+	safety_begin 1
+	node=$(role_pid 1 node)
+	volume_on n1 data
+	laptop volume snapshot data own
+	ann run --rm -v data:/d bb:1 dd if=/dev/urandom of=/d/file bs=1M count=30
+	operator datacenter set default-snapshot 1s
+	until copy=$(pgrep -o -P "$node" -x triton-copy) && kill -STOP "$copy"; do
+		((SECONDS < deadline)) || fail "no snapshot began"
+	done
+	laptop volume restore data own
+	kill -CONT "$copy" || true
+	until_ok 60 eval '[ "$(count data)" -gt 1 ] && [ "$(laptop volume get data@latest file | tar xO | head -c 9)" = data ]'
+	is "$(grep 'default snapshot was not taken' "$C/1/serve.err")" ""
+	is "$(listed data '.snapshot_error // ""')" ""
+}
+
 # Lets the node's copy workers run for a hundredth of the time, as a slow disk would.
 copies_throttle() {
 	python3 - "$(serve_pid 1)" <<-'END'

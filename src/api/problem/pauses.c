@@ -37,13 +37,12 @@ int check_pause(struct problem_search *s, const void *record, struct err *e)
 	int64_t pause_ms = MIN(plan->last_pause_ms, plan->former_pause_ms), limit_ms;
 
 	if (plan->tracking == TRACKING_DISTRUSTED) {
-		problem_reportf(s, p,
-		                "%s, so that node's snapshots of large volumes from the day before "
-		                "the audit may be wrong; "
-		                "they now read whole files; have an operator check the disk, and "
-		                "then remove " TRACKING_DISTRUST_FILE
-		                " from the node's data directory",
-		                tracking_reason(plan->tracking));
+		problem_reportf(
+			s, p,
+			"%s, so `triton volume snapshots` warns of those that may be wrong; "
+			"new ones read whole files; have an operator check the disk, and "
+			"then remove " TRACKING_DISTRUST_FILE " from the node's data directory",
+			tracking_reason(plan->tracking));
 		return 0;
 	}
 	if (pause_ms < FREEZE_BRIEF_MS / 2)

@@ -65,7 +65,10 @@ static void take_turn(struct req *r, struct str name)
 	if (api_volume_find(r, name, &v, &e) || api_snapshot_plan(r, name, &before, &e) ||
 	    !is_still_due(r, &v))
 		return;
-	report.turn = default_snapshot_take(r, &v, &before, &report);
+	if (!default_snapshot_take(r, &v, &before, &report)) {
+		clock_sleep_ms(IDLE_MS);
+		return;
+	}
 	if (report.turn.error.n && !str_eq(report.turn.error, before.turn.error))
 		log_info("a default snapshot was not taken", L("account", v.account),
 		         L("volume", name), L("why", report.turn.error));

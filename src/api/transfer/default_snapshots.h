@@ -8,10 +8,10 @@
 /* Starts the turns that are due on this node. */
 background_scan_fn default_snapshots_scan;
 
-/* volume_snapshot_driver.c: one turn, as the volume's account. */
-struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
-                                          const struct snapshot_plan *before,
-                                          struct snapshot_plan *report);
+/* volume_snapshot_driver.c: one turn, as the volume's account. False: a restore has replaced the
+ * files meanwhile, so there is nothing to report, and the turn is still due. */
+bool default_snapshot_take(struct req *r, const struct volume *v,
+                           const struct snapshot_plan *before, struct snapshot_plan *report);
 
 /* --- default_retention.c --- */
 

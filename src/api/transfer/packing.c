@@ -126,6 +126,7 @@ static int order(struct run *run, enum pack_order order, struct err *e)
 	run->pause_ms = MAX(run->pause_ms, f.size);
 	run->tracks = f.rdev && f.mode <= TRACKING_LOST;
 	run->p->tracking = f.mode;
+	run->p->tracked = f.rdev;
 	return f.offset ? freezer_exceed(freezer, 0, e) : f.count > 0;
 }
 

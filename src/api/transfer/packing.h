@@ -30,6 +30,7 @@ struct packing {
 	bool unchanged;       /* it equals the previous one */
 	int64_t frozen_ms;    /* the longest pause */
 	uint32_t tracking;    /* enum tracking */
+	bool tracked;         /* it is only as right as the tracking of writes */
 
 	bool has_draft; /* the run has failed, and its manifest is only good as a `previous` */
 

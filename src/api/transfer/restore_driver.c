@@ -98,7 +98,7 @@ static int unpack(struct driver *d, struct err *e)
 	    backup_fetch(d->r, &d->restore, e))
 		return -1;
 	if ((!it->snapshot.n && choose_snapshot(d, e)) ||
-	    api_volume_snapshot_find(d->r, it->snapshot, &s, e) ||
+	    api_volume_snapshot_find(d->r, it->snapshot, &s, e) || snapshot_check_trusted(&s, e) ||
 	    object_stat(OBJECTS_OF(d->r), s.path, &archive, e))
 		return -1;
 	return volume_archive_unpack(&d->transfer, it->target, &archive, e);

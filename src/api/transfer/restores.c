@@ -64,7 +64,7 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 		snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(volume),
 		                        STR_ARG(snapshot.n ? snapshot : STR("latest")));
 	if (records_need(r, RECORDS_RESTORE, "a restore in place", e) ||
-	    api_volume_snapshot_find(r, snapshot, &s, e) ||
+	    api_volume_snapshot_find(r, snapshot, &s, e) || snapshot_check_trusted(&s, e) ||
 	    object_stat(OBJECTS_OF(r), s.path, &archive, e))
 		return -1;
 	q.snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));

@@ -14,6 +14,7 @@
 #include "base/version.h"
 #include "model/rbac.h"
 #include "model/shutdown.h"
+#include "model/write_tracking.h"
 #include "os/fd.h"
 #include "store/snapshot_list.h"
 #include "store/view_records.h"
@@ -266,6 +267,9 @@ static int attempt(struct taker *k, struct err *e)
 	                                                       : snapshot_store_run(&k->store, e);
 	k->status.frozen_ms = k->store.packing.frozen_ms;
 	k->status.tracking = k->store.packing.tracking;
+	if (k->status.tracking == TRACKING_DISTRUSTED &&
+	    api_volume_snapshots_distrust(k->r, v, &none))
+		log_failed("snapshots that may be wrong could not be marked", &none);
 	return rc;
 }
 
@@ -355,11 +359,18 @@ static void take(struct req *r, struct str volume)
 		clock_sleep_ms(1000);
 }
 
+static bool was_overtaken(struct taker *k)
+{
+	struct volume_restore now;
+	struct err ignored;
+
+	return last_restore(k, &now, &ignored) == 0 && restore_has_discarded(&k->restore, &now);
+}
+
 /* There is only one attempt, because each may pause the containers. A single long pause may be due
  * to a busy moment of the disk, and delays nothing. */
-struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
-                                          const struct snapshot_plan *before,
-                                          struct snapshot_plan *report)
+bool default_snapshot_take(struct req *r, const struct volume *v,
+                           const struct snapshot_plan *before, struct snapshot_plan *report)
 {
 	struct default_turn turn = { .current.ns = agreed_now_ns() };
 	struct taker k = { .r = r, .volume = *v, .by_default = true };
@@ -371,13 +382,16 @@ struct default_turn default_snapshot_take(struct req *r, const struct volume *v,
 	                             volume_snapshot_timestamp(&r->arena, turn.current.ns).p);
 	if (attempt(&k, &why))
 		turn.error = arena_str(&r->arena, str_of(why.msg));
+	if (turn.error.n && was_overtaken(&k))
+		return false;
 	turn.snapshot = k.store.skipped ? k.previous : k.status.name;
 	may_pass = !turn.error.n || transfer_may_retry(&why);
 	paused_ms = may_pass ? MIN(k.status.frozen_ms, before->last_pause_ms) : k.status.frozen_ms;
 	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms, paused_ms, !may_pass);
 	report->frozen_ms = k.status.frozen_ms;
 	report->tracking = k.status.tracking;
-	return turn;
+	report->turn = turn;
+	return true;
 }
 
 struct candidate {

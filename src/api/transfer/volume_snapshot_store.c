@@ -8,6 +8,7 @@
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
 #include "model/volume_default.h"
+#include "model/write_tracking.h"
 
 #include <errno.h>
 
@@ -169,6 +170,11 @@ static int commit(struct snapshot_store *s, struct err *e)
 		pairs_add(o.a, &c.object.meta.headers, headers->v[i].key, headers->v[i].val);
 	pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_ADDED_HEADER),
 	          arena_printf(o.a, "%lld", (long long)added));
+	if (s->packing.tracked)
+		pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_TRACKER_HEADER),
+		          s->packing.transfer.source);
+	if (s->packing.tracking == TRACKING_AUDITED)
+		pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_AUDITED_HEADER), STR("true"));
 	if (s->packing.has_draft)
 		pairs_add(o.a, &c.object.meta.headers, STR(DEFAULT_DRAFT_HEADER), STR("true"));
 	c.object.parts_etag = late_md5_etag(o.a);

@@ -127,6 +127,33 @@ int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, s
 	                      &(struct object_change){ .path = s->path, .parents = true }, NULL, e);
 }
 
+static int mark_suspect(struct req *r, const struct volume_snapshot *s, struct err *e)
+{
+	struct object_change change = { .path = s->path, .set_meta = true };
+	struct pairs *headers = &change.object.meta.headers;
+	struct object now;
+
+	if (object_stat(OBJECTS_OF(r), s->path, &now, e))
+		return -1;
+	for (size_t i = 0; i < now.meta.headers.n; i++)
+		ARENA_APPEND(&r->arena, headers, now.meta.headers.v[i]);
+	pairs_set(&r->arena, headers, STR(SNAPSHOT_SUSPECT_HEADER), STR("true"));
+	return object_command(OBJECTS_OF(r), CMD_OBJECT_UPDATE, &change, NULL, e);
+}
+
+int api_volume_snapshots_distrust(struct req *r, const struct volume *v, struct err *e)
+{
+	struct volume_snapshots all, doubted;
+
+	if (api_volume_snapshots(r, v->name, &all, e))
+		return -1;
+	doubted = snapshots_in_doubt(&r->arena, &all, v->node);
+	for (size_t i = 0; i < doubted.n; i++)
+		if (mark_suspect(r, &doubted.v[i], e) && e->code != ENOENT)
+			return -1;
+	return 0;
+}
+
 int api_volume_snapshot(struct req *r, struct str volume, struct str name,
                         struct snapshot_plan *out, struct err *e)
 {

@@ -16,6 +16,8 @@ int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapsh
 /* Comes before a snapshot is removed or replaced: a restored volume that needs it gets a copy. */
 int api_volume_snapshot_release(struct req *r, const struct volume_snapshot *s, struct err *e);
 int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e);
+/* After a failed audit on its node: marks those that may be wrong as suspect. */
+int api_volume_snapshots_distrust(struct req *r, const struct volume *v, struct err *e);
 /* Records the request; the volume's node does the work. `name` may be empty. */
 int api_volume_snapshot(struct req *r, struct str volume, struct str name,
                         struct snapshot_plan *out, struct err *e);

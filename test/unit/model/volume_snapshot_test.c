@@ -114,3 +114,25 @@ TEST(a_schedule_reaches_back_as_far_as_it_says_with_few_snapshots)
 		CHECK((int64_t)all.n > MAX(s.daily, s.hourly)); /* an outage costs none */
 	}
 }
+
+TEST(a_failed_audit_doubts_what_its_node_has_tracked_since_the_last_that_passed)
+{
+	struct volume_snapshot taken[] = {
+		{ .name = STR("checked"), .tracker = STR("n"), .by_default = true },
+		{ .name = STR("own"), .tracker = STR("n") },
+		{ .name = STR("audit"), .tracker = STR("n"), .by_default = true, .audited = true },
+		{ .name = STR("whole"), .by_default = true },
+		{ .name = STR("elsewhere"), .tracker = STR("m"), .audited = true },
+		{ .name = STR("last"), .tracker = STR("n"), .by_default = true },
+	};
+	const struct volume_snapshots all = { taken, sizeof taken / sizeof *taken };
+	auto_arena a = ARENA_INIT;
+	struct volume_snapshots doubted = snapshots_in_doubt(&a, &all, STR("n"));
+
+	REQUIRE(doubted.n == 3);
+	CHECK(str_is(doubted.v[0].name, "own") && str_is(doubted.v[1].name, "audit") &&
+	      str_is(doubted.v[2].name, "last"));
+	taken[1].suspect = taken[2].suspect = true; /* the marking was interrupted */
+	doubted = snapshots_in_doubt(&a, &all, STR("n"));
+	CHECK(doubted.n == 1 && str_is(doubted.v[0].name, "last"));
+}
