@@ -159,6 +159,8 @@ part_database() {
 	for node in n1 n2 n3; do "$TRITON" node drain $node --run-dir "$RUN/1" >/dev/null; done
 	"$TRITON" datacenter set keep-removed off --run-dir "$RUN/1" >/dev/null
 	database_fill "${DATABASE_MIB:-10240}"
+	# Its first vacuum would write all of it again.
+	in_db psql -qc 'alter table pgbench_accounts set (autovacuum_enabled = off)'
 	rm -f "$C/over"
 	snapshot_memory 4 >"$C/memory" &
 	sampler=$!

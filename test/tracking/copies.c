@@ -220,6 +220,7 @@ void snapshot_restore(const struct snapshot *s, const struct snapshot *base, con
 	int64_t size = 0;
 	pid_t pid;
 
+	expander_check_late(x);
 	pid = receiver_start(&stream.fd, name, note);
 	await_verified(&stream);
 	for (struct copy_frame f = { 0 }; f.type != COPY_END;) {

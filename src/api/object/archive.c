@@ -244,6 +244,12 @@ static int layer_read(void *archive, uint64_t pack, int64_t at, void *p, size_t 
 	return 0;
 }
 
+void archive_check_late(struct archive *a)
+{
+	if (a->expander)
+		expander_check_late(a->expander);
+}
+
 int archive_next(struct archive *a, struct copy_frame *f, struct err *e)
 {
 	if (a->expander)

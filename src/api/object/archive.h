@@ -19,6 +19,8 @@ struct archive *archive_open(struct objects o, struct str owner, const struct ob
 void archive_close(struct archive **a);
 #define auto_archive __attribute__((cleanup(archive_close))) struct archive
 
+void archive_check_late(struct archive *a); /* as expander_check_late() */
+
 /* Up to COPY_END. The bytes of a COPY_DATA are there only after archive_load(). */
 int archive_next(struct archive *a, struct copy_frame *f, struct err *e);
 int archive_load(struct archive *a, struct copy_frame *f, struct err *e);

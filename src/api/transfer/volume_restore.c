@@ -82,6 +82,7 @@ static int send_packed(struct transfer *t, const struct object *o, struct str he
 	}
 	if (!from || archive_next(from, &f, e))
 		return -1;
+	archive_check_late(from);
 	f.path = t->call.reuse ? o->blob : STR_NONE;
 	f.data = held;
 	rc = transfer_send_frame(t, &f, e);

@@ -1,6 +1,7 @@
 #include "volume/copy/expand.h"
 
 #include "codec/rec.h"
+#include "volume/copy/layer_batch.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -35,6 +36,7 @@ struct expander {
 	int64_t patched_bytes, generations;
 	bool loaded;
 	char *bytes;
+	struct layer_batch *batch; /* may be NULL */
 };
 
 struct expander *expander_new(struct source manifest, struct source base)
@@ -58,8 +60,14 @@ void expander_free(struct expander *x)
 	buf_release(&x->path);
 	buf_release(&x->attrs);
 	arena_release(&x->arena);
+	layer_batch_free(x->batch);
 	free(x->bytes);
 	free(x);
+}
+
+void expander_check_late(struct expander *x)
+{
+	x->batch = x->batch ?: layer_batch_new();
 }
 
 static void put(struct expander *x, struct copy_frame f)
@@ -269,6 +277,8 @@ static int step(struct expander *x, struct err *e)
 	if (x->in_file)
 		return step_file(x, e);
 	if (!x->depth) {
+		if (x->batch && layer_batch_flush(x->batch, e))
+			return -1;
 		put(x, (struct copy_frame){ .type = COPY_END,
 		                            .data = x->now.frame.data,
 		                            .size = x->patched_bytes });
@@ -332,7 +342,9 @@ static int block_load(struct expander *x, pack_read_fn *read, void *ctx, struct 
 	for (size_t i = 0; i <= x->stack.patches; i++) {
 		const struct manifest_layer layer = layer_of(x, i);
 
-		if (shows[i] && manifest_layer_load(&layer, x->bytes, read, ctx, e))
+		if (shows[i] &&
+		    (x->batch ? layer_batch_load(x->batch, &layer, x->bytes, read, ctx, e)
+		              : manifest_layer_load(&layer, x->bytes, read, ctx, e)))
 			return -1;
 	}
 	return 0;

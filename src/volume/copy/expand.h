@@ -28,5 +28,8 @@ int64_t expander_generations(const struct expander *x);
 /* Completes the last COPY_DATA. EBADMSG: the block does not match its hash. */
 int expander_load(struct expander *x, struct copy_frame *f, pack_read_fn *read, void *ctx,
                   struct err *e);
+/* Faster, for a receiver that uses nothing without the COPY_END: that error may then come from any
+ * later call, at the latest in place of that frame. */
+void expander_check_late(struct expander *x);
 
 #endif

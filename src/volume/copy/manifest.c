@@ -221,9 +221,12 @@ int manifest_layer_load(const struct manifest_layer *l, char *block, pack_read_f
 		manifest_patch_hash(b, block, hash);
 	else
 		copy_hash(str_make(block, (size_t)l->length), hash);
-	if (memcmp(hash, b->hash, COPY_HASH) != 0)
-		return err_set(e, EBADMSG, "a block of the snapshot does not match its checksum");
-	return 0;
+	return memcmp(hash, b->hash, COPY_HASH) != 0 ? manifest_mismatch(e) : 0;
+}
+
+int manifest_mismatch(struct err *e)
+{
+	return err_set(e, EBADMSG, "a block of the snapshot does not match its checksum");
 }
 
 void copy_hash(struct str bytes, unsigned char out[COPY_HASH])

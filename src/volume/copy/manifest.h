@@ -60,6 +60,7 @@ struct manifest_layer {
 typedef int pack_read_fn(void *ctx, uint64_t pack, int64_t at, void *p, size_t n, struct err *e);
 int manifest_layer_load(const struct manifest_layer *l, char *block, pack_read_fn *read, void *ctx,
                         struct err *e);
+int manifest_mismatch(struct err *e); /* that error */
 
 struct pack {
 	uint64_t id;

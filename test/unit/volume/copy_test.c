@@ -412,6 +412,8 @@ static int read_pack(void *snapshot, uint64_t id, int64_t at, void *p, size_t n,
 	return 0;
 }
 
+static bool checks_late;
+
 /* Into a file. With a base, it is a patch that has the notes "a". Returns -1 with `e`. */
 static int expand(struct snapshot *s, const struct snapshot *base, int64_t *data)
 {
@@ -425,6 +427,8 @@ static int expand(struct snapshot *s, const struct snapshot *base, int64_t *data
 		before = (struct source_slice){ base->manifest.p, base->manifest.n, 0 };
 	x = expander_new(source_of_slice(&now),
 	                 base ? source_of_slice(&before) : (struct source){ 0 });
+	if (checks_late)
+		expander_check_late(x);
 	for (*data = 0; !rc && f.type != COPY_END;) {
 		rc = expander_next(x, &f, &e) ||
 		     (f.type == COPY_DATA && expander_load(x, &f, read_pack, s, &e));
@@ -438,6 +442,14 @@ static int expand(struct snapshot *s, const struct snapshot *base, int64_t *data
 	if (rc)
 		fd_close(&out.fd);
 	return out.fd;
+}
+
+static void check_damaged(struct snapshot *s)
+{
+	for (int late = 1; late >= 0; late--) {
+		checks_late = late;
+		CHECK_ERR(expand(s, NULL, &(int64_t){ 0 }), e, "does not match its checksum");
+	}
 }
 
 /* To the directory "to", which is emptied first unless it is a patch. Returns the bytes of files.
@@ -681,7 +693,7 @@ TEST(a_snapshot_does_not_rely_on_lost_packs_or_a_damaged_manifest)
 	CHECK(!s.unchanged && s.stored == 2 * COPY_BLOCK);
 	unpack(&s, NULL);
 	((struct buf *)map_get(&packs, str_head(s.packs, 8)))->p[COPY_BLOCK] ^= 1;
-	CHECK_ERR(expand(&s, NULL, &(int64_t){ 0 }), e, "does not match its checksum");
+	check_damaged(&s);
 	for (s.manifest.n--; s.manifest.n > 7; s.manifest.n -= 7)
 		CHECK_INT(expand(&s, NULL, &(int64_t){ 0 }), -1);
 }
@@ -784,7 +796,7 @@ TEST(patches_expand_to_the_same_bytes_in_every_release_and_are_checked_at_both_e
 	bytes[seam] ^= 1;
 	CHECK_ERR(restore(archive), e, "a piece of a file does not match its checksum");
 	((struct buf *)map_get(&packs, s.packs))->p[8192] ^= 1;
-	CHECK_ERR(expand(&s, NULL, &(int64_t){ 0 }), e, "does not match its checksum");
+	check_damaged(&s);
 }
 
 TEST(patches_are_refused_where_none_may_be)
