@@ -55,6 +55,8 @@ int64_t default_turn_due(const struct default_turn *last, const struct volume *v
 		return now_ns;
 	if (last->error.n)
 		interval_ns = MIN(interval_ns, RETRY_NS);
+	else if (last->current.ns && last->current.ns < since_ns) /* count from its beginning */
+		interval_ns -= MIN(since_ns - last->current.ns, interval_ns / 2);
 	/* Release 0.6.0 has recorded rests of any length. */
 	return since_ns + MAX(interval_ns, last->retry ? 0 : MIN(last->rest_ns, FAILURE_MAX_NS));
 }

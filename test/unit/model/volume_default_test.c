@@ -108,6 +108,19 @@ TEST(default_snapshots_stretch_their_interval_by_their_pause)
 	CHECK_INT(default_turn_due(&last, &v, TURN_NS, NS_PER_DAY), NS_PER_DAY);
 }
 
+TEST(a_slow_default_snapshot_keeps_the_interval_but_rests_for_half_of_it)
+{
+	const struct volume v = { 0 };
+	struct default_turn last = { .current.ns = NS_PER_DAY };
+
+	last.ended.ns = last.current.ns + TURN_NS / 3;
+	CHECK_INT(default_turn_due(&last, &v, TURN_NS, last.ended.ns), last.current.ns + TURN_NS);
+	last.ended.ns = last.current.ns + 2 * TURN_NS;
+	CHECK_INT(default_turn_due(&last, &v, TURN_NS, last.ended.ns), last.ended.ns + TURN_NS / 2);
+	last.ended.ns = last.current.ns - NS_PER_HOUR; /* the time was set back meanwhile */
+	CHECK_INT(default_turn_due(&last, &v, TURN_NS, last.ended.ns), last.ended.ns + TURN_NS);
+}
+
 TEST(the_loss_of_a_volume_is_rounded_up)
 {
 	const struct volume_copy snapshot = { .kind = VOLUME_COPY_SNAPSHOT }, none = { 0 };
