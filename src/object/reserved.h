@@ -30,7 +30,7 @@ bool path_is_of_logs(const struct object_path *p, struct str *owner);
 bool path_names_a_snapshot(const struct object_path *p, struct str *volume);
 
 /* If a client other than the account writes a snapshot, this drops the headers by which it
- * would count towards `keep`, or stay the latest. */
+ * would count towards `keep`, stay the latest, or pass for an audit. */
 void snapshot_headers_confine(const struct object_path *p, const struct object_change *change,
                               struct pairs *headers);
 
