@@ -256,6 +256,8 @@ part_default_pgbench() {
 	snapshot_cli set pg5 snapshot=off >/dev/null
 	figure "pgbench on $mib MiB, neither with snapshots: % of the other's rate; tps (the other)" \
 		"$(pgbench_pair $((seconds / 7)))"
+	default_snapshot 1s
+	until_is 600 1 volumes_with_copy # the first stores everything
 	default_snapshot "${DEFAULT_INTERVAL:-300}s"
 	before=$(roles_cpu_ms)
 	figure ". with default snapshots, goal 95; tps (without)" "$(pgbench_pair "$seconds")"
