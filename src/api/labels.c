@@ -1,6 +1,7 @@
 #include "api/labels.h"
 
 #include "api/service/services.h"
+#include "base/likeness.h"
 #include "model/cns.h"
 #include "model/compose_rules.h"
 #include "model/deploy.h"
@@ -16,9 +17,8 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <sys/param.h>
 
-#define KEY_COMPARED   80 /* bytes of a key that are shown, and compared with the known ones */
+#define KEY_COMPARED   80 /* bytes of a key that are shown */
 #define SHOWN(s)       STR_ARG(str_head(s, KEY_COMPARED))
 #define PREFIX_PERCENT 80 /* one letter of six may be wrong */
 #define NEAR_PERCENT   60 /* from this likeness on, a key counts as misspelt */
@@ -153,27 +153,6 @@ static const struct label *row_of(struct str key)
 		if (str_glob(str_of(row->key), key))
 			return row;
 	return NULL;
-}
-
-/* The share of both texts that is in their longest common subsequence, in percent. Unlike the edit
- * distance, it finds that "timezone" is more like "zone" than like "timeout". */
-static size_t likeness(struct str typed, struct str known)
-{
-	size_t common[KEY_COMPARED + 1] = { 0 };
-
-	typed = str_head(typed, KEY_COMPARED);
-	for (size_t k = 0; k < known.n; k++) {
-		size_t diagonal = 0;
-
-		for (size_t t = 1; t <= typed.n; t++) {
-			size_t above = common[t];
-			bool same = tolower((unsigned char)typed.p[t - 1]) == known.p[k];
-
-			common[t] = same ? diagonal + 1 : MAX(above, common[t - 1]);
-			diagonal = above;
-		}
-	}
-	return 200 * common[typed.n] / (typed.n + known.n);
 }
 
 /* As in "trition.http.allow": the first part is nearly "triton", and the rest is one of ours. */

@@ -5,6 +5,7 @@
 #include "tool/commands.h"
 
 #include "base/clock.h"
+#include "base/likeness.h"
 #include "base/rand.h"
 #include "base/version.h"
 #include "codec/hex.h"
@@ -224,11 +225,26 @@ static int backup(struct admin *c, const char *path, struct err *e)
 	return 0;
 }
 
+/* The verb that this name of a file probably is, or NULL. "lsit" is one, but "last" and "list.1" are not. */
+static const char *verb_meant(const char *word)
+{
+	static const char *const verbs[] = { "schedule", "list", "verify" };
+
+	for (size_t i = 0; i < sizeof verbs / sizeof *verbs && !strpbrk(word, "/.-_0123456789"); i++) {
+		bool has_other_letters = word[strspn(word, verbs[i])];
+
+		if (likeness(str_of(word), str_of(verbs[i])) >= (has_other_letters ? 80 : 75))
+			return verbs[i];
+	}
+	return NULL;
+}
+
 int tool_backup(int argc, char **argv)
 {
 	struct backup_command c = { .admin = ADMIN_INIT };
 	struct err e = { 0 };
 	int words = options_parse(backup_options, "backup", argc, argv, &c, &e), rc;
+	const char *verb;
 
 	umask(077);
 	if (words > 0 && strcmp(argv[1], "schedule") == 0)
@@ -241,6 +257,9 @@ int tool_backup(int argc, char **argv)
 	                   (words == 2 && (strcmp(argv[1], "verify") == 0 || strcmp(argv[1], "list") == 0))))
 		return CLIENT_BUILD ? admin_finish(&c.admin, "backup", err_set(&e, ENOTSUP, "a backup with data" NEEDS_LINUX), &e)
 		                    : backup_data_command(&c, words, argv + 1);
+	if (words == 1 && (verb = verb_meant(argv[1])))
+		words = err_set(&e, EINVAL, "did you mean `triton backup %s%s`? To write the state to a file of this name, give ./%s", verb,
+		                strcmp(verb, "schedule") ? " DEST --key FILE" : "", argv[1]);
 	rc = one_word("backup", words, &e);
 	if (rc)
 		return rc;

@@ -99,6 +99,11 @@ test_a_remote_backup_restores() {
 	is "$(remote backup --json "$TMP/next" | jq -c '[.file, .datacenter, .revision > 0]')" \
 		"[\"$TMP/next\",\"e2e\",true]"
 	refused "name a file" remote backup --json -
+	(
+		cd "$TMP" || exit
+		for name in shedule Schedule list lsit verfy; do refused "give ./$name" remote backup $name; done
+		for name in ./shedule last list.1; do remote backup $name; done
+	)
 	"$TRITON" restore --data-dir "$TMP/data" "$TMP/backup"
 	cmp "$TMP/data/ca/key.pem" "$DATA/ca/key.pem"
 	cmp "$TMP/data/ca/cert.pem" "$DATA/ca/cert.pem"
