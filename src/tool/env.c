@@ -1,5 +1,6 @@
 /* `triton env`: the environment that points docker at the account set up last, for eval. */
 #include "tool/commands.h"
+#include "tool/managers.h"
 #include "tool/profile.h"
 
 #include <errno.h>
@@ -13,6 +14,7 @@ const char env_usage[] =
 	"  eval \"$(triton env)\"          sh, bash, zsh\n"
 	"  triton env fish | source      fish\n"
 	"  eval `triton env csh`         csh, tcsh\n"
+	"If that node is down, it names another manager.\n"
 	"\n";
 
 struct env_flags {
@@ -54,6 +56,7 @@ int tool_env(int argc, char **argv)
 		fprintf(stderr, "triton env: %s\n", e.msg);
 		return 1;
 	}
+	managers_choose(&a, &p);
 	profile_env(&p, shell, flags.unset, &text);
 	fwrite(text.p, 1, text.n, stdout);
 	return fflush(stdout) ? 1 : 0;

@@ -10,6 +10,7 @@
 #define CONNECT_MS   3000 /* for a node that is silent, if there is another to try */
 #define HANDSHAKE_MS 10000
 #define FETCH_MS     2000 /* without a quorum, the command's own request says why it fails */
+#define GLANCE_MS    1500 /* a shell may wait for it at each start */
 #define REFRESH_S    600
 
 bool managers_fetch(struct http_client *http, struct arena *a, struct strs *out)
@@ -165,6 +166,20 @@ static int connect_any(struct admin *c, const struct profile *p, struct err *e)
 	        STR_ARG(admin_endpoint(c)));
 	contexts_follow(c, p, false);
 	return 0;
+}
+
+void managers_choose(struct arena *a, struct profile *p)
+{
+	struct admin c = { .as = arena_cstr(a, p->account),
+		           .http = { .connect_ms = GLANCE_MS, .handshake_ms = CONNECT_MS } };
+	struct err e;
+
+	if (p->managers.n > 1 && admin_choose(&c, &e) == 0 && connect_any(&c, p, &e) == 0 &&
+	    !str_eq(admin_endpoint(&c), p->docker_host)) {
+		profile_set_host(a, p, c.http.host);
+		p->docker_host = arena_str(a, admin_endpoint(&c));
+	}
+	admin_finish(&c, "env", 0, &e);
 }
 
 static void profiles_follow(struct admin *c, const struct profile *from)

@@ -14,6 +14,9 @@ bool managers_fetch(struct http_client *http, struct arena *a, struct strs *out)
  * never sent twice. The error is that of the first node that was tried. */
 int managers_connect(struct admin *c, struct err *e);
 
+/* If the node of `p` is down, points `p` at a manager that answers; in memory. */
+void managers_choose(struct arena *a, struct profile *p);
+
 /* Leaves the node that c->http is connected to, which is or is about to be removed. This machine's
  * profiles that lead there follow for good. False if no other manager answers. */
 bool managers_leave(struct admin *c);

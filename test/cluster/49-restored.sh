@@ -49,6 +49,7 @@ test_restored_volumes_come_back_with_the_restored_files() {
 	power_off 1
 	until_ok 90 says "kept +n1 +unreachable" "${far[@]}" volume list --as ann
 	has "$("${far[@]}" volume restore by-hand --as ann 2>&1)" "10.77.0.1 does not answer; using tcp://10.77.0."
+	"${far[@]}" env sh | grep "DOCKER_HOST=tcp://10.77.0.[23]:" || fail "docker stays on the lost node"
 	has "$("${far[@]}" volume restore kept --as ann)" "from kept@good"
 	has "$("${far[@]}" service run web --as ann -- echo elsewhere)" elsewhere
 	for volume in "${volumes[@]}"; do until_is 60 "$volume" ann_at_2 exec "$volume" cat /d/file; done

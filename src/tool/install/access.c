@@ -195,6 +195,43 @@ static int profile_mend(struct install *i, const struct step *step, struct err *
 	return 0; /* the summary says that it does not work */
 }
 
+int profiles_mend(struct install *i, const struct step *step, struct err *e)
+{
+	struct strs all = profile_list(i->a);
+	struct profile p;
+
+	(void)step;
+	for (size_t k = 0; k < all.n; k++) {
+		struct login l = { .name = all.v[k].p };
+
+		if (!profile_is_ours(i, all.v[k]))
+			continue;
+		if (profile_mend(i, &(struct step){ .login = &l }, e) ||
+		    profile_load(i->a, l.name, &p, e))
+			return -1;
+		docker_context_mend(i->a, &p);
+	}
+	return 0;
+}
+
+void profiles_learn_managers(struct install *i)
+{
+	struct strs all = profile_list(i->a);
+	struct profile p, asked;
+
+	for (size_t k = 0; k < all.n; k++) {
+		if (!profile_is_ours(i, all.v[k]) || profile_load(i->a, all.v[k].p, &p, NULL))
+			continue;
+		asked = p;
+		profile_set_host(i->a, &asked, i->manager->remote.host);
+		if (profile_try(i->a, &asked) != PROFILE_WORKS ||
+		    strs_eq(&asked.managers, &p.managers))
+			continue;
+		p.managers = asked.managers;
+		profile_update(i->a, &p, &(struct err){ 0 });
+	}
+}
+
 /* A backup does not know the keys of a laptop that was set up after it. */
 static int profile_restore(struct install *i, const struct step *step, struct err *e)
 {

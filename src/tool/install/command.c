@@ -233,6 +233,7 @@ static int install(struct install *i, const char **outcome, struct err *e)
 	if (i->plan.n && survey_again(i, e))
 		return -1;
 	ssh_labels_update(i);
+	profiles_learn_managers(i);
 	if (end_state_check(i, &unmet, e))
 		return -1;
 	summary_print(i, unmet);
@@ -269,6 +270,8 @@ int tool_install(int argc, char **argv)
 		rc = err_sys(&e, "make a directory in /tmp");
 	else
 		rc = log_in(&i, sockets, argv + 1, &e) ?: install(&i, &outcome, &e);
+	if (rc && i.dc.status.quorum) /* the remedy may need them */
+		profiles_learn_managers(&i);
 	log_out(&i);
 	rmdir(sockets);
 	setup_release(&i.operator_.setup);

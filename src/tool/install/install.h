@@ -122,6 +122,7 @@ struct install {
 	bool plan_is_partial; /* the rest can be planned only after it */
 	bool has_new_nodes, has_new_addresses;
 	struct strs former_addresses; /* public ones, of managers that stay */
+	bool has_loaded_images;       /* those for the door and for backups */
 	bool lacks_images;            /* that no backup could bring back */
 	bool firewalls_are_open;      /* the plan has got that far */
 	struct strs failures, warnings, done;
@@ -239,6 +240,10 @@ void plan_starts(struct install *i);
 int plan_nodes(struct install *i, struct err *e);
 void plan_replacements(struct install *i); /* the other new nodes, and enough managers */
 int plan_access(struct install *i, struct err *e);
+/* For all of this machine's profiles of the data center: a step that points them at the manager if
+ * their node is gone; and, without a word, the list of managers that they turn to. */
+int profiles_mend(struct install *i, const struct step *step, struct err *e);
+void profiles_learn_managers(struct install *i);
 const char *context_name(struct install *i); /* NULL if there is no such Docker context */
 
 /* --- recovery.c, removal.c, restore.c --- */
@@ -246,6 +251,7 @@ const char *context_name(struct install *i); /* NULL if there is no such Docker 
 bool leavers_were_majority(const struct install *i);
 int plan_recovery(struct install *i, struct err *e);
 bool leaver_is_dead(const struct leaver *l);
+int system_images_load(struct install *i, const struct step *step, struct err *e);
 /* Before plan_dead_nodes(). 1 if the nodes that run cannot save everything, else 0, or -1. */
 int removals_foresee(struct install *i, struct err *e);
 int plan_dead_nodes(struct install *i, struct err *e);

@@ -98,8 +98,13 @@ int plan_recovery(struct install *i, struct err *e)
 	plan_add(i, (struct step){ .run = recover, .host = i->manager },
 	         "recover the quorum from its state, which is the newest (revision %lld)",
 	         (long long)i->manager->replica.revision);
-	plan_add(i, (struct step){ .run = await_survivors },
-	         "wait for the survivors, and plan the removal");
+	plan_add(i, (struct step){ .run = await_survivors }, "wait for the survivors");
+	/* If the next plan stops, its remedies need these. */
+	plan_add(i, (struct step){ .run = profiles_mend },
+	         "point this machine's profiles at a survivor");
+	if (i->manager->runs_this)
+		plan_add(i, (struct step){ .run = system_images_load },
+		         "load the images for the door and for backups");
 	i->plan_is_partial = true;
 	return volumes_announce(i, e);
 }

@@ -166,12 +166,18 @@ static int images_fetch(struct install *i, const struct step *step, struct err *
 	return 0;
 }
 
+int system_images_load(struct install *i, const struct step *step, struct err *e)
+{
+	(void)step;
+	if (i->has_loaded_images || !host_fact(i->manager, "backup").n)
+		return 0;
+	i->has_loaded_images = true;
+	return manager_call(i, NULL, e, "system", "update", "--force");
+}
+
 static int images_restore(struct install *i, const struct step *step, struct err *e)
 {
-	if (host_fact(i->manager, "backup").n &&
-	    manager_call(i, NULL, e, "system", "update", "--force"))
-		return -1;
-	return images_fetch(i, step, e);
+	return system_images_load(i, step, e) ?: images_fetch(i, step, e);
 }
 
 /* An image has two copies, and the restores may need the one with restic. */

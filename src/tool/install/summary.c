@@ -5,6 +5,7 @@
 #include "model/alert.h"
 #include "model/architecture.h"
 #include "tool/admin.h"
+#include "tool/invitation.h"
 #include "tool/profile.h"
 #include "tool/table.h"
 
@@ -164,6 +165,20 @@ static struct str setup_url(struct install *i)
 	return arena_printf(i->a, "%.*s#%.*s", STR_ARG(p.cloudapi), STR_ARG(i->manager->ca));
 }
 
+/* A user's key does not tell its account. */
+static void print_setup(struct install *i)
+{
+	struct invitation in;
+	struct profile p;
+
+	if (profile_load(i->a, i->ordinary.name ?: i->operator_.name, &p, NULL))
+		return;
+	in = invitation_make(i->a, p.cloudapi, p.managers, i->manager->ca);
+	printf("\nSet other machines up, such as that of CI, with a key of their own:\n"
+	       "  triton setup -a %.*s '%s'\n",
+	       STR_ARG(p.account), arena_cstr(i->a, table_clean(i->a, invitation_url(i->a, &in))));
+}
+
 /* Their public addresses have not been checked. */
 static void print_unnamed_doors(struct install *i)
 {
@@ -199,10 +214,7 @@ static void print_text(struct install *i, const struct summary *s)
 		     "context at another.");
 	if (s->operator_.n)
 		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
-	if (s->url.n)
-		printf("\nSet other machines up, such as that of CI, with a key of their own:\n"
-		       "  triton setup '%s'\n",
-		       arena_cstr(i->a, table_clean(i->a, s->url)));
+	print_setup(i);
 	print_list(i, "Make these DNS records before you deploy a site:", s->records);
 	if (s->records.n && !i->dc.door.address.n)
 		print_unnamed_doors(i);
