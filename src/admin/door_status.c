@@ -16,6 +16,11 @@ static bool is_ordering(const struct certificate *cert)
 	       (cert->attempts || cert->next_order.ns <= agreed_now_ns());
 }
 
+static struct field_time next_try(const struct certificate *cert)
+{
+	return cert->error.n ? cert->next_order : (struct field_time){ 0 };
+}
+
 static bool may_see(struct req *r, const struct route *route)
 {
 	return who(r)->operator_ || str_eq(route->account, who(r)->login);
@@ -68,6 +73,8 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 	if (!route->secret.n)
 		out.expires = route->certificate.expires;
 	out.ordering = door->acme.n && !route->secret.n && is_ordering(&route->certificate);
+	if (door->acme.n && !route->secret.n && !route_obstacle(route).n)
+		out.next_order = next_try(&route->certificate);
 	if (route_obstacle(route).n)
 		out.problem = route_obstacle(route);
 	else if (!route->secret.n)
@@ -147,8 +154,23 @@ static void routes_describe(struct req *r, struct view_txn *t, const struct rout
 			(struct route_status){ .name = all->of_api.name,
 			                       .expires = all->of_api.expires,
 			                       .ordering = is_ordering(&all->of_api),
+			                       .next_order = next_try(&all->of_api),
 			                       .problem = certificate_problem(&all->door,
 			                                                      &all->of_api) };
+}
+
+/* A floating address leaves such a node, and a drained one has no door. */
+static int down_describe(struct view_txn *t, struct arena *a, struct door_status *out,
+                         struct err *e)
+{
+	struct nodes all = { 0 };
+
+	if (out->enabled && !out->address.n && view_nodes(t, a, &all, e))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++)
+		if (node_is_lost(n) && n->server && !n->worker && !str_is(n->availability, "drain"))
+			strs_add(a, &out->down, n->name);
+	return 0;
 }
 
 int admin_door_status(struct req *r, struct err *e)
@@ -179,6 +201,8 @@ int admin_door_status(struct req *r, struct err *e)
 	for (size_t i = 0; i < domains.n; i++)
 		strs_add(&r->arena, &out.domains, domains.v[i].key);
 	routes_describe(r, &t, &all, &out);
+	if (down_describe(&t, &r->arena, &out, e))
+		return -1;
 	if (who(r)->operator_ &&
 	    (nodes_describe(r, &t, &out, e) || door_image_read(&t, &r->arena, &out.image, e)))
 		return -1;

@@ -1,5 +1,6 @@
 #include "model/door.h"
 
+#include "base/clock.h"
 #include "base/find.h"
 #include "base/scan.h"
 #include "model/command.h"
@@ -81,6 +82,7 @@ const struct field certificate_fields[] = {
 	FIELD(11, certificate, challenge, "challenge", 0),
 	FIELD(12, certificate, rested, "rested", 0),
 	FIELD(13, certificate, reached, "reached", 0),
+	FIELD(14, certificate, limited, "limited", 0),
 	FIELD(175, certificate, secret_expires, "secret_expires", 0),
 	FIELD_KEEP_UNKNOWN(certificate, unknown),
 	FIELD_END,
@@ -137,6 +139,7 @@ static const struct field route_status_fields[] = {
 	FIELD(0, route_status, problem, "problem", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(0, route_status, options, "options", 0, route_options_fields),
 	FIELD(0, route_status, asleep, "asleep", 0),
+	FIELD(0, route_status, next_order, "next_order", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -166,6 +169,7 @@ const struct field door_status_fields[] = {
 	FIELD(0, door_status, wildcard_problem, "wildcard_problem", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, former_accounts, "former_accounts", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, domains, "domains", 0),
+	FIELD(0, door_status, down, "down", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, proxies, "trusted_proxies", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(0, door_status, image, "image", FIELD_OMIT_EMPTY, door_image_fields),
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
@@ -188,6 +192,18 @@ const struct field domain_list_fields[] = {
 struct str door_backend_key(struct arena *a, struct str owner, struct str route_id)
 {
 	return key_make(a, KEY_DOOR_BACKEND, owner, route_id.n ? route_id : STR_NONE);
+}
+
+const char *next_order_text(struct arena *a, struct field_time next, int64_t now_ns)
+{
+	char text[RFC3339_MAX];
+
+	if (next.ns <= now_ns)
+		return "";
+	clock_rfc3339(next.ns + NS_PER_MINUTE - 1, text);
+	return arena_printf(a, "; the next order is at %.10s %.5s UTC", text,
+	                    text + strlen("2027-01-05T"))
+	        .p;
 }
 
 struct str door_plan_problem_key(struct arena *a, struct str node)

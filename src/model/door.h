@@ -163,6 +163,7 @@ struct certificate {
 	struct str challenge;     /* the TXT record of a wildcard's order */
 	struct field_time rested; /* when the CA will have forgotten the name's failed orders */
 	bool reached;             /* a self-check has passed since the last success */
+	bool limited;             /* `error` is one of our limits, and no answer of the CA */
 	struct str unknown;
 };
 extern const struct field certificate_fields[];
@@ -175,6 +176,9 @@ static inline bool certificate_may_hasten(const struct certificate *cert)
 	return cert->attempts && !cert->ordered_by.n &&
 	       !str_contains(cert->error, ACME_RETRY_WORDS);
 }
+
+/* "; the next order is at 2027-01-05 09:30 UTC", or "" if that time has come. */
+const char *next_order_text(struct arena *a, struct field_time next, int64_t now_ns);
 
 /* Returns whether the address is in a domain that RFC 2606 reserves for examples. */
 bool door_contact_is_example(struct str email);
@@ -256,6 +260,7 @@ struct route_status {
 	bool ordering; /* an order is due or under way, and the last one has not failed */
 	struct route_options options;
 	bool asleep;
+	struct field_time next_order; /* after a failure, or at a limit */
 };
 
 struct door_node_status {
@@ -276,6 +281,7 @@ struct door_status {
 	struct str wildcard_problem;
 	int64_t former_accounts; /* at the CA, which are still to be deactivated */
 	struct strs domains;     /* the caller's */
+	struct strs down;        /* managers that are lost, whose doors follow no change */
 	struct strs proxies;     /* for operators */
 	struct door_image image; /* the same */
 	LIST_OF(struct door_node_status) nodes;

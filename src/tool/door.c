@@ -75,6 +75,12 @@ static void print_nodes(struct admin *c, const struct door_status *s)
 	table_print(&t, stdout);
 }
 
+static struct str problem_of(struct arena *a, const struct route_status *r)
+{
+	return arena_printf(a, "%.*s%s", STR_ARG(r->problem),
+	                    next_order_text(a, r->next_order, clock_wall_ns()));
+}
+
 static void print_routes(struct admin *c, const struct door_status *s)
 {
 	struct table t = table_make(&c->arena, "NAME|ACCOUNT|READY|CERTIFICATE|PROBLEM");
@@ -98,7 +104,7 @@ static void print_routes(struct admin *c, const struct door_status *s)
 			table_cellf(&t, "valid for %.*s", STR_ARG(table_span(&c->arena, left_s)));
 		else
 			table_cell(&t, r->expires.ns ? STR("expired") : STR_NONE);
-		table_cell(&t, r->problem);
+		table_cell(&t, problem_of(&c->arena, r));
 	}
 	putchar('\n');
 	table_print(&t, stdout);
@@ -129,6 +135,9 @@ static void print(struct admin *c, const struct door_status *s)
 	if (s->wildcard_problem.n)
 		printf("No wildcard certificate: %.*s\n",
 		       STR_ARG(table_clean(&c->arena, s->wildcard_problem)));
+	if (s->down.n)
+		printf("These nodes are down, so their doors follow no change: %.*s\n",
+		       STR_ARG(table_clean(&c->arena, strs_join(&c->arena, &s->down, ' '))));
 	if (s->former_accounts)
 		puts("The ACME account from before the rotation is not deactivated yet.");
 	if (s->nodes.n)
@@ -225,13 +234,17 @@ int door_update(struct admin *c, struct err *e)
 static int certified(const struct door_status *s, struct str name, struct err *e)
 {
 	const struct route_status *r = FIND_BY(&s->routes, name, name.n ? name : s->api_name);
+	auto_arena a = ARENA_INIT;
 
 	if (!r || (!name.n && r->expires.ns))
 		return 1;
 	if (r->ordering || str_is(r->problem, DOOR_NOT_YET))
 		return 0;
-	return r->problem.n ? err_set(e, EIO, "no certificate so far: %.*s", STR_ARG(r->problem))
-	                    : 1;
+	if (!r->problem.n)
+		return 1;
+	return err_set(e, EIO, "%s: %s",
+	               r->expires.ns ? "it keeps its old certificate" : "no certificate so far",
+	               problem_of(&a, r).p);
 }
 
 static int door_renew(struct admin *c, char **word, struct err *e)

@@ -81,11 +81,21 @@ the_first_server_gets_another_address() {
 	is "$(server 1 grep -o -e '--hosts[^"]*' /etc/default/triton)" "--hosts 198.51.100.11"
 }
 
+a_deploy_warns_of_the_door_that_it_cannot_change() {
+	mkdir "$LAPTOP/tiny"
+	echo 'services: {web: {image: busybox, command: httpd -f, deploy: {update_config: {monitor: 200ms}}}}' \
+		>"$LAPTOP/tiny/compose.yaml"
+	server 1 systemctl stop triton
+	until_ok 60 eval 'triton door status --as deploy | grep "follow no change: n1"'
+	has "$(laptop env -C tiny "$TRITON" deploy --yes --host tiny.example.test=web:80)" "Warning: node n1 is down"
+}
+
 a_colleague_joins_after_it_has_died() {
 	mkdir "$LAPTOP/joe"
 	ssh-keygen -q -t ed25519 -N '' -f "$LAPTOP/joe/key"
 	triton user add joe --role read-only --key joe/key.pub | grep '^  ' >"$LAPTOP/joe/commands"
 	echo 'docker service ls' >>"$LAPTOP/joe/commands"
+	a_deploy_warns_of_the_door_that_it_cannot_change
 	link_down 1 && server_off 1
 	until_ok 60 triton node list --as admin
 	has "$(triton status --as admin 2>&1)" "198.51.100.11 does not answer; using tcp://198.51.100."
@@ -102,7 +112,8 @@ road_follow() {
 	compose_install "$LAPTOP"
 	cdn_start 198.51.100.2
 	has "$(RELEASE=$(old_release) triton_install --yes --domain example.test $N1 $N2 $N3)" \
-		"example.test. A 198.51.100.3" "no security update since 2025-01-01"
+		"example.test. A 198.51.100.3" "no security update since 2025-01-01" \
+		"triton setup -a deploy 'https://198.51.100.1:8443,198.51.100."
 	a_folder_of_a_mac_is_deployed_before_its_dns_record
 	the_certificate_follows_the_record_through_the_cdn
 	the_door_is_renewed_between_requests

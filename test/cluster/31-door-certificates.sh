@@ -47,7 +47,9 @@ test_a_rotation_replaces_the_bound_account_and_its_certificates() {
 	is "$(renew ann Bound.example.test.)" "bound.example.test has a new certificate."
 	until_ok 10 is_replaced bound.example.test "$before"
 	laptop_jobs_end && : >"$C/laptop.pids"
-	refused "no certificate so far" operator door renew bound.example.test
+	refused "it keeps its old certificate" operator door renew bound.example.test
+	has "$(operator door status)" "; the next order is at 2"
+	has "$(operator status)" "its renewal has failed" "; the next order is at 2"
 	is "$(get 1 bound.example.test)" bound
 	operator door enable --acme-eab none
 	is "$(operator state dump door/sealed/)" ""

@@ -142,5 +142,5 @@ test_an_overdue_renewal_is_a_problem() {
 	ROOTS=$C/issuer.crt until_is 30 up get 1 renewed.example.test
 	is "$(operator status --json | jq -c '[.problems[] | select(.name == "renewed.example.test")]')" "[]"
 	laptop_jobs_end && : >"$C/laptop.pids"
-	until_ok 90 eval 'operator status | grep "renewed.example.test of account ann: it expire.*its renewal is overdue"'
+	until_ok 90 eval 'operator status | grep "renewed.example.test of account ann: it expire.*its renewal has failed"'
 }

@@ -28,16 +28,22 @@ static void check_acme(struct problem_search *s, const struct door *door, struct
 	/* An order counts as an attempt while it runs. A second one means that the first failed. */
 	bool failing = cert->error.n || cert->attempts > 1;
 	struct str cause = cert->error.n ? cert->error : STR("no door has completed an order");
-	struct str remedy = arena_printf(
-		s->a,
-		"%.*s; check the name's DNS records and port 80, then run `triton door renew %.*s`",
-		STR_ARG(cause), STR_ARG(p.name));
+	const char *next = next_order_text(s->a, cert->next_order, s->now_ns);
+	struct str remedy = arena_printf(s->a,
+	                                 "%.*s%s; check the name's DNS records and port 80, then "
+	                                 "run `triton door renew %.*s`",
+	                                 STR_ARG(cause), next, STR_ARG(p.name));
 
+	if (cert->limited || str_contains(cert->error, ACME_RETRY_WORDS))
+		remedy = arena_printf(
+			s->a, "%.*s%s; wait for that, or name a secret in " LABEL_HTTP_CERTIFICATE,
+			STR_ARG(cause), next);
 	if (!door->acme.n)
 		remedy = STR("ACME is off; name a secret in " LABEL_HTTP_CERTIFICATE);
 	if (cert->chain.n && (failing || s->now_ns > cert->next_order.ns + RENEWAL_LATE_NS)) {
 		report_expiry(s, p, cert->expires.ns,
-		              arena_printf(s->a, "its renewal is overdue: %.*s", STR_ARG(remedy)));
+		              arena_printf(s->a, "its renewal %s: %.*s",
+		                           failing ? "has failed" : "is overdue", STR_ARG(remedy)));
 	} else if (!cert->chain.n && (failing || !door->acme.n)) {
 		problem_reportf(s, p, "there is none yet: %.*s", STR_ARG(remedy));
 	}

@@ -325,6 +325,9 @@ COMMAND(cmd_door_order)
 	if (!cert.chain.n && (certificates_review(c, 0, false, e) ||
 	                      (allowed = order_admit(c, order, &cert, e)) < 0))
 		return -1;
+	if (allowed && cert.limited)
+		cert.error = STR_NONE;
+	cert.limited = !allowed;
 	if (allowed) {
 		int64_t most = cert.chain.n ? RENEWAL_RETRY_MAX : RETRY_MAX;
 
@@ -359,14 +362,16 @@ COMMAND(cmd_door_renew)
 {
 	const struct door_order *order = in;
 	struct allowance orders = orders_of(c, c->account);
+	struct field_time due = { allowance_due(c, orders) };
 	struct certificate cert;
 
 	if (certificate_load(c, order->name, &cert, e))
 		return -1;
 	if (order->retry)
 		return order_retry(c, &cert, e);
-	if (allowance_due(c, orders) > c->now_ns)
-		return err_set(e, EPERM, "%s", orders.spent);
+	if (due.ns > c->now_ns)
+		return err_set(e, EPERM, "%s%s", orders.spent,
+		               next_order_text(c->a, due, c->now_ns));
 	cert.next_order.ns = c->now_ns - NS_PER_MINUTE; /* due also where the clock lags */
 	cert.attempts = 0;
 	cert.error = STR_NONE;

@@ -24,7 +24,8 @@ struct site {
 };
 
 struct sites {
-	struct str door; /* its address, or the name of a node */
+	struct str door;         /* its address, or the name of a node */
+	const struct json *down; /* the names of nodes */
 	LIST_OF(struct site) all;
 };
 
@@ -90,6 +91,7 @@ static struct sites sites_of(struct deploy *d, const struct plan *plan, bool pre
 		s.all.n = 0;
 	if (json_has(door, "address"))
 		s.door = str_of(json_text(door, "address"));
+	s.down = json_at(door, "down");
 	return s;
 }
 
@@ -263,10 +265,27 @@ int sites_compare(struct deploy *d, const struct plan *plan, struct strs answere
 	return 0;
 }
 
+/* A door runs on without triton, with the routes that it had. */
+static void stale_doors_warn(struct deploy *d, const struct sites *s)
+{
+	JSON_EACH (node, s->all.n ? s->down : NULL) {
+		struct str text = arena_printf(
+			d->a,
+			"node %s is down, so its door follows no deploy, and visitors whom DNS "
+			"sends "
+			"there may get errors; start triton there, or take its address out of DNS",
+			node->text);
+
+		note(&d->findings, "%s", text.p);
+		deploy_say(d, "Warning: %s", text.p);
+	}
+}
+
 int sites_verify(struct deploy *d, const struct plan *plan, struct err *e)
 {
 	struct sites s = sites_of(d, plan, false);
 
+	stale_doors_warn(d, &s);
 	for (const struct site *site = s.all.v; site < s.all.v + s.all.n; site++) {
 		struct answer got = await(d, &s, site, plan->changes ? d->timeout_ms : ERROR_MS);
 

@@ -240,6 +240,8 @@ TEST(renewals_on_request_are_limited_like_orders)
 		CHECK(issue("alice", name));
 	CHECK_INT(renewed, 29);
 	CHECK_INT(f.e.code, EPERM);
+	CHECK(strstr(f.e.msg, "the next order is at 2024-10-04 01:0"));
+	CHECK(!order("alice", STR("new.firm.test")) && record(STR("new.firm.test")).limited);
 	CHECK_INT(issue_many("bob", "firm.test", 30), 30); /* renewals are no new certificates */
 	fixture_close(&f);
 }
