@@ -6,6 +6,7 @@
 #include "api/service/services.h"
 #include "base/version.h"
 #include "model/cns.h"
+#include "model/taken_ports.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -31,16 +32,20 @@ static int services_named(struct req *r, struct view_txn *t, struct str name, st
 int admin_services(struct req *r, struct err *e)
 {
 	struct service_progresses list = { 0 };
+	struct nodes nodes = { 0 };
 	auto_view t = { 0 };
 	struct services all;
 
-	if (api_view(r, &t, e) || services_named(r, &t, req_query(r, "name"), &all, e))
+	if (api_view(r, &t, e) || services_named(r, &t, req_query(r, "name"), &all, e) ||
+	    view_nodes(&t, &r->arena, &nodes, e))
 		return -1;
 	list.v = arena_new_n(&r->arena, struct service_progress, all.n);
 	for (; list.n < all.n; list.n++)
 		if (service_progress_read(&t, &r->arena, &all.v[list.n], &list.v[list.n], e))
 			return -1;
 	view_end(&t);
+	for (size_t i = 0; i < all.n; i++)
+		list.v[i].taken_ports = taken_ports_of(&r->arena, &nodes, all.v[i].id);
 	for (size_t i = 0; i < all.n && req_query(r, "name").n; i++)
 		list.v[i].message = update_message_quote(r, &all.v[i], list.v[i].message);
 	qsort(list.v, list.n, sizeof *list.v, str_order); /* The name is their first member. */

@@ -178,6 +178,14 @@ const struct field tunnel_report_fields[] = {
 	FIELD_END
 };
 
+static const struct field taken_port_fields[] = {
+	FIELD(1, taken_port, account, "account", 0),
+	FIELD(2, taken_port, service, "service", 0),
+	FIELD(3, taken_port, number,  "number",  0),
+	FIELD(4, taken_port, udp,     "udp",     0),
+	FIELD_END
+};
+
 const struct field node_fields[] = {
 	FIELD(1,  node, id,      "id",      0),
 	FIELD(2,  node, name,    "name",    0),
@@ -201,6 +209,7 @@ const struct field node_fields[] = {
 	FIELD(20, node, hostname, "hostname", 0),
 	FIELD(21, node, other_ips, "other_ips", 0),
 	FIELD(269, node, unreachable, "unreachable", FIELD_NO_JSON),
+	FIELD_LIST(270, node, taken_ports, "taken_ports", FIELD_NO_JSON, taken_port_fields, struct taken_port),
 	FIELD(25, node, mtu,     "mtu",     0),
 	FIELD(47, node, memory_reserve, "memory_reserve", 0),
 	FIELD(95, node, worker,  "worker",  FIELD_OMIT_EMPTY),

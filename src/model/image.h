@@ -123,6 +123,15 @@ struct tunnel_report {                                /* how far a node is with 
 extern const struct field tunnel_report_fields[];
 
 #define NODE_UNREACHABLE_MAX 16
+#define NODE_TAKEN_PORTS_MAX 64
+
+/* A service publishes it, but a program of the node's machine listens there, and keeps it. */
+struct taken_port {
+	struct str account, service;                  /* its id */
+	int64_t    number;
+	bool       udp;
+};
+DEFINE_LIST(taken_ports, struct taken_port);
 
 struct node {
 	struct str id, name, address;                 /* address: where peers reach it, "" on one node */
@@ -139,6 +148,7 @@ struct node {
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
 	struct strs other_ips;                        /* that the machine has besides `address`: containers are kept from them, too */
 	struct strs unreachable;                      /* ids of nodes that are up, and that it cannot connect to */
+	struct taken_ports taken_ports;
 	int64_t    memory_reserve;                    /* of `memory`: for the kernel and triton, never for containers */
 	int64_t    mtu;                               /* the largest that its containers can have; 0: an older build, which has 1450 */
 	struct str accelerator;                       /* for VMs: "kvm", "emulated" or "" */

@@ -13,5 +13,6 @@ const struct field service_progress_fields[] = {
 	FIELD(0, service_progress, next_run, "next_run", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, compose, "compose", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, stopping, "stopping", FIELD_OMIT_EMPTY),
+	FIELD(0, service_progress, taken_ports, "taken_ports", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -13,6 +13,7 @@ struct service_progress {
 	bool stopping; /* a task uses its grace period */
 	struct str schedule, zone;
 	struct field_time last_run, next_run;
+	struct pairs taken_ports; /* "80/tcp" -> why that published port does not lead to it */
 };
 extern const struct field service_progress_fields[];
 

@@ -205,6 +205,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
 	in.unreachable = connectivity_unreachable(&a);
+	in.taken_ports = balance_taken_ports();
 	in.nests = cgroups_can_delegate(&n->rt.cgroups);
 	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
@@ -242,9 +243,11 @@ void node_record_refresh(struct node_role *n, struct view_txn *t)
 	struct err e;
 
 	if (n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
-	    other_ips(n, &a, &ips, &e) || (strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
+	    other_ips(n, &a, &ips, &e))
 		return;
-	if (n->alone && any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips)) /* only its new networks care */
+	if (balance_taken_ports_are(told.taken_ports) &&
+	    (n->alone ? any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips) /* only its new networks care */
+	              : strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
 		return;
 	n->ips_telling = true;
 	describe(n, ips, ips_told);

@@ -89,12 +89,18 @@ test_a_snapshot_saves_the_quick_volumes_after_the_slow_one() {
 		select(.volume | startswith("pair")) | .volume + "@" + .name' | xargs)" "pair_slow@both pair_quick@both"
 }
 
-test_the_plan_names_a_port_that_a_program_of_the_server_has() {
+test_a_port_that_a_program_of_the_server_has_is_a_problem_and_no_address() {
 	people_begin
-	project_begin taken <<<'services: {web: {<<: *idle, ports: ["8123:80", "8124:80"]}}'
-	on 1 timeout 60 busybox nc -l -p 8123 </dev/null &
+	project_begin taken <<<'services: {web: {<<: *idle, command: httpd -f, ports: ["${PORT:-8123}:80", "8124:80"]}}'
+	PORT=8122 by owner deploy --yes
+	on 1 sh -c 'echo $$ >../pid; exec timeout 120 busybox httpd -f -p 8123' &
 	until_ok 10 says :8123 on 1 ss -ltn
 	is "$(by owner deploy --dry-run | grep -o 'answers on port [0-9]*')" "answers on port 8123"
+	is "$(by owner deploy --yes --json | jq -c .addresses)" '["10.77.0.1:8124"]'
+	has "$(by owner status)" "another program has its port 8123/tcp on n1"
+	is "$(by owner project list | grep -o ':812.')" :8124
+	kill "$(<../pid)"
+	until_ok 30 eval 'sweep_now; by owner project list | grep :8123'
 }
 
 test_flags_outlast_an_unchanged_deploy_and_the_stack() {

@@ -1,6 +1,10 @@
-/* Nodes that are up, but that other nodes cannot connect to (node/net/connectivity.h). */
+/* Nodes that are up, but that other nodes cannot connect to (node/net/connectivity.h), and ports
+ * that do not lead to their service. */
 #include "api/problem/list.h"
 
+#include "base/map_values.h"
+#include "model/service.h"
+#include "model/taken_ports.h"
 #include "store/view_records.h"
 
 static const struct field place_fields[] = {
@@ -61,5 +65,36 @@ int find_unreachable_nodes(struct problem_search *s, struct err *e)
 				"install` sees to",
 				STR_ARG(witness));
 	}
+	return 0;
+}
+
+static void taken_ports_report(struct problem_search *s, const struct nodes *all,
+                               const struct taken_port *it)
+{
+	struct pairs ports = taken_ports_of(s->a, all, it->service);
+	struct service service = { 0 };
+
+	if (ports.n &&
+	    view_get(s->t, s->a, service_key(s->a, it->account, it->service), service_fields,
+	             &service, NULL) == 1 &&
+	    !service.removed)
+		problem_reportf(s,
+		                (struct problem){ service.account, STR("service"),
+		                                  .name = service.spec.name },
+		                "%s%s", ports.v[0].val.p,
+		                ports.n > 1 ? ". More of its ports are taken" : "");
+}
+
+int find_taken_ports(struct problem_search *s, struct err *e)
+{
+	struct nodes all = { 0 };
+	auto_map seen = { 0 };
+
+	if (view_nodes(s->t, s->a, &all, e))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++)
+		for (size_t i = 0; i < n->taken_ports.n; i++)
+			if (!map_put(&seen, n->taken_ports.v[i].service, s))
+				taken_ports_report(s, &all, &n->taken_ports.v[i]);
 	return 0;
 }

@@ -34,6 +34,7 @@ static const struct problem_type {
 	{ "filesystem", .check_node = check_node_filesystem },
 	{ "host", .check_node = check_node_host },
 	{ "connectivity", .find = find_unreachable_nodes, .for_accounts = true },
+	{ "port", .find = find_taken_ports, .for_accounts = true },
 	{ "clock", .check_node = check_node_clock },
 	{ "encryption", .find = find_encryption_problems },
 	{ "links", .find = find_exposed_links },

@@ -67,7 +67,7 @@ node_check check_node_disk, check_node_raid, check_node_filesystem, check_node_h
 	check_node_clock;
 problem_finder find_down_nodes, find_encryption_problems, find_exposed_links, find_missing_voters;
 /* connectivity.c */
-problem_finder find_unreachable_nodes;
+problem_finder find_unreachable_nodes, find_taken_ports;
 /* data.c */
 record_check check_copies, check_snapshots;
 problem_finder find_lost_writes, find_backup_problems, find_object_problems, find_image_problems;

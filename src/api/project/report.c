@@ -12,6 +12,7 @@
 #include "model/deploy.h"
 #include "model/door.h"
 #include "model/service_endpoint.h"
+#include "model/taken_ports.h"
 #include "store/gate/project.h"
 #include "store/project/data.h"
 #include "store/view_records.h"
@@ -87,6 +88,7 @@ struct survey {
 	struct stack_members members;
 	struct used_volumes volumes;
 	struct nodes_seen nodes;
+	struct nodes all_nodes;
 	int64_t now_ns;
 };
 
@@ -96,6 +98,8 @@ static int survey_take(struct survey *s, struct req *r, struct view_txn *t, stru
 	if (api_view(r, t, e))
 		return -1;
 	*s = (struct survey){ r, t, object_tree_of(t, &r->arena), .now_ns = agreed_now_ns() };
+	if (view_nodes(t, &r->arena, &s->all_nodes, e))
+		return -1;
 	return stack_members_read(s->state, who(r)->login, stack, &s->members, e)
 	               ?: used_volumes_read(s->state, who(r)->login, &s->volumes, e);
 }
@@ -133,18 +137,22 @@ static int tasks_count(struct survey *s, const struct service *service,
 static int ports_add(struct survey *s, const struct service *service, struct strs *out,
                      struct err *e)
 {
+	struct pairs taken = taken_ports_of(s->state.a, &s->all_nodes, service->id);
 	struct service_endpoint endpoint = { 0 };
 
 	if (service->spec.ports.n &&
 	    state_get(s->state, service_endpoint_key(s->state.a, service->account, service->id),
 	              service_endpoint_fields, &endpoint, e) < 0)
 		return -1;
-	for (size_t i = 0; i < endpoint.ports.n; i++)
-		strs_add(s->state.a, out,
-		         arena_printf(s->state.a, "%.*s:%lld%s", STR_ARG(endpoint.own.ip),
-		                      (long long)endpoint.ports.v[i].number,
-		                      str_is(endpoint.ports.v[i].asked.protocol, "udp") ? "/udp"
-		                                                                        : ""));
+	for (size_t i = 0; i < endpoint.ports.n; i++) {
+		const struct endpoint_port *port = &endpoint.ports.v[i];
+		bool udp = str_is(port->asked.protocol, "udp");
+
+		if (!pairs_get(&taken, taken_port_key(s->state.a, port->number, udp)))
+			strs_add(s->state.a, out,
+			         arena_printf(s->state.a, "%.*s:%lld%s", STR_ARG(endpoint.own.ip),
+			                      (long long)port->number, udp ? "/udp" : ""));
+	}
 	return 0;
 }
 

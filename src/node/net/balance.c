@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/service_endpoint.h"
+#include "node/net/connectivity.h"
 #include "node/net/net.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
@@ -30,6 +31,7 @@ struct plan {
 	struct map open;     /* protocol and number of `ports` */
 	struct overlay_port *ports;
 	size_t nports;
+	struct taken_ports taken;
 	struct floating *floating;
 	size_t nfloating;
 };
@@ -188,6 +190,22 @@ static void plan_address(struct planning *p, struct str network, struct str addr
 
 /* --- published ports --- */
 
+static bool taken_port_eq(const struct taken_port *a, const struct taken_port *b)
+{
+	return str_eq(a->service, b->service) && a->number == b->number && a->udp == b->udp;
+}
+
+/* Once for both IP families, which follow each other. */
+static void taken_add(struct planning *p, const struct balanced *b)
+{
+	struct taken_port it = { p->s->account, p->s->service, b->port, b->proto == IPPROTO_UDP };
+	struct taken_ports *all = &p->plan->taken;
+
+	if (it.service.n && all->n < NODE_TAKEN_PORTS_MAX &&
+	    !(all->n && taken_port_eq(&all->v[all->n - 1], &it)))
+		ARENA_APPEND(p->a, all, it);
+}
+
 /* What a program of this machine listens on stays its own. */
 static bool port_opens(struct planning *p, const struct balanced *b)
 {
@@ -201,6 +219,7 @@ static bool port_opens(struct planning *p, const struct balanced *b)
 		if (!self.repair)
 			log_failed("a service's port does not answer on this node", &e,
 			           L("service", p->s->name));
+		taken_add(p, b);
 		return false;
 	}
 	map_put(&p->plan->open, key, p);
@@ -354,6 +373,7 @@ void balance_sync(struct node_role *n, struct view_txn *t)
 {
 	int64_t changed = view_get_number(t, STR(KEY_ENDPOINTS_CHANGED)), began, wait;
 	struct plan plan = { 0 };
+	bool has_news;
 	struct err e;
 
 	self.begun = true;
@@ -377,8 +397,11 @@ void balance_sync(struct node_role *n, struct view_txn *t)
 	watchdog_sync(n, t);
 	n->ports_dirty |=
 		!port_lists_eq(plan.ports, plan.nports, self.plan.ports, self.plan.nports);
+	has_news = !balance_taken_ports_are(plan.taken);
 	plan_release(&self.plan);
 	self.plan = plan;
+	if (has_news && n->registered)
+		node_record_refresh(n, t);
 	self.changed = changed;
 	self.behind = self.repair = false;
 	share_take(&self.share, clock_cpu_ms() - began, clock_mono_ms());
@@ -410,6 +433,21 @@ size_t balance_ports(const struct overlay_port **out)
 {
 	*out = self.plan.ports;
 	return self.plan.nports;
+}
+
+struct taken_ports balance_taken_ports(void)
+{
+	return self.plan.taken;
+}
+
+bool balance_taken_ports_are(struct taken_ports told)
+{
+	if (told.n != self.plan.taken.n)
+		return false;
+	for (size_t i = 0; i < told.n; i++)
+		if (!taken_port_eq(&told.v[i], &self.plan.taken.v[i]))
+			return false;
+	return true;
 }
 
 bool balance_is_behind(struct str account)

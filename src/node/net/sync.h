@@ -40,6 +40,9 @@ void balance_begin(struct node_role *n);
 
 /* The services' ports of the node, for overlay_ports_set(). Valid until the next balance_sync(). */
 size_t balance_ports(const struct overlay_port **out);
+/* Those that it has left out, likewise; and whether `told` lists the same. */
+struct taken_ports balance_taken_ports(void);
+bool balance_taken_ports_are(struct taken_ports told);
 
 /* Whether the kernel may still follow an endpoint as it was before the last scan. */
 bool balance_is_behind(struct str account);

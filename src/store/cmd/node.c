@@ -377,6 +377,7 @@ COMMAND(cmd_node_register)
 	n->disk = at_most(n->disk, 1ull << 52);
 	n->other_ips.n = (size_t)at_most((int64_t)n->other_ips.n, NODE_OTHER_IPS_MAX);
 	n->unreachable.n = (size_t)at_most((int64_t)n->unreachable.n, NODE_UNREACHABLE_MAX);
+	n->taken_ports.n = (size_t)at_most((int64_t)n->taken_ports.n, NODE_TAKEN_PORTS_MAX);
 	n->availability = old.availability;           /* who it is and what operators said of it stays */
 	n->labels = old.labels;
 	n->state = old.state;

@@ -34,7 +34,8 @@ struct deploy {
 	uint32_t folder_id;
 	struct strs
 		untouched; /* services whose profiles are not named; the deploy does not see them */
-	struct json *hosts; /* by service: the names that the door will serve, as it has said */
+	bool found_listener; /* on a port that is to be published */
+	struct json *hosts;  /* by service: the names that the door will serve, as it has said */
 
 	LIST_OF(struct folder *) checkouts; /* of the writable paths */
 	struct strs deletions, deleted;     /* sentences for the plan; the paths */

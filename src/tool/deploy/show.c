@@ -13,6 +13,7 @@
 
 #define LOG_MAX          (64 << 20)
 #define FRAME_HEAD       8
+#define REPORT_MS        5000
 #define CERTIFICATE_MS   30000
 #define ANONYMOUS_DIGITS 64
 #define POLL_MS          250
@@ -473,6 +474,35 @@ static struct str port_address(struct deploy *d, const struct json *service,
 	                    json_is(port, "Protocol", "udp") ? "/udp" : "");
 }
 
+/* A change of ports alone can be over before a node has tried to open them. */
+static void taken_ports_await(struct deploy *d)
+{
+	int64_t until_ms = clock_mono_ms() + REPORT_MS;
+	struct err ignored;
+
+	while (d->found_listener && clock_mono_ms() < until_ms &&
+	       services_refresh(d, &ignored) == 0) {
+		JSON_EACH (service, d->stack.services)
+			if (json_at(service, "Progress/taken_ports"))
+				return;
+		clock_sleep_ms(POLL_MS);
+	}
+}
+
+/* Warns if it does not lead to the service on every node. */
+static bool port_is_taken(struct deploy *d, const struct json *service, const struct json *port)
+{
+	struct str key = arena_printf(d->a, "%lld/%s", (long long)json_int(port, "PublishedPort"),
+	                              json_text(port, "Protocol"));
+	const struct json *why = json_member(json_at(service, "Progress/taken_ports"), key.p);
+
+	if (why) {
+		note(&d->findings, "%s: %s", service->name, why->text);
+		deploy_say(d, "Warning: %s: %s", service->name, why->text);
+	}
+	return why;
+}
+
 struct strs show_addresses(struct deploy *d)
 {
 	int64_t until_ms = clock_mono_ms() + CERTIFICATE_MS;
@@ -490,9 +520,11 @@ struct strs show_addresses(struct deploy *d)
 			strs_add(d->a, &all, url);
 		}
 	}
+	taken_ports_await(d);
 	JSON_EACH (service, d->stack.services)
 		JSON_EACH (port, json_at(service, "Endpoint/Ports"))
-			strs_add(d->a, &all, port_address(d, service, port));
+			if (!port_is_taken(d, service, port))
+				strs_add(d->a, &all, port_address(d, service, port));
 	if (all.n)
 		deploy_say(d, "%s is at %s", d->project.name, words_join(d->a, all));
 	else

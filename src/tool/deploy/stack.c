@@ -206,11 +206,13 @@ static void listeners_note(struct deploy *d, const struct json *spec)
 		struct err closed;
 
 		if (probe.host.n && probe.port && json_is(port, "Protocol", "tcp") &&
-		    !port_is_ours(&d->stack, port) && http_client_connect(&probe, &closed) == 0)
+		    !port_is_ours(&d->stack, port) && http_client_connect(&probe, &closed) == 0) {
+			d->found_listener = true;
 			note(&d->findings,
 			     "%s: another program answers on port %d of %.*s, and keeps it; stop "
 			     "that, or publish another port",
 			     spec_key(spec), probe.port, STR_ARG(probe.host));
+		}
 		http_client_release(&probe);
 	}
 }
