@@ -68,6 +68,7 @@ test_wait_fails_with_a_job_or_a_task_that_fails() {
 	is "$(service wait shop | tail -n 1)" "good: succeeded"
 	create "${stack[@]}" --name bad --mode global-job --restart-condition none bb:1 sh -c 'exit 4'
 	create --name again --mode replicated-job --restart-delay 100ms bb:1 sh -c 'exit 5'
+	create --name later --mode replicated-job --restart-delay 1h bb:1 sh -c 'exit 7'
 	create --name loop --restart-delay 100ms bb:1 sh -c 'exit 6'
 	create --name once --restart-condition none bb:1 true
 	create --name nowhere --constraint node.hostname==n9 bb:1 true
@@ -75,6 +76,7 @@ test_wait_fails_with_a_job_or_a_task_that_fails() {
 	has "$(cat "$C/err")" "non-zero exit (4)"
 	refused "again: failing: task" service wait again
 	refused "loop: failed: 0 of 1 tasks run: task: non-zero exit (6)" service wait loop
+	until_ok 20 eval 'service list later | grep "starting.*non-zero exit (7)"'
 	refused "once: failed" service wait once
 	is "$(status_of at_home laptop timeout 3 "$TRITON" service wait --as ann nowhere)" 124
 	has "$(cat "$C/out")" "nowhere: starting: 0 of 1 tasks run: "

@@ -68,7 +68,7 @@ test_a_lost_nodes_service_starts_elsewhere_without_its_registry() {
 	is "$(docker_at 1 exec s8001 cat /m/name)" 127.0.0.1:5000/assets
 	is "$(token_at 3 8001 10)" "$token" "behind the partition"
 	is "$(instance_addresses 8001)" 2
-	until_ok 20 error_has 1 s8002 "no node that has the image"
+	until_ok 20 error_has 1 s8002 "no node that has the image rare:latest"
 	until_ok 20 error_has 1 pinned "cannot be rescheduled"
 
 	link_up 3

@@ -17,6 +17,7 @@ struct survey {
 	struct service_counts counts;
 	struct str obstacle, failure; /* of a task that waits; of the newest that has failed */
 	bool moving, crashing, stopping;
+	bool retrying; /* a task waits to take the place of one that has failed */
 };
 
 /* The task of a global service stays with a lost node that has its volume. It gets the new version
@@ -122,6 +123,7 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 		out->moving |= !is_proven(s, &all, task);
 		out->crashing |= task->state == TASK_PENDING && task->attempt >= FAILING_ATTEMPTS &&
 		                 !s->spec.restart.max_attempts;
+		out->retrying |= task->state == TASK_PENDING && task->attempt;
 		out->crashing |= is_failing_in_place(s, task);
 		if (task_diagnose(t, &scratch, task, e))
 			return -1;
@@ -142,11 +144,13 @@ static void describe_job(const struct service *s, const struct survey *seen,
 	int64_t state = s->run.state || s->spec.schedule.n ? s->run.state : RUN_ACTIVE;
 
 	p->state = str_of(run_state_name(state));
-	if (state == RUN_ACTIVE && !seen->counts.running && seen->obstacle.n)
+	if (state == RUN_ACTIVE && !seen->counts.running && (seen->obstacle.n || seen->retrying))
 		p->state = STR("starting");
 	p->settled = state != RUN_ACTIVE;
 	p->failed = state == RUN_FAILING || state == RUN_FAILED;
 	p->message = p->failed ? s->run.error : seen->obstacle;
+	if (!p->message.n && seen->retrying)
+		p->message = seen->failure;
 	if (state == RUN_SUCCEEDED && s->spec.mode == MODE_REPLICATED_JOB && !s->spec.replicas) {
 		p->state = STR("idle");
 		p->message = STR("it has no task to run");

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "node/image/copies.h"
 #include "node/handlers.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -34,6 +35,22 @@ static void fetch_free(struct fetch *f)
 	free(f);
 }
 
+/* One of its tags, since nobody can pull an id. */
+static struct str image_name(struct fetch *f)
+{
+	auto_view t = { 0 };
+	auto_records all = { 0 };
+	struct image_tag tag;
+
+	if (view_begin(f->n->view, &t, NULL) == 0) {
+		all = view_records(&t, key_prefix(&f->arena, KEY_IMAGE_TAG, f->account), image_tag_fields, NULL);
+		while (RECORDS_NEXT(&all, &tag))
+			if (str_eq(tag.image_id, f->image))
+				return arena_str(&f->arena, str_head(tag.ref, 128));
+	}
+	return str_head(f->image, 19);
+}
+
 /* Containers that wait for it look again: they start, or fail with its error. */
 static void ended(struct fetch *f, const struct err *e)
 {
@@ -46,9 +63,10 @@ static void ended(struct fetch *f, const struct err *e)
 	f->active = false;
 	f->ended_ms = clock_mono_ms();
 	if (e && e->code == ENOSPC)
-		err_set(&f->err, e->code, "the node has no disk space for image %.19s", arena_cstr(&f->arena, f->image));
+		err_set(&f->err, e->code, "the node has no disk space for image %.*s", STR_ARG(image_name(f)));
 	else if (e)                                   /* the container's owner reads it: nothing of other nodes */
-		err_set(&f->err, e->code, "no node that has the image can be reached now; bring one back, or pull or load %.19s again", arena_cstr(&f->arena, f->image));
+		err_set(&f->err, e->code, "no node that has the image %.*s can be reached now; bring one back, or deploy, pull or build it again, "
+		        "or have an operator run `triton backup schedule --restore-images`", STR_ARG(image_name(f)));
 	else
 		f->err = (struct err){ 0 };
 	list_each(pos, tmp, &f->waits) {
