@@ -109,10 +109,28 @@ static struct backup_place place_of(struct arena *a, const struct setup *s)
 	};
 }
 
-/* Ends the pause of a restored data center. */
-static int note_decision(struct req *r, struct backup_place place, struct err *e)
+/* A container of the next job reaches a former bucket, but would not have a directory mounted. */
+static int former_read(struct req *r, const struct service *job, struct former_backups *out,
+                       struct err *e)
 {
-	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), .place = place };
+	struct task_template stored = { 0 };
+
+	*out = (struct former_backups){ .dest = pairs_value(&job->spec.labels, LABEL_DEST) };
+	if (str_starts(out->dest, STR("s3:")) &&
+	    api_get(r, task_template_key(&r->arena, job, job->spec.template), task_template_fields,
+	            &stored, e) < 0)
+		return -1;
+	if (stored.container.secrets.n == 1)
+		out->secret = stored.container.secrets.v[0].id;
+	return 0;
+}
+
+/* Ends the pause of a restored data center. */
+static int note_decision(struct req *r, struct backup_place place, struct former_backups former,
+                         struct err *e)
+{
+	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), .place = place,
+		                               .former = former };
 
 	return api_command(r, CMD_BACKUP_STEP, backup_step_fields, &scheduled, NULL, NULL, e);
 }
@@ -122,28 +140,42 @@ static int job_put(struct req *r, const struct setup *s, const struct service *o
 	struct str nodes =
 		arena_printf(&r->arena, "/^(%.*s)$/", STR_ARG(strs_join(&r->arena, &s->ids, '|')));
 	struct service_request q;
+	struct former_backups former;
 	struct by_id job;
 
-	if (job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
+	if (former_read(r, old, &former, e) ||
+	    job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
 	    api_service_put(r, old->id.n ? old : NULL, old->version, &q, &(struct pull_call){ 0 },
 	                    &job.id, e) ||
-	    note_decision(r, place_of(&r->arena, s), e))
+	    note_decision(r, place_of(&r->arena, s), former, e))
 		return -1;
 	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &job, NULL, NULL, e);
+}
+
+static int job_remove(struct req *r, const struct service *job, struct err *e)
+{
+	struct former_backups former;
+
+	if (former_read(r, job, &former, e) || api_service_remove(r, job, e))
+		return -1;
+	return note_decision(r, (struct backup_place){ 0 }, former, e);
 }
 
 /* The state refuses to remove the one that the job uses. */
 static void secrets_sweep(struct req *r)
 {
+	struct backup_status status = { 0 };
 	struct secrets all = { 0 };
 	auto_view t = { 0 };
 	struct err e;
 
-	if (api_view(r, &t, &e) || secrets_list(&t, &r->arena, who(r)->login, false, &all, &e))
+	if (api_view(r, &t, &e) || secrets_list(&t, &r->arena, who(r)->login, false, &all, &e) ||
+	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &status, &e) < 0)
 		return;
 	view_end(&t);
 	for (size_t i = 0; i < all.n; i++)
-		if (pairs_get(&all.v[i].labels, STR(LABEL_DEST)))
+		if (pairs_get(&all.v[i].labels, STR(LABEL_DEST)) &&
+		    !str_eq(all.v[i].id, status.scheduled.former.secret))
 			api_command(r, CMD_SECRET_REMOVE, by_id_fields,
 			            &(struct by_id){ all.v[i].id }, NULL, NULL, &e);
 }
@@ -413,6 +445,8 @@ static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 	str_to_i64(pairs_value(&job.spec.labels, LABEL_KEEP), &out->keep);
 	out->nodes = pairs_value(&job.spec.labels, LABEL_BACKUP_NODES);
 	out->last_good = out->enabled ? backup_scheduled_good(&status).started : status.last_good;
+	out->former = backup_former_place(&r->arena, &status);
+	out->former_good = status.scheduled.former.good.started;
 	out->endpoint = status.scheduled.place.endpoint;
 	out->versioned = status.scheduled.place.versioned;
 	out->verified = status.scheduled.verified;
@@ -439,9 +473,7 @@ int admin_backup_schedule(struct req *r, struct err *e)
 	failed = job_find(r, &job, e) || (str_is(r->head.method, "PUT") && set(r, &job, e)) ||
 	         (str_is(r->head.method, "POST") &&
 	          (checks ? check(r, &out.matches, e) : post(r, &job, e))) ||
-	         (str_is(r->head.method, "DELETE") && job.id.n &&
-	          (api_service_remove(r, &job, e) ||
-	           note_decision(r, (struct backup_place){ 0 }, e))) ||
+	         (str_is(r->head.method, "DELETE") && job.id.n && job_remove(r, &job, e)) ||
 	         describe(r, &out, e);
 	if (checks || str_is(r->head.method, "PUT") || str_is(r->head.method, "DELETE"))
 		secrets_sweep(r);

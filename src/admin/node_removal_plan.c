@@ -26,8 +26,9 @@ static struct str missing_copy_text(struct arena *a, const struct resident *it)
 {
 	if (!it->copy.manual)
 		return STR("it has no snapshot or backup that can be read");
-	return arena_printf(a, "it is only in %s, which %s restores",
-	                    volume_copy_describe(a, &it->copy).p,
+	return arena_printf(a, "it is only in %s%s%.*s, which %s restores",
+	                    volume_copy_describe(a, &it->copy).p, it->copy.place.n ? " in " : "",
+	                    STR_ARG(it->copy.place),
 	                    volume_copy_manual_remedy(a, it->volume.account, it->volume.name).p);
 }
 

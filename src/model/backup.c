@@ -13,6 +13,16 @@ static const struct field part_fields[] = {
 	FIELD_END,
 };
 
+static const struct field former_fields[] = {
+	FIELD(1, former_backups, dest, "dest", FIELD_OMIT_EMPTY),
+	FIELD(2, former_backups, endpoint, "endpoint", FIELD_OMIT_EMPTY),
+	FIELD(3, former_backups, secret, "secret_id", FIELD_OMIT_EMPTY),
+	FIELD(4, former_backups, good.name, "name", FIELD_OMIT_EMPTY),
+	FIELD(5, former_backups, good.started, "started", FIELD_OMIT_EMPTY),
+	FIELD(6, former_backups, good.stored, "stored", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
 static const struct field scheduled_fields[] = {
 	FIELD(1, scheduled_backups, recorded, "recorded", FIELD_OMIT_EMPTY),
 	FIELD(2, scheduled_backups, place.repository, "repository", FIELD_OMIT_EMPTY),
@@ -32,6 +42,7 @@ static const struct field scheduled_fields[] = {
 	FIELD(14, scheduled_backups, damage, "damage", FIELD_OMIT_EMPTY),
 	FIELD_LIST(15, scheduled_backups, parts, "parts", FIELD_OMIT_EMPTY, part_fields,
 	           struct backup_part),
+	FIELD_OBJ(16, scheduled_backups, former, "former", FIELD_OMIT_EMPTY, former_fields),
 	FIELD_END,
 };
 
@@ -61,6 +72,7 @@ const struct field backup_step_fields[] = {
 	FIELD(9, backup_step, place.versioned, "versioned", FIELD_NO_JSON),
 	FIELD(10, backup_step, by_job, "by_job", FIELD_OMIT_EMPTY),
 	FIELD(11, backup_step, parts, "parts", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(12, backup_step, former, "former", FIELD_NO_JSON, former_fields),
 	FIELD_END,
 };
 
@@ -74,6 +86,21 @@ struct backup_run backup_scheduled_good(const struct backup_status *s)
 {
 	return s->scheduled.recorded ? s->scheduled.good
 	                             : (struct backup_run){ .started = s->last_good };
+}
+
+struct backup_run backup_restorable(const struct backup_status *s)
+{
+	if (s->scheduled.former.secret.n)
+		return s->scheduled.former.good;
+	return s->scheduled.damage.n ? (struct backup_run){ 0 } : backup_scheduled_good(s);
+}
+
+struct str backup_former_place(struct arena *a, const struct backup_status *s)
+{
+	const struct former_backups *former = &s->scheduled.former;
+
+	return arena_printf(a, "%.*s%s%.*s", STR_ARG(former->dest),
+	                    former->endpoint.n ? " at " : "", STR_ARG(former->endpoint));
 }
 
 int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns)

@@ -42,7 +42,14 @@ struct backup_place {
 	bool versioned;         /* as in struct bucket */
 };
 
-/* The repository of the schedule, which is the only one that the data center can open. */
+/* Where the schedule wrote before, until its new destination has a backup that counts. */
+struct former_backups {
+	struct str dest, endpoint;
+	struct str secret; /* the id of the one that opens it; empty: only an operator can */
+	struct backup_run good;
+};
+
+/* The repository of the schedule. The data center can open no other, but for its former one. */
 struct scheduled_backups {
 	bool recorded; /* releases up to 0.6.0 have kept only `last_good` */
 	struct backup_place place;
@@ -53,6 +60,7 @@ struct scheduled_backups {
 	struct field_time checked;         /* the last reading, whatever it found */
 	struct field_time verified;        /* every part has been read since then */
 	struct str damage;
+	struct former_backups former;
 };
 
 struct backup_status {
@@ -68,8 +76,12 @@ struct backup_status {
 };
 extern const struct field backup_status_fields[];
 
-/* The backup that the data center would restore from. Its name may be unknown. */
+/* The last good backup in the schedule's destination. Its name may be unknown. */
 struct backup_run backup_scheduled_good(const struct backup_status *s);
+/* The one that the data center would restore from; zeroed if there is none. */
+struct backup_run backup_restorable(const struct backup_status *s);
+/* "s3://BUCKET at ENDPOINT", or a directory. Empty if there is no former destination. */
+struct str backup_former_place(struct arena *a, const struct backup_status *s);
 
 /* Blobs that were deleted from this time on must keep their files. INT64_MAX: none. */
 int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns);
@@ -77,10 +89,11 @@ int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns);
 struct backup_step {
 	struct str action; /* begin, renew, end, read, restored, scheduled */
 	struct str name, error;
-	struct backup_losses lost; /* with `end` */
-	struct backup_place place; /* other actions than `scheduled` have only the repository */
-	bool by_job;               /* with `begin` */
-	int64_t parts;             /* with `read`, whose `error` is the damage */
+	struct backup_losses lost;    /* with `end` */
+	struct backup_place place;    /* other actions than `scheduled` have only the repository */
+	bool by_job;                  /* with `begin` */
+	int64_t parts;                /* with `read`, whose `error` is the damage */
+	struct former_backups former; /* with `scheduled`: the job's `dest` and `secret` so far */
 };
 extern const struct field backup_step_fields[];
 

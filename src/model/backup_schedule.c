@@ -23,6 +23,8 @@ const struct field backup_schedule_fields[] = {
 	FIELD(0, backup_schedule, endpoint, "endpoint", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, verified, "verified", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, versioned, "versioned", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, former, "former", FIELD_OMIT_EMPTY),
+	FIELD(0, backup_schedule, former_good, "former_good", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, exclusive, "exclusive", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, matches, "matches", FIELD_OMIT_EMPTY),
 	FIELD_END,

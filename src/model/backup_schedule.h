@@ -76,6 +76,8 @@ struct backup_schedule {
 	struct str endpoint; /* these three are those of struct scheduled_backups */
 	struct field_time verified;
 	bool versioned;
+	struct str former; /* the place of the last good one, while `dest` has none */
+	struct field_time former_good;
 	bool exclusive; /* of a request: it refuses the repository of another data center */
 	bool matches;   /* of POST .../check: the schedule has this repository and these credentials
 	                 */

@@ -23,6 +23,7 @@ const struct field removed_volume_fields[] = {
 	FIELD(13, removed_volume, undeleted_as, "undeleted_as", 0),
 	FIELD(14, removed_volume, found, "found", 0),
 	FIELD(15, removed_volume, unsaved, "unsaved", FIELD_OMIT_EMPTY),
+	FIELD(16, removed_volume, installed, "installed", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(removed_volume, unknown),
 	FIELD_END,
 };

@@ -35,7 +35,8 @@ struct removed_volume {
 	struct str copy;      /* with two copies: the id of the DRBD volume whose image it is */
 	bool found;           /* an earlier release or a recovery had set it aside elsewhere */
 	bool unsaved;         /* its node was lost without warning, so no snapshot may be as new */
-	struct str undeleted_as; /* the volume whose restore was the last to ask for it */
+	struct str undeleted_as;     /* the volume whose restore was the last to ask for it */
+	struct field_time installed; /* since when the volume had these files; 0: unknown */
 	struct field_time removed;
 	struct field_time set_aside; /* when the node reported it; 0: not yet */
 	int64_t bytes;               /* on the node's disk, from that report */

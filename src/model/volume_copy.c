@@ -21,6 +21,9 @@ struct str volume_copy_describe(struct arena *a, const struct volume_copy *c)
 	char text[RFC3339_MAX];
 
 	clock_rfc3339(c->time_ns, text);
+	if (c->restored)
+		return arena_printf(a, "the snapshot %.*s that was restored on %.10s %.5s UTC",
+		                    STR_ARG(c->ref), text, text + strlen("2027-01-05T"));
 	return arena_printf(a, "the %s of %.10s %.5s UTC", volume_copy_kind_name(c).p, text,
 	                    text + strlen("2027-01-05T"));
 }

@@ -17,6 +17,8 @@ struct volume_copy {
 	int64_t time_ns;    /* it lacks the writes since then */
 	struct str ref;     /* VOLUME@NAME, the id of a removed volume, or a backup's name */
 	bool manual;        /* a backup that the data center cannot read by itself */
+	struct str place;   /* of that, if it is known; only for operators */
+	bool restored;      /* a snapshot that is older than `time_ns`, when it was put in place */
 	struct str drained; /* the name of the node that has the files, if it takes no containers */
 };
 

@@ -49,7 +49,9 @@ struct volume_restore {
 	struct str staging; /* that of the volume's standby, if that is the target */
 	struct str origin; /* the snapshot that was last put in place, by this restore or another */
 	struct field_time origin_installed;
-	int64_t disk; /* for a volume that has no quota yet */
+	struct field_time had_from,
+		had_until; /* of undeleted files: when the volume had them before */
+	int64_t disk;      /* for a volume that has no quota yet */
 	int64_t bytes_total, bytes_done;
 	struct field_time created, finished;
 	struct str unknown;

@@ -123,6 +123,7 @@ static int mark_backup(struct arena *a, struct str *val, struct str data, struct
 			s.scheduled.good = s.runs.v[i];
 	}
 	s.scheduled.pending = (struct backup_run){ 0 };
+	s.scheduled.former = (struct former_backups){ 0 };
 	s = (struct backup_status){ s.last_good, .restoring = data, .inherited = true,
 		                    .scheduled = s.scheduled };
 	*val = rec_encode_arena(a, backup_status_fields, &s);

@@ -153,6 +153,7 @@ static int origin_find(struct search *s, struct err *e)
 		return -1;
 	origin = FIND_BY(&all, name, name);
 	found = snapshot_offer(s, origin, s->since_ns, e);
+	s->best.restored = found > 0;
 	if (!origin || !str_eq(volume, s->v->name) || s->q.unattended)
 		return found < 0 ? -1 : 0;
 	for (size_t i = (size_t)(origin - all.v);
@@ -161,8 +162,16 @@ static int origin_find(struct search *s, struct err *e)
 	return found < 0 ? -1 : 0;
 }
 
-/* Until an undeleted volume gets a new snapshot, it has those from before its removal. Nothing says
- * any more whether a restore had discarded them, so a failover takes none. */
+static bool had_these_files_at(const struct search *s, int64_t ns)
+{
+	if (s->since_ns == s->v->past.returned.ns)
+		return existed_at(s->v, ns);
+	return ns >= s->last.had_from.ns && ns < s->last.had_until.ns;
+}
+
+/* Until undeleted files get a new snapshot, they have those from before their removal. If the
+ * volume went with them, nothing says whether a restore had discarded those, so a failover takes
+ * none. */
 static int past_find(struct search *s, const struct volume_snapshots *all, struct err *e)
 {
 	int found = 0;
@@ -170,7 +179,7 @@ static int past_find(struct search *s, const struct volume_snapshots *all, struc
 	if (s->q.snapshots || (s->q.unattended && volume_fails_over(&s->v->options)))
 		return 0;
 	for (size_t i = all->n; !found && i-- > 0;)
-		if (existed_at(s->v, all->v[i].order))
+		if (had_these_files_at(s, all->v[i].order))
 			found = snapshot_offer(s, &all->v[i], began_ns(&all->v[i]), e);
 	return found < 0 ? -1 : 0;
 }
@@ -198,7 +207,7 @@ static int snapshot_find(struct search *s, struct err *e)
 
 		found = snapshot_offer(s, it, time_ns, e);
 	}
-	if (!found && s->since_ns == s->v->past.returned.ns)
+	if (!found && (s->since_ns == s->v->past.returned.ns || s->last.had_until.ns))
 		return past_find(s, &all, e);
 	if (found <= 0)
 		return found ?: origin_find(s, e);
@@ -288,18 +297,19 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 	*out = (struct volume_copy){ 0 };
 	if (state_get(state, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
 		return -1;
-	own = backup_scheduled_good(&status);
+	own = backup_restorable(&status);
 	if (volume_is_of_copy(v) ||
-	    (status.scheduled.damage.n && status.last_good.ns == own.started.ns))
+	    (status.scheduled.damage.n && status.last_good.ns == status.scheduled.good.started.ns))
 		return 0;
-	if (own.started.ns && existed_at(v, own.started.ns) && !status.scheduled.damage.n &&
-	    !status.restoring.n)
+	if (own.started.ns && existed_at(v, own.started.ns) && !status.restoring.n)
 		in_reach = backup_is_in_reach(state, q, e);
 	if (in_reach > 0)
 		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, own.started.ns, .ref = own.name };
 	else if (status.last_good.ns && existed_at(v, status.last_good.ns))
 		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, status.last_good.ns,
 			                     .manual = true };
+	if (out->manual && out->time_ns == status.scheduled.former.good.started.ns)
+		out->place = backup_former_place(state.a, &status);
 	return in_reach < 0 ? -1 : 0;
 }
 
@@ -353,6 +363,7 @@ int volume_newest_copy(struct object_tree state, const struct volume *v, struct 
 		return -1;
 	*out = s.best;
 	out->drained = arena_str(state.a, s.best.drained);
+	out->place = arena_str(state.a, s.best.place);
 	out->ref = arena_str(state.a, s.best.ref);
 	return 0;
 }

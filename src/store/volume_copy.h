@@ -6,9 +6,11 @@
  *    follows the files through an undelete under the same name.
  * 3. A copy counts only if all of it is within reach without the volume's node. A node that is
  *    lost is out of reach, and so is one that is silent while there is no quorum.
- * 4. A backup of the schedule counts from when it has been read back until damage is found. One
- *    in any other repository is `manual`, and never displaces a copy that triton can restore.
- * 5. A copy is as old as its beginning. A snapshot of files that a restore has discarded is none.
+ * 4. A backup of the schedule counts from when it has been read back until damage is found, and
+ *    in a former bucket until the new destination has one. A backup in any other repository is
+ *    `manual`, and never displaces a copy that triton can restore.
+ * 5. A copy is as old as its beginning. A snapshot of files that a restore has discarded is none,
+ *    until an undelete brings them back.
  * 6. Only volume_newest_copy() chooses. The status, plans, refusals, failovers and restores all
  *    ask it. A restore records the copy by its name, and installs that one or changes nothing.
  *    Where a failover may come before a removal, the plan names the older of their copies.

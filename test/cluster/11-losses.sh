@@ -53,6 +53,7 @@ shop_opens() {
 provider_changes() {
 	export AWS_ENDPOINT_URL=https://s3.second.example AWS_ACCESS_KEY_ID=other AWS_SECRET_ACCESS_KEY=other
 	backups_set_up
+	is "$(t backup schedule --json | jq .former)" null
 	: >"$C/outside/log"
 	order_place 1 second >>"$C/orders"
 	backup_now
@@ -92,16 +93,43 @@ the_third_is_lost() {
 	shop_has_exactly 4 "$C/orders"
 }
 
-test_the_shop_outlives_its_provider_and_all_its_servers() {
-	local event
+losses_begin() {
 	skip_unless_shop_packages
 	shop_images_publish
 	world_create 1 2 3
 	compose_install "$LAPTOP"
+}
+
+test_the_shop_outlives_its_provider_and_all_its_servers() {
+	local event
+	losses_begin
 	for event in shop_opens provider_changes two_servers_are_lost the_third_is_lost; do
 		echo "=== after $SECONDS s: $event"
 		$event
 	done
 	! grep first.example "$C/outside/log" || fail "the former provider is still in use"
 	until_is 60 '' problems
+}
+
+# The laptop has never heard of the survivor, and a volume without a copy stops the second plan.
+test_two_servers_are_lost_before_the_new_provider_has_a_backup() {
+	losses_begin
+	shop_opens
+	backup_now
+	deploy run --rm -v unsaved:/v busybox touch /v/file
+	AWS_ENDPOINT_URL=https://s3.second.example t backup schedule "$BUCKET" --key "$C/backup.key"
+	until_ok 30 eval 't status | grep "one is running"'
+	server 3 triton node activate n3
+	servers_lose 1 2
+	dns_points_at 3
+	sed -i 's/100\.3:/100.2:/' "$LAPTOP"/.triton/docker/*/setup.json
+
+	until_ok 40 eval 'server 3 triton status 2>&1 | grep "NO QUORUM"'
+	refused "deploy/unsaved loses everything" triton_install --yes --remove n1,n2 root@198.51.100.3
+	backup_is_announced "$out"
+	has "$(t backup schedule)" "Before       $BUCKET at https://s3.first.example"
+	has "$(t backup schedule --restore-images 2>&1)" "Images restored"
+	converge --force
+	shop_has_exactly 3 "$C/orders"
+	is "$(t backup schedule --json | jq .former)" null
 }

@@ -7,6 +7,7 @@
 #include "base/budget.h"
 #include "base/version.h"
 #include "model/author.h"
+#include "model/backup.h"
 #include "model/backup_schedule.h"
 #include "os/fd.h"
 #include "store/image_census.h"
@@ -22,18 +23,26 @@ enum { ARG_AGENT, ARG_ACTION, ARG_DEST, ARG_OBJECT, ARGS };
 static int template_read(struct req *r, struct container *out, struct err *e)
 {
 	struct task_template stored = { 0 };
+	struct backup_status status = { 0 };
+	const struct former_backups *former = &status.scheduled.former;
 	auto_view t = { 0 };
 	struct service job;
 
 	if (api_view(r, &t, e) || service_find(r, &t, STR(BACKUP_JOB), &job, e) ||
 	    view_get(&t, &r->arena, task_template_key(&r->arena, &job, job.spec.template),
-	             task_template_fields, &stored, e) < 0)
+	             task_template_fields, &stored, e) < 0 ||
+	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
 		return -1;
 	*out = stored.container;
-	if (out->args.n != ARGS)
+	if (out->args.n != ARGS || out->secrets.n != 1)
 		return err_set(e, EINVAL,
 		               "the service " BACKUP_JOB
 		               " was changed by hand; repeat `triton backup schedule DEST`");
+	if (former->secret.n) {
+		out->args.v[ARG_DEST] = former->dest;
+		out->secrets.v[0].id = former->secret;
+		out->secrets.v[0].revision = 1;
+	}
 	return 0;
 }
 
@@ -58,6 +67,28 @@ int backup_agent_run(struct req *r, struct container *c, int timeout_s, struct s
 	return 0;
 }
 
+/* The backup has the job's own image too, but cannot be read without it. */
+static int failure_explain(struct req *r, const struct container *agent, struct err *e)
+{
+	struct image_census census;
+	auto_view t = { 0 };
+	struct err unknown;
+
+	if (api_view(r, &t, &unknown) || image_census_take(&t, &r->arena, &census, &unknown))
+		return -1;
+	for (size_t i = 0; i < census.images.n; i++) {
+		const struct census_image *image = &census.images.v[i];
+
+		if (str_is(image->account, OPERATOR_ACCOUNT) &&
+		    str_eq(image->id, agent->image_id) && census.nodes.n > 1 && !image->copies)
+			return err_set(e, e->code,
+			               "no active node has the image " BACKUP_IMAGE
+			               ", which reads the backups; first load it, as root on a "
+			               "manager: triton system update --force");
+	}
+	return -1;
+}
+
 static int fetch(struct req *r, const char *action, struct str object, int64_t *number,
                  struct err *e)
 {
@@ -76,13 +107,13 @@ static int fetch(struct req *r, const char *action, struct str object, int64_t *
 	create.c.host.auto_remove = true;
 	if (api_command(r, CMD_CONTAINER_CREATE, container_create_fields, &create, container_fields,
 	                &c, e))
-		return -1;
+		return failure_explain(r, &create.c, e);
 	rc = backup_agent_run(r, &c, FETCH_S, &said, e);
 	remove_and_wait(r, &c, true, true, &(struct err){ 0 });
 	if (!rc && (!str_starts(said, STR(BACKUP_CHECK_FOUND)) ||
 	            !str_to_i64(str_drop(said, strlen(BACKUP_CHECK_FOUND)), number)))
 		return err_set(e, EINVAL, "%.*s", STR_ARG(said));
-	return rc;
+	return rc ? failure_explain(r, &create.c, e) : 0;
 }
 
 int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e)

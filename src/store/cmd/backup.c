@@ -44,7 +44,9 @@ static void repository_set(struct backup_status *s, struct str repository)
 		return;
 	if (own->damage.n && s->last_good.ns == own->good.started.ns)
 		s->last_good.ns = 0;
-	*own = (struct scheduled_backups){ .recorded = true, .place = own->place };
+	*own = (struct scheduled_backups){ .recorded = true,
+		                           .place = own->place,
+		                           .former = own->former };
 	own->place.repository = repository;
 }
 
@@ -60,6 +62,18 @@ static int begin(struct command_env *c, struct backup_status *s, const struct ba
 		repository_set(s, q->place.repository);
 	s->unfinished = true;
 	return lease(c, s, run, e);
+}
+
+/* The good backups of a destination that the schedule leaves stay in use. With the end of the
+ * schedule, the data center gives up their key too. */
+static void former_note(struct scheduled_backups *own, const struct backup_step *q)
+{
+	if (q->former.dest.n && own->good.started.ns && !own->damage.n &&
+	    !str_eq(own->place.repository, q->place.repository))
+		own->former = (struct former_backups){ q->former.dest, own->place.endpoint,
+			                               q->former.secret, own->good };
+	if (!q->place.repository.n)
+		own->former.secret = STR_NONE;
 }
 
 /* A paused schedule's runs report that as their error. */
@@ -87,6 +101,8 @@ static void count(struct backup_status *s, struct backup_run run, struct backup_
 		return;
 	if (of_schedule && run.started.ns > own->good.started.ns)
 		own->good = run;
+	if (of_schedule)
+		own->former = (struct former_backups){ 0 };
 	if (run.started.ns > s->last_good.ns) {
 		s->last_good = run.started;
 		s->lost = lost;
@@ -140,6 +156,7 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		return 0;
 	}
 	if (str_is(q->action, "scheduled")) {
+		former_note(&s->scheduled, q);
 		schedule_note(s, q->place);
 		return 0;
 	}
@@ -162,10 +179,20 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 	return 0;
 }
 
+/* An operator may have removed it, or be using it. */
+static void secret_discard(struct command_env *c, struct str id)
+{
+	struct command_env owner = *c;
+
+	owner.account = STR(OPERATOR_ACCOUNT);
+	cmd_secret_remove(&owner, &(struct by_id){ id }, &(struct str){ 0 }, &(struct err){ 0 });
+}
+
 COMMAND(cmd_backup_step)
 {
 	const struct backup_step *q = in;
 	struct backup_status s = { 0 };
+	struct str secret;
 
 	if (operators_only(c, e) || records_require(c, RECORDS_BACKUP, "a backup with data", e))
 		return -1;
@@ -174,5 +201,10 @@ COMMAND(cmd_backup_step)
 	if (txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &s, e) < 0)
 		return -1;
 	*result = rec_encode_arena(c->a, backup_status_fields, &s);
-	return step(c, &s, q, e) ? -1 : txn_put(c->t, STR(KEY_BACKUP), backup_status_fields, &s, e);
+	secret = arena_str(c->a, s.scheduled.former.secret);
+	if (step(c, &s, q, e))
+		return -1;
+	if (secret.n && !str_eq(secret, s.scheduled.former.secret))
+		secret_discard(c, secret);
+	return txn_put(c->t, STR(KEY_BACKUP), backup_status_fields, &s, e);
 }

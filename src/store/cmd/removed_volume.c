@@ -333,12 +333,17 @@ static int add(struct command_env *c, struct removed_volume it, struct str node,
 static int keep(struct command_env *c, struct removed_volume it, struct err *e)
 {
 	const struct volume *v = &it.volume;
+	struct volume_restore last = { 0 };
 	struct drbd_volume m;
 
 	if (!records_known(c, RECORDS_REMOVED) || !has_files_to_keep(v))
 		return 0;
-	if (drbd_volume_load(c, v->account, v->name, &m, e) < 0)
+	if (drbd_volume_load(c, v->account, v->name, &m, e) < 0 ||
+	    txn_get(c->t, c->a, key_make(c->a, KEY_RESTORE, v->account, v->name),
+	            volume_restore_fields, &last, e) < 0)
 		return -1;
+	if (records_known(c, RECORDS_VOLUME_ID))
+		it.installed.ns = MAX(v->created.ns, last.origin_installed.ns);
 	if (m.id.n && it.move.n)
 		return 0;
 	if (m.formatted)

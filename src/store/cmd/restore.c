@@ -83,6 +83,8 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 		               STR_ARG(v->name));
 	r->origin = old.origin;
 	r->origin_installed = old.origin_installed;
+	r->had_from = old.had_from;
+	r->had_until = old.had_until;
 	if (str_is(v->hold, HOLD_REPLACE))
 		r->containers = old.containers;
 	if (v->node.n && !r->source_lost)
@@ -229,6 +231,10 @@ static int take_over(struct command_env *c, struct volume_restore *r, struct vol
 	    txn_del(c->t, removed_volume_key(c->a, was.v), e) || snapshot_plan_hasten(c, v, e))
 		return -1;
 	identity_restore(c, v, was.v);
+	if (was.v->installed.ns && str_eq(v->name, was.v->volume.name)) {
+		r->had_from = was.v->installed;
+		r->had_until = was.v->removed;
+	}
 	if (volume_save(c, v, e))
 		return -1;
 	return was.v->copy.n ? drbd_volume_adopt(c, v, was.v->id, e) : drbd_volume_renew(c, v, e);
@@ -245,6 +251,7 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 	r->installed = true;
 	r->origin = r->snapshot;
 	r->origin_installed.ns = c->now_ns;
+	r->had_from.ns = r->had_until.ns = 0;
 	if (volume_save(c, &v, e) || (r->from_tree && snapshot_plan_hasten(c, &v, e)) ||
 	    (r->removed.n ? take_over(c, r, &v, e) : drbd_volume_renew(c, &v, e)))
 		return -1;

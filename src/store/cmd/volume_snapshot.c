@@ -337,11 +337,23 @@ static int schedule_next(struct command_env *c, const struct volume *v, struct s
 	return 0;
 }
 
+static bool is_restored_since(struct command_env *c, const struct volume *v, int64_t ns)
+{
+	struct volume_restore last = { 0 };
+
+	restore_load(c, v->name, &last, NULL);
+	return str_is(v->hold, HOLD_REPLACE) ||
+	       (ns < last.origin_installed.ns && last.origin_installed.ns <= c->now_ns);
+}
+
+/* A turn that a restore has overtaken has not failed, and is still due. */
 static int default_turn_end(struct command_env *c, const struct volume *v,
                             struct snapshot_plan *plan, struct default_turn turn, struct err *e)
 {
 	if (!sender_acts_for(c, v->node))
 		return err_set(e, ENOENT, "the snapshot is no longer this node's to take");
+	if (turn.error.n && is_restored_since(c, v, turn.current.ns))
+		return 0;
 	turn.ended.ns = c->now_ns;
 	if (turn.error.n) {
 		int64_t interval_ns = default_snapshot_interval(command_state(c));

@@ -281,7 +281,7 @@ static int backup_choose(struct object_tree state, const struct project_record *
 		out->taken.ns = copy.time_ns;
 		strs_add(state.a, &out->volumes, it->volume.name);
 	}
-	out->until.ns = backup_scheduled_good(&status).stored.ns ?: out->taken.ns;
+	out->until.ns = backup_restorable(&status).stored.ns ?: out->taken.ns;
 	out->release = release_current_at(p, out->taken.ns);
 	out->deployed_meanwhile = release_deployed_during(p, out->taken.ns, out->until.ns);
 	if (out->volumes.n)

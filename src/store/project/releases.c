@@ -163,7 +163,9 @@ static bool restore_needs(struct command_env *c, const struct project_record *p,
 		    !str_starts(p->snapshots.v[i].label, STR(DEPLOY_SNAPSHOT)))
 			return true;
 	txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &backups, NULL);
-	return number == release_current_at(p, backup_scheduled_good(&backups).started.ns);
+	return number ==
+	       release_current_at(p, backups.scheduled.former.good.started.ns
+	                                     ?: backup_scheduled_good(&backups).started.ns);
 }
 
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e)

@@ -143,6 +143,13 @@ static int fetch(struct admin *c, const char *dest, struct str wanted)
 	return 0;
 }
 
+/* Even a damaged one may have the images, which are checked as they are loaded. */
+static struct str images_backup(const struct backup_status *s)
+{
+	return s->scheduled.former.secret.n ? s->scheduled.former.good.name
+	                                    : s->scheduled.good.name;
+}
+
 /* Prints one line, and nothing else. */
 static int fetch_images(struct admin *c, const char *dest, struct str wanted)
 {
@@ -155,7 +162,7 @@ static int fetch_images(struct admin *c, const char *dest, struct str wanted)
 		return 2;
 	if (backup_status_get(c, &status, &e) ||
 	    repository_open(c, dest, &repo, &(struct stored){ 0 }, &e) ||
-	    backup_load_images(c, &repo, status.scheduled.good.name, wanted, &totals, &e)) {
+	    backup_load_images(c, &repo, images_backup(&status), wanted, &totals, &e)) {
 		puts(e.msg);
 		return 1;
 	}

@@ -36,6 +36,9 @@ static void print(struct arena *a, const struct backup_schedule *s)
 		       s->paused ? "none, it is paused" : table_time(a, s->job.next_run.ns).p);
 	}
 	printf("Last good    %s\n", s->last_good.ns ? table_time(a, s->last_good.ns).p : "none");
+	if (s->former.n)
+		printf("Before       %.*s, whose last good one is of %s\n",
+		       STR_ARG(table_clean(a, s->former)), table_time(a, s->former_good.ns).p);
 	if (s->enabled)
 		printf("Read back    %s%s\n", s->verified.ns ? "all of it since " : "not yet",
 		       s->verified.ns ? table_time(a, s->verified.ns).p : "");
@@ -98,10 +101,10 @@ static int images_restore(struct admin *c, struct err *e)
 		return -1;
 	admin_report(c, "Images restored: %lld.", (long long)done.restored);
 	if (done.restored < done.lost)
-		return err_set(
-			e, ENODATA,
-			"%lld lost images are not in the last backup; build or pull them again",
-			(long long)(done.lost - done.restored));
+		return err_set(e, ENODATA,
+		               "%lld lost images are not in the last backup; deploy, build or pull "
+		               "them again",
+		               (long long)(done.lost - done.restored));
 	return 0;
 }
 

@@ -46,6 +46,9 @@ void backup_status_print(struct arena *a, const struct backup_status *s)
 	puts(backup_hold_ns(s, now_ns) < INT64_MAX ? "; one is running"
 	     : s->scheduled.pending.name.n         ? "; one is being read back"
 	                                           : "");
+	if (s->last_good.ns && s->last_good.ns == s->scheduled.former.good.started.ns)
+		printf("             it is in the former destination, %.*s\n",
+		       STR_ARG(table_clean(a, backup_former_place(a, s))));
 	if (lost.n)
 		printf("             it lacks %s\n", lost.p);
 	scheduled_print(a, &s->scheduled);

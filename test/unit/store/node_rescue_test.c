@@ -31,7 +31,7 @@ static void put(struct str key, const struct field *fields, const void *record)
 static void open_datacenter(void)
 {
 	fixture_open(&f);
-	f.now_ns = clock_wall_ns();
+	f.now_ns = clock_wall_ns() - NS_PER_SECOND; /* each command advances it */
 	for (int i = 3; i >= 1; i--) {
 		struct node n = { .cpus = 8, .memory = 8LL << 30, .records = triton_records };
 
@@ -279,6 +279,114 @@ TEST(a_backup_counts_with_its_repository_and_name)
 	CHECK_STR(newest_copy().ref, "by-hand");
 	schedule_set("other");
 	CHECK_STR(newest_copy().ref, "data@old");
+	close_datacenter();
+}
+
+static void schedule_move(const char *repository, const char *from, const char *secret)
+{
+	backup_send("scheduled", repository,
+	            (struct backup_step){ .former = { str_of(from), .secret = str_of(secret) } });
+}
+
+TEST(the_former_providers_backup_counts_until_the_new_one_has_any)
+{
+	open_datacenter();
+	schedule_set("first");
+	backup_store("first", "old", true);
+	backup_read("first", "old", NULL);
+	schedule_move("second", "s3://first", "1");
+	CHECK_STR(newest_copy().ref, "old");
+	backup_store("second", "bad", true);
+	backup_read("second", "bad", "a file is missing");
+	CHECK_STR(newest_copy().ref, "old");
+	schedule_move("third", "s3://second", "2");
+	backup_store("third", "new", true);
+	CHECK_STR(newest_copy().ref, "old");
+	backup_read("third", "new", NULL);
+	CHECK_STR(newest_copy().ref, "new");
+
+	schedule_move("", "s3://third", "3");
+	CHECK(newest_copy().manual);
+	CHECK_STR(newest_copy().place, "s3://third");
+	close_datacenter();
+}
+
+/* The steps of the driver, for the restore that has just begun. */
+static void restore_finish(void)
+{
+	static const char *const actions[] = { "switch", "release", "end" };
+	struct volume_restore r = { 0 };
+
+	fixture_get(&f, STR(KEY_RESTORE "/alice/data"), volume_restore_fields, &r);
+	f.node = data.node;
+	for (size_t i = 0; i < sizeof actions / sizeof *actions; i++, f.now_ns += NS_PER_SECOND)
+		REQUIRE_OK(RUN(&f, CMD_RESTORE_STEP, restore_step,
+		               { data.name, r.id, .action = str_of(actions[i]) }),
+		           f.e);
+}
+
+static void restore_from(const char *snapshot)
+{
+	f.now_ns += NS_PER_MINUTE;
+	REQUIRE_OK(RUN(&f, CMD_RESTORE_BEGIN, volume_restore,
+	               { .volume = data.name, .snapshot = str_of(snapshot) }),
+	           f.e);
+	restore_finish();
+}
+
+static void restore_undo(void)
+{
+	struct removed_volumes all = { 0 };
+	auto_view t = { 0 };
+
+	REQUIRE_OK(view_begin(view, &t, &f.e), f.e);
+	REQUIRE_OK(view_list(&t, &f.a, STR(KEY_REMOVED "/"), removed_volume_fields, sizeof *all.v,
+	                     &all, &f.e),
+	           f.e);
+	view_end(&t);
+	removed_volumes_sort_newest(&all);
+	REQUIRE_OK(RUN(&f, CMD_VOLUME_UNDELETE, removed_request,
+	               { .ref = data.name, .replace = true, .ids = { &all.v[0].id, 1 } }),
+	           f.e);
+	restore_finish();
+}
+
+TEST(files_that_an_undelete_puts_back_have_their_snapshots_and_no_others)
+{
+	int64_t taken_ns;
+
+	open_datacenter();
+	schedule_set("bucket");
+	backup_store("bucket", "older", true);
+	backup_read("bucket", "older", NULL);
+	snapshot_put(taken_ns = f.now_ns);
+	restore_from("other@gone");
+	CHECK_STR(newest_copy().ref, "older");
+	restore_undo();
+	CHECK_STR(newest_copy().ref, "data@old");
+	CHECK_INT(newest_copy().time_ns, taken_ns);
+	restore_undo();
+	CHECK_STR(newest_copy().ref, "older");
+	close_datacenter();
+}
+
+TEST(a_restore_is_taken_neither_for_a_new_snapshot_nor_for_a_failed_one)
+{
+	struct snapshot_plan report = { .volume = STR("data"), .turn.error = STR("overtaken") };
+	struct volume_copy copy;
+
+	open_datacenter();
+	REQUIRE_OK(
+		RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .default_snapshot = STR("5m") }),
+		f.e);
+	snapshot_put(report.turn.current.ns = f.now_ns);
+	restore_from("data@old");
+	copy = newest_copy();
+	CHECK(str_contains(volume_copy_describe(&f.a, &copy), "data@old that was restored on"));
+	REQUIRE_OK(fixture_run(&f, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &report, NULL,
+	                       NULL),
+	           f.e);
+	CHECK(!is_listed("overtaken"));
 	close_datacenter();
 }
 
