@@ -288,6 +288,7 @@ test_a_backup_names_what_is_lost_for_good() {
 	local image said
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	safety_begin 2
+	until_is 60 0 eval 'operator status --json | jq .images_short_of_copies'
 	operator node drain n1
 	image=$(tar -C "$ROOT/test/year" -c app | docker_at 2 import - lonely)
 	lose 2

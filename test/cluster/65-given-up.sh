@@ -14,6 +14,7 @@ test_objects_are_given_up_without_force_and_backups_are_complete_again() {
 	random_file only 2000
 	AT=2 put only -H 'Durability-Level: 1'
 	is "$(blob_count 1) $(blob_count 2)" "0 1"
+	until_is 60 0 eval 'status_at 1 | jq .images_short_of_copies'
 	power_off 2
 	until_is 40 lost eval 'status_at 1 | jq -r ".nodes[1].state"'
 	refused "/only is not in the backup" admin backup --data dest --key key
