@@ -40,7 +40,7 @@ compose_site_moves() {
 	is "$(ann run --rm -v triton-binds:/t -v "$PWD/data:/d" bb:1 sh -c "ls /t$parent; cat /d/upload")" late
 	has "$(by owner bind list "$parent")" "$PWD"
 	has "$(by owner bind remove /deploy/wiki/files 2>&1)" "binds $PWD/data"
-	has "$(older owner bind remove /deploy/wiki 2>&1)" "in use"
+	has "$(older owner bind remove --force /deploy/wiki 2>&1)" "in use"
 	has "$(by guest bind list "$PWD" 2>&1)" "host names"
 	by ci deploy --yes -p trial --from wiki
 	inside trial_web 'echo copy >>/data/upload'
