@@ -7,6 +7,8 @@
 #include "base/arena.h"
 #include "codec/field.h"
 
+#define SNAPSHOT_SPACE_NOTE "Space that no other snapshot needs is usually free after 11 minutes."
+
 #define KEY_SNAPSHOT_PLAN "snapplan" /* /<account>/<volume>: struct snapshot_plan */
 
 #define SNAPSHOT_KEEP_DEFAULT 24

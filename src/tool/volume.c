@@ -310,7 +310,7 @@ static int remove_snapshot(struct admin *c, char **word, struct err *e)
 {
 	if (volume_request(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), NULL, NULL, e))
 		return -1;
-	admin_report(c, "Snapshot %s is removed.", word[0]);
+	admin_report(c, "Snapshot %s is removed. " SNAPSHOT_SPACE_NOTE, word[0]);
 	return 0;
 }
 

@@ -59,7 +59,9 @@ test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 	is "$(state_of shop)" "v1 1 / 1 b b b b b"
 	is "$(shown shop '[.health, .release, [.services[].running]]')" '["running",1,[3,0,0,1]]'
 	ann create --name other -v shop-external:/v bb:1 true
-	has "$(by owner project restore shop "$undo" --yes)" "shop-external stays as it is, since container other"
+	has "$(by owner project restore shop "$undo" --yes)" "shop-external stays as it is, since container other" \
+		"Saving most of triton-binds.shop before the pause"
+	is "$(by owner volume snapshots triton-binds.shop | grep -c before-restore)" 2
 	ann rm other
 	is "$(state_of shop)" "v2 1 2 / 2 c c c b c"
 	is "$(outcome by owner deploy)" unchanged

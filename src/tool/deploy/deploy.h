@@ -221,6 +221,9 @@ int deploy_prepare(struct deploy *d, const struct json *release, struct err *e);
 const char *snapshot_label(struct arena *a, const char *prefix); /* with the time */
 /* Sets d->snapshot, which for an automatic label may be a later one. */
 int snapshots_take(struct deploy *d, struct strs volumes, const char *label, struct err *e);
+/* Takes provisional ones, so that the next have little left to store. Returns their label. */
+const char *snapshots_rehearse(struct deploy *d, struct strs volumes);
+void snapshots_discard(struct deploy *d, struct strs volumes, const char *label);
 /* Waits until the restore of each volume has "staged" or "installed". */
 int restores_await(struct deploy *d, struct strs volumes, const char *goal, struct err *e);
 

@@ -96,7 +96,7 @@ static int round_take(struct deploy *d, struct strs volumes, const char *label, 
 }
 
 /* Those of a user who may not remove them expire. */
-static void round_discard(struct deploy *d, struct strs volumes, const char *label)
+void snapshots_discard(struct deploy *d, struct strs volumes, const char *label)
 {
 	const char *suffix = arena_printf(d->a, "@%s", label).p;
 	struct err refused;
@@ -132,7 +132,7 @@ static const char *rounds_take(struct deploy *d, struct strs volumes, const char
 	rc = round_take(d, (struct strs){ volumes.v, slow }, label, e)
 	             ?: round_take(d, (struct strs){ volumes.v + slow, volumes.n - slow }, label,
 	                           e);
-	round_discard(d, volumes, first);
+	snapshots_discard(d, volumes, first);
 	return rc ? NULL : label;
 }
 
@@ -157,6 +157,19 @@ int snapshots_take(struct deploy *d, struct strs volumes, const char *label, str
 		strs_add(d->a, &d->snapshots, arena_printf(d->a, "%s@%s", used.v[i].p, label));
 	d->snapshot = used.n ? label : NULL;
 	return 0;
+}
+
+const char *snapshots_rehearse(struct deploy *d, struct strs volumes)
+{
+	const char *label = snapshot_label(d->a, RESTORE_SNAPSHOT);
+	struct err why;
+
+	for (size_t i = 0; i < volumes.n; i++) {
+		deploy_say(d, "Saving most of %s before the pause", volumes.v[i].p);
+		if (round_take(d, (struct strs){ volumes.v + i, 1 }, label, &why))
+			deploy_say(d, "The pause may be longer: %s", why.msg);
+	}
+	return label;
 }
 
 /* --- restores --- */

@@ -18,6 +18,7 @@ struct restore {
 	const struct json *release;
 	struct strs volumes, saved; /* saved: for the way back */
 	const char *undo;           /* the label of that, or NULL */
+	const char *rehearsal;      /* the label of its provisional snapshots */
 };
 
 /* --- the plan --- */
@@ -153,6 +154,19 @@ static const struct json *step_send(struct restore *r, const char *step, struct 
 	return deploy_send(d, "POST", project_target(d, step), r->order, e);
 }
 
+/* All that takes long and needs no pause. */
+static int stage(struct restore *r, struct err *e)
+{
+	struct deploy *d = r->d;
+
+	deploy_say(d, "Unpacking the data");
+	if (deploy_prepare(d, r->release, e) || !step_send(r, "/stage", e) ||
+	    restores_await(d, r->volumes, "staged", e))
+		return -1;
+	r->rehearsal = snapshots_rehearse(d, r->saved);
+	return 0;
+}
+
 /* What has done its work would run again if it were stopped and started. What an unfinished deploy
  * has added is in no release, and goes. */
 static int service_stop(struct deploy *d, const struct json *service, struct err *e)
@@ -199,10 +213,13 @@ static int services_stop(struct deploy *d, struct err *e)
 static int switch_over(struct restore *r, struct err *e)
 {
 	const struct json *answer;
+	int rc;
 
 	if (services_stop(r->d, e))
 		return -1;
-	if (snapshots_take(r->d, r->saved, r->undo, e))
+	rc = snapshots_take(r->d, r->saved, r->undo, e);
+	snapshots_discard(r->d, r->saved, r->rehearsal);
+	if (rc)
 		return err_wrap(e, "there would be no way back (--no-snapshot does without)");
 	for (bool first = true; (answer = step_send(r, "/switch", e)) && !json_has(answer, "done");
 	     first = false) {
@@ -261,9 +278,7 @@ int project_restore(struct project_call *c, struct err *e)
 
 	if ((rc = plan_make(&r, e) ?: project_plan_confirm(c, "Restore?", e)) <= 0)
 		return rc;
-	deploy_say(d, "Unpacking the data");
-	if (deploy_prepare(d, r.release, e) || !step_send(&r, "/stage", e) ||
-	    restores_await(d, r.volumes, "staged", e) || history_begin(d, r.release, e))
+	if (stage(&r, e) || history_begin(d, r.release, e))
 		return err_wrap(e, "nothing has changed");
 	deploy_on_interruption("\ntriton project: interrupted, with services stopped; repeat the "
 	                       "command, or see `triton project show`\n");

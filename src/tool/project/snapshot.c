@@ -1,6 +1,8 @@
 /* `triton project snapshot` and `remove-snapshot`. */
 #include "tool/project/verbs.h"
 
+#include "model/volume_snapshot.h"
+
 #include <errno.h>
 
 static const struct json *snapshot_named(const struct project_call *c)
@@ -111,6 +113,6 @@ int project_snapshot_remove(struct project_call *c, struct err *e)
 	                 e))
 		return -1;
 	RESULT_SET(c, "outcome", "'removed'");
-	deploy_say(d, "The snapshot is removed");
+	deploy_say(d, "The snapshot is removed. " SNAPSHOT_SPACE_NOTE);
 	return 0;
 }
