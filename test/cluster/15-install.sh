@@ -60,7 +60,7 @@ test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 
 	server_off 1 # the one that the profiles lead to
-	has "$(until_ok 20 triton_install --yes $N3 $N2 && triton_install $N3 $N2)" "triton setup 'https://198.51.100.3:"
+	has "$(until_ok 20 triton_install --yes $N3 $N2 && triton_install $N3 $N2)" "triton setup -a deploy 'https://198.51.100.3:"
 	deploy ps
 }
 
