@@ -147,8 +147,9 @@ int find_failing_sites(struct problem_search *s, struct err *e)
 		    route_ready(route) && !map_put(&seen, key, s))
 			problem_reportf(s, p,
 			                "most of its answers have had a status of 5xx for a "
-			                "minute; see `triton door log %.*s` and its service's log, "
-			                "or go back with `triton deploy --rollback`",
+			                "minute; see `triton door log %.*s` and its service's log. "
+			                "If a deploy has caused it, go back with `triton deploy "
+			                "--rollback`",
 			                STR_ARG(route->name));
 	}
 	return 0;
