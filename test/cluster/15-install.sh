@@ -15,7 +15,7 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	has "$out" "docker context use triton-deploy"
 	[[ $out != *"and the same for node"* ]] || fail "$out"
 	has "$out" "alerts: repeat this command with --alert"
-	has "$out" "triton setup 'https://198.51.100.1:8443#sha256:"
+	has "$out" "triton setup -a deploy 'https://198.51.100.1:8443," ":8443#sha256:"
 	is "$(logins 1) $(logins 2)" "1 1"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
