@@ -37,6 +37,7 @@ test_each_volume_returns_to_the_node_of_its_name() {
 	NAME=other join 6 4
 	t 4 restore --data dest --key key
 	is "$(homes 4)" "data.n1@other data.n2@n2 data.n3@n3 plain3@n3"
+	is "$(grep -c -- '-old".*"state":"up"' "$C/4/serve.err")" 0
 	until_is 60 "n2 Running" running 4
 	task=$(docker_at 4 ps -q -f name=^pinned -f status=running)
 	docker_at 4 kill "$task"

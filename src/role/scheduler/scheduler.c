@@ -233,12 +233,12 @@ static bool has_containers(struct view_txn *t, struct arena *a, struct str node)
 	return view_count(t, key_prefix(a, KEY_UID_RANGE, node)) > 0;
 }
 
-/* One that has just joined and said nothing yet has not been silent for longer than it is a node. */
+/* One that has just joined and said nothing yet has not been silent for longer than it is a node. But only a word brings a lost one back. */
 static int64_t silent_for(const struct node *n, int64_t silent_ms)
 {
 	int64_t member_ms = (agreed_now_ns() - n->joined.ns) / 1000000;
 
-	return silent_ms == INT64_MAX && member_ms >= 0 ? member_ms : silent_ms;
+	return silent_ms == INT64_MAX && member_ms >= 0 && !str_is(n->state, "lost") ? member_ms : silent_ms;
 }
 
 static bool is_heard(const struct peers *p, const struct node *n, int64_t within_ms)
