@@ -303,6 +303,17 @@ test_a_backup_names_what_is_lost_for_good() {
 	is "$(operator status | grep -c lacks)" 0
 }
 
+test_a_removed_snapshot_is_not_missed_with_its_node() {
+	safety_begin 2
+	operator node drain n1
+	volume_on n2 data
+	laptop volume snapshot data removed
+	laptop volume remove-snapshot data@removed
+	lose 2
+	operator node remove n2 --force
+	is "$(operator status --json | jq .storage.lost)" 0
+}
+
 test_a_failed_failover_leaves_no_remark_once_its_node_is_back() {
 	safety_begin 3
 	volume_on n3 broken -o snapshot=1h -o failover=snapshot

@@ -82,6 +82,30 @@ int blob_groups_read(struct view_txn *t, struct arena *a, struct blob_groups *ou
 	return view_list(t, a, STR(KEY_GROUP "/"), blob_group_fields, sizeof(*out->v), out, e);
 }
 
+/* The parts of a deleted object stay a while for its readers. Nobody misses those. */
+static int64_t count_lost_deleted(struct view_txn *t, const struct holders *holders)
+{
+	auto_records all = view_keys(t, STR(KEY_EXPIRY "/"), NULL);
+	int64_t lost = 0;
+
+	while (view_keys_next(&all)) {
+		struct str id = str_drop(all.name, (size_t)(str_rfind(all.name, '/') + 1));
+		struct blob whole = { 0 };
+
+		view_get(t, &all.a, blob_key(&all.a, id), blob_fields, &whole, NULL);
+		for (size_t i = 0; i < whole.parts.n; i++) {
+			auto_arena a = ARENA_INIT;
+			struct str key = blob_key(&a, whole.parts.v[i].id);
+			struct blob part = { 0 };
+
+			lost += view_get(t, &a, key, blob_fields, &part, NULL) == 1 &&
+			        !part.copies.expendable &&
+			        placement_judge(holders, &part.copies).health == BLOB_LOST;
+		}
+	}
+	return lost;
+}
+
 int storage_health_read(struct view_txn *t, struct storage_health *out, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -101,6 +125,8 @@ int storage_health_read(struct view_txn *t, struct storage_health *out, struct e
 		out->unavailable += v.health == BLOB_UNAVAILABLE ? g->blobs : 0;
 		out->lost += v.health == BLOB_LOST ? g->blobs : 0;
 	}
+	if (out->lost)
+		out->lost -= count_lost_deleted(t, &s.holders);
 	return 0;
 }
 
