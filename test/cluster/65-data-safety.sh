@@ -470,7 +470,7 @@ test_a_default_snapshot_that_a_restore_overtakes_has_not_failed() {
 	is "$(listed data '.snapshot_error // ""')" ""
 }
 
-# Lets the node's copy workers run for a hundredth of the time, as a slow disk would.
+# Lets the node's copy workers run for under a hundredth of the time, as a slow disk would.
 copies_throttle() {
 	python3 - "$(serve_pid 1)" <<-'END'
 		import glob, os, signal, sys, time
@@ -489,7 +489,7 @@ copies_throttle() {
 		        for pid in pids:
 		            seen = True
 		            os.kill(pid, signal.SIGSTOP)
-		            time.sleep(0.3)
+		            time.sleep(0.8)
 		            os.kill(pid, signal.SIGCONT)
 		    except OSError:
 		        pass
