@@ -42,7 +42,9 @@ static void plan_show(struct project_call *c)
 		    !snapshot_name_is_automatic(str_of(json_text(s, "label"))))
 			note(&d->findings, "the snapshots that were taken by hand stay; see "
 			                   "`triton volume snapshots`");
-	deploy_say(d, "This removes %s from account %s, with its releases, images and logs:",
+	deploy_say(d,
+	           "This removes %s from account %s, with its releases, images, logs and one-off "
+	           "containers:",
 	           d->project.name, d->admin.as);
 	part_show(c, "services", "Services", services);
 	part_show(c, "hosts", "Host names", words_of(d->a, json_at(c->shown, "hosts")));
