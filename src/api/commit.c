@@ -1,6 +1,7 @@
 /* Making an image from a container. */
 #include "api/api.h"
 
+#include "api/auth/confinement.h"
 #include "api/create.h"
 #include "api/create_steps.h"
 #include "model/instance.h"
@@ -48,6 +49,8 @@ int api_container_commit(struct req *r, const struct container *c, struct pull_c
 		return -1;
 	call->account = who(r)->login;
 	call->container = c->id;
+	call->confined_to = api_confinement(r);
+	call->base.step = STR_NONE; /* builds would take it from their cache */
 	call->created_by = strs_join(&r->arena, &c->config.cmd, ' ');
 	if (container_fetch_images(r, c, e) || permit(r, c, call->ref, e))
 		return -1;

@@ -26,6 +26,7 @@ static const struct target {
 	{ "/networks/*connect", "machines", BODY },
 	{ "/networks*", "networks", PATH },
 	{ "/triton/binds/images", "images", NO_OBJECT },
+	{ "/triton/deploy/images/*", "images", PATH },
 	{ "/triton/v1/projects*", "services", NO_OBJECT },
 	{ "*/services*", "services", PATH },
 	{ "*/secrets*", "secrets", PATH },

@@ -1,4 +1,5 @@
 /* Images: details, references, and what the node does for them (pull, load, import, save). */
+#include "api/auth/confinement.h"
 #include "docker/docker.h"
 #include "api/create_steps.h"
 #include "docker/bodies.h"
@@ -90,9 +91,10 @@ static int image_show(struct req *r, render_fn *render, struct err *e)
 	struct render_env env = render_env_of(r);
 	struct image i = { 0 };
 	struct image_view v = { .image = &i };
-	struct str platform = req_query(r, "platform");
+	struct str platform = req_query(r, "platform"), project = req_query(r, "project"); /* that is to run it */
 
 	if (api_view(r, &t, e) || image_find(r, &t, req_var(r, "name"), &i, e) || image_refs(r, &t, i.id, &v, e) ||
+	    (project.n && image_name_authorize(r, &t, req_var(r, "name"), project, e)) ||
 	    (platform.n && (platform_decode(r, platform, &platform, e) || image_take_alternate(r, &t, platform, &i, e))) ||
 	    platforms_check(r, "platform", req_var(r, "name"), &i, e) || (render == render_history && ancestors_read(r, &t, &v, e)))
 		return -1;
@@ -131,6 +133,7 @@ int image_tag_add(struct req *r, struct err *e)
 	reference_default_tag(&ref);
 	in.ref = reference_familiar(&r->arena, &ref);
 	in.image_id = i.id;
+	in.confined_to = api_confinement(r);
 	if (api_command(r, CMD_IMAGE_TAG, image_tag_fields, &in, NULL, NULL, e))
 		return -1;
 	return reply_empty(r, 201, e);
@@ -217,7 +220,7 @@ static int body_pass(struct req *r, int to, struct progress_passer *from, struct
 }
 
 /* load and import: the body streams to the node, progress streams back. */
-static int upload(struct req *r, int op, const struct pull_call *in, struct err *e)
+static int upload(struct req *r, int op, struct pull_call *in, struct err *e)
 {
 	int body[2], progress[2], fds[2], rc;
 	struct progress_passer p = { .r = r, .patient = true };
@@ -232,6 +235,7 @@ static int upload(struct req *r, int op, const struct pull_call *in, struct err 
 	p.fd = progress[0];
 	fds[0] = body[0];
 	fds[1] = progress[1];
+	in->confined_to = api_confinement(r);
 	rc = api_node(r, op, pull_call_fields, in, NULL, NULL, fds, 2, NULL, NULL, NODE_TIMEOUT_MS, e);
 	close(body[0]);
 	close(progress[1]);

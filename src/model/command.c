@@ -154,6 +154,7 @@ const struct field image_put_fields[] = {
 	FIELD(2, image_put, refs,   "refs",   0),
 	FIELD(3, image_put, action, "action", 0),
 	FIELD(4, image_put, container, "container", 0),
+	FIELD(5, image_put, confined_to, "confined_to", 0),
 	FIELD_END
 };
 

@@ -84,6 +84,7 @@ const struct field image_tag_fields[] = {
 	FIELD(2, image_tag, ref,      "ref",      0),
 	FIELD(3, image_tag, image_id, "image_id", 0),
 	FIELD(4, image_tag, when,     "when",     0),
+	FIELD(5, image_tag, confined_to, "confined_to", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(image_tag, unknown),
 	FIELD_END
 };

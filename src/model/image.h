@@ -49,6 +49,7 @@ extern const struct field image_step_fields[];
 struct image_tag {
 	struct str account, ref, image_id;
 	struct field_time when;
+	struct str confined_to;                       /* a user's id (store/gate/builds.h), or "" */
 	struct str unknown;
 };
 extern const struct field image_tag_fields[];

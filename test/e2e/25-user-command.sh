@@ -106,6 +106,48 @@ test_the_program_comes_only_from_a_node_with_the_fingerprint() {
 	typed_by al 'docker ps'
 }
 
+# limit test_a_limited_key_chooses_no_code_for_the_others 180
+test_a_limited_key_chooses_no_code_for_the_others() {
+	local way cache first build="DOCKER_CONFIG=$TMP/docker DOCKER_BUILDKIT=1 docker build -q"
+	local deploy="cd ../apart; DOCKER_CONFIG=$TMP/docker triton deploy --yes -p stage"
+	folder_begin apart
+	ln -sf "$ROOT/build/cache/clients/bin/docker-buildx" "$DOCKER_CONFIG/cli-plugins/"
+	compose_file <<<'services: {app: {<<: *idle, image: apart-base}}'
+	cd "$ROOT" || return
+	users_begin
+	trap 'docker stack rm apart stage; docker rmi -f apart-{base,own}; docker builder prune -af; users_end' EXIT
+	colleague job --role deploy --host stage.example.test
+	owner() (cd "$TMP/apart" && eval "$1")
+
+	printf '%s\n' 'FROM apart-base' \
+		'RUN --mount=type=cache,target=/c cat /etc/hosts >>/c/hosts && cp /c/hosts /seen' >"$TMP/apart/Dockerfile"
+	docker tag busybox apart-base
+	first=$(typed_by job "$build --add-host chosen:192.0.2.1 -t apart-own ../apart")
+	is "$(typed_by job "$build --add-host chosen:192.0.2.1 ../apart")" "$first"
+	has "$(docker run --rm "$first" cat /seen)" chosen
+	exits 0 docker run --rm "$(owner "$build .")" cat /seen
+	has_not "$out" chosen
+	cache=$(docker volume ls -q | grep -m1 '^build-cache-[^-]*$')
+	for way in "create -v $cache:/c busybox true" "volume create ${cache}0"; do
+		refused "cache of other projects' builds" typed_by job "docker $way"
+	done
+
+	owner deploy
+	docker tag apart-own apart-base && docker save -o "$TMP/job/image.tar" apart-base
+	for way in "docker import image.tar apart-base" "docker load -i image.tar" \
+		"$build -t apart-base ../apart" "docker tag apart-own apart-base"; do
+		docker tag busybox apart-base
+		typed_by job "$way"
+		refused "got its name from user job" owner "$build ."
+		refused "got its name from user job" owner deploy
+	done
+	typed_by job "$deploy"
+	owner "deploy -p stage"
+	exits 1 owner deploy
+	eval "$(grep -o 'docker tag [^`]*' <<<"$out")"
+	owner "$build . && deploy --dry-run"
+}
+
 # limit test_a_deploy_that_lacks_a_right_changes_nothing 120
 test_a_deploy_that_lacks_a_right_changes_nothing() {
 	local job="cd ../live; DOCKER_CONFIG=$TMP/docker V=2 triton deploy --yes"

@@ -396,7 +396,10 @@ test_an_update_names_what_it_costs_and_waits_for_dependencies() {
 	has "$out" "app *pauses, since it writes to /data"
 	has_not "$out" "connections fail"
 	has "$out" "Note: proxy: the firewall will not guard its new tasks"
-	has "$(grep -Em1 '^(app: (up;|ready)|proxy: updating)' <<<"$out")" app:
+	local opened updated
+	opened=$(in_service app 'stat -c %Y /data/version')
+	updated=$(date +%s -d "$(docker inspect -f '{{.Created}}' "$(docker ps -lqf name=chain_proxy)")")
+	[ "$updated" -ge "$opened" ] || fail "proxy was replaced $((opened - updated)) s before app listened"
 	wait_for 10 in_service proxy 'test -s /seen'
 	is "$(in_service proxy 'cat /seen')" "2 2"
 }

@@ -1,4 +1,5 @@
 /* POST /build. */
+#include "api/auth/confinement.h"
 #include "docker/builder/build.h"
 #include "api/create.h"
 
@@ -350,7 +351,7 @@ static int unused_args(struct build *b, struct err *e)
 static int tag_all(struct build *b, struct err *e)
 {
 	for (size_t i = 0; i < b->tags.n; i++) {
-		struct image_tag in = { .account = who(b->r)->login, .ref = b->tags.v[i], .image_id = b->image.id };
+		struct image_tag in = { .account = who(b->r)->login, .ref = b->tags.v[i], .image_id = b->image.id, .confined_to = api_confinement(b->r) };
 
 		if (api_command(b->r, CMD_IMAGE_TAG, image_tag_fields, &in, NULL, NULL, e) ||
 		    build_say(b, e, "Successfully tagged %.*s\n", STR_ARG(b->tags.v[i])))

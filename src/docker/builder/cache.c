@@ -2,6 +2,7 @@
  * only the images named there, by their history, for they may come from elsewhere. */
 #include "docker/builder/graph.h"
 
+#include "api/auth/confinement.h"
 #include "codec/rec.h"
 #include "codec/crypto/sha256.h"
 
@@ -39,7 +40,8 @@ int build_cache_sources(struct build *b, struct err *e)
 		struct image one = { 0 };
 		struct err ignored;
 
-		if (image_find(b->r, &t, b->cache_from.v[i], &one, &ignored) == 0 && !one.restored_on.n)
+		if (image_find(b->r, &t, b->cache_from.v[i], &one, &ignored) == 0 && !one.restored_on.n &&
+		    image_name_authorize(b->r, &t, b->cache_from.v[i], STR_NONE, &ignored) == 0)
 			b->sources.v[b->sources.n++] = one;
 	}
 	return 0;
@@ -60,8 +62,8 @@ static bool is_allowed(struct build *b, struct view_txn *t, struct arena *a, str
 	return false;
 }
 
-/* The newest image that this step made of this parent, if there is one. */
-static int find_made(struct build *b, struct str step, struct str *id, struct err *e)
+/* The newest image that this step made of this parent, if there is one. The two digests differ for a confined user (store/gate/builds.h). */
+static int find_made(struct build *b, struct str shared, struct str own, struct str *id, struct err *e)
 {
 	auto_view t = { 0 };
 	struct view_scan s;
@@ -76,8 +78,8 @@ static int find_made(struct build *b, struct str step, struct str *id, struct er
 		struct image_step one = { 0 };
 		struct err ignored;
 
-		if (rec_decode(&a, val, image_step_fields, &one, &ignored) || !str_eq(one.step, step) || !str_eq(one.parent, b->image.id) ||
-		    one.put.ns < newest || !is_allowed(b, &t, &a, one.id))
+		if (rec_decode(&a, val, image_step_fields, &one, &ignored) || (!str_eq(one.step, shared) && !str_eq(one.step, own)) ||
+		    !str_eq(one.parent, b->image.id) || one.put.ns < newest || !is_allowed(b, &t, &a, one.id))
 			continue;
 		newest = one.put.ns;
 		*id = arena_str(b->a, one.id);
@@ -174,19 +176,19 @@ static int missed(struct build *b, struct err *e)
 int build_cached(struct build *b, struct str created_by, struct str what, struct str *step, struct err *e)
 {
 	const struct image *source;
-	struct str id = STR_NONE;
+	struct str id = STR_NONE, shared = step_of(b, created_by, what), user = api_confinement(b->r);
 	int found;
 
-	*step = step_of(b, created_by, what);
+	*step = user.n ? inline_digest(b->a, user, shared) : shared;
 	if (b->mode == BUILD_REHEARSE) {
-		b->recipe = inline_digest(b->a, b->recipe, *step);
+		b->recipe = inline_digest(b->a, b->recipe, shared);
 		return 1;
 	}
 	if (b->no_cache || b->busted)
 		return missed(b, e);
 	if (build_cache_sources(b, e))
 		return -1;
-	found = find_made(b, *step, &id, e);
+	found = find_made(b, shared, *step, &id, e);
 	if (found == 1 && image_here(b->r, id, &(struct err){ 0 })) /* a step has one copy, which may be lost with its node */
 		found = 0;
 	if (found == 0 && (source = find_source(b, created_by))) {

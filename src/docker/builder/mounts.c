@@ -1,10 +1,12 @@
 #include "docker/builder/mounts.h"
 
+#include "api/auth/confinement.h"
 #include "base/budget.h"
 #include "base/cond.h"
 #include "base/fd.h"
 #include "base/map.h"
 #include "codec/crypto/sha256.h"
+#include "store/gate/builds.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -89,7 +91,9 @@ static void plan_cache(struct build *b, struct run_mounts *all, const struct run
 		                        .destination = m->target,
 		                        .rw = !m->read_only,
 		                        .no_copy = !seed.n };
-	volume->name = arena_printf(b->a, BUILD_CACHE_PREFIX "%.25s", sha256_hex(b->a, identity).p);
+	volume->name =
+		arena_printf(b->a, "%s%.25s", build_cache_prefix(b->a, api_confinement(b->r)).p,
+	                     sha256_hex(b->a, identity).p);
 	pairs_set(b->a, &volume->labels, STR(LABEL_BUILD_CACHE), m->id);
 	if (m->exclusive)
 		strs_add(b->a, &all->exclusive, volume->name);

@@ -1,4 +1,5 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
+#include "api/auth/confinement.h"
 #include "base/budget.h"
 #include "api/create_steps.h"
 #include "docker/builder/run.h"
@@ -164,6 +165,8 @@ int build_image(struct build *b, struct str ref, bool pull, struct image *out, s
 		    image_take_alternate(b->r, &t, b->stage_platform, &img, e))
 			return -1;
 	}
+	if (image_name_authorize(b->r, &t, ref, STR_NONE, e))
+		return -1;
 	view_end(&t);
 	*out = img;
 	return image_here(b->r, img.id, e);

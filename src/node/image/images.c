@@ -33,6 +33,7 @@ struct job {
 	struct node_role   *n;
 	struct arena        arena;
 	struct str          account, container;       /* container: whose changes are committed, or "" */
+	struct str          confined_to;
 	struct image_op    *op;
 	struct image_puts   puts;
 	size_t              next;
@@ -115,8 +116,10 @@ static void job_done(void *ctx, struct image_op *op, const struct image_result *
 	j->puts = (struct image_puts){ arena_new_n(&j->arena, struct image_put, result->puts.n), result->puts.n };
 	for (size_t i = 0; i < result->puts.n; i++)
 		rec_copy(&j->arena, image_put_fields, &j->puts.v[i], &result->puts.v[i]);
-	for (size_t i = 0; i < j->puts.n && j->made; i++)
+	for (size_t i = 0; i < j->puts.n && j->made; i++) {
 		j->puts.v[i].image.made_on = j->n->id;
+		j->puts.v[i].confined_to = j->confined_to;
+	}
 	put_next(j);
 }
 
@@ -236,6 +239,7 @@ static int start_job(struct node_role *n, struct image_job *job, struct err *e)
 	j->n = n;
 	j->account = arena_str(&j->arena, job->call->account);
 	j->container = arena_str(&j->arena, job->call->container);
+	j->confined_to = arena_str(&j->arena, job->call->confined_to);
 	j->paused = job->call->paused;
 	j->made = job->kind == IMAGE_LOAD || job->kind == IMAGE_IMPORT || job->kind == IMAGE_COMMIT;
 	job->owned = &layers;

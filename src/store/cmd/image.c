@@ -65,12 +65,18 @@ static int image_event(struct command_env *c, const char *action, struct str id,
 	return event_add(c, "image", action, id, STR_NONE, &at, e);
 }
 
-static int put_tag(struct command_env *c, struct str ref, struct str image_id, struct err *e)
+static int put_tag(struct command_env *c, struct str ref, struct str image_id, struct str confined_to, struct err *e)
 {
-	struct image_tag t = { .account = c->account, .ref = ref, .image_id = image_id, .when.ns = c->now_ns };
+	struct image_tag t = { .account = c->account, .ref = ref, .image_id = image_id, .when.ns = c->now_ns }, old = { 0 };
 
 	if (ref.n == 0 || ref.n > REF_LEN)
 		return err_set(e, EINVAL, "invalid reference format");
+	if (confined_to.n && txn_get(c->t, c->a, tag_key(c, ref), image_tag_fields, &old, e) < 0)
+		return -1;
+	if (old.confined_to.n || !str_eq(old.image_id, image_id)) /* else the user has changed nothing */
+		t.confined_to = confined_to;
+	if (t.confined_to.n && by_digest(ref))
+		return err_set(e, EPERM, "a user who is limited to host names gets %.*s only from its registry; pull it", SHOWN(ref));
 	return txn_put(c->t, tag_key(c, ref), image_tag_fields, &t, e);
 }
 
@@ -107,7 +113,7 @@ static int note_push(struct command_env *c, const struct image_put *q, struct er
 			return -1;
 	}
 	for (size_t i = 0; i < q->refs.n; i++)
-		if (by_digest(q->refs.v[i]) && put_tag(c, q->refs.v[i], im.id, e))
+		if (by_digest(q->refs.v[i]) && put_tag(c, q->refs.v[i], im.id, STR_NONE, e))
 			return -1;
 	return q->refs.n ? image_event(c, "push", q->refs.v[0], repository(q->refs.v[0]), &im.config.labels, e) : 0;
 }
@@ -157,7 +163,7 @@ COMMAND(cmd_image_put)
 	if (note_first_copy(c, im->id, e))
 		return -1;
 	for (size_t i = 0; i < q->refs.n; i++)
-		if (put_tag(c, q->refs.v[i], im->id, e))
+		if (put_tag(c, q->refs.v[i], im->id, q->confined_to, e))
 			return -1;
 	if (str_is(q->action, "commit"))
 		return commit_events(c, q, e);
@@ -185,7 +191,7 @@ COMMAND(cmd_image_tag)
 		return -1;
 	if (by_digest(t->ref))
 		return err_set(e, EINVAL, "refusing to create a tag with a digest reference");
-	return put_tag(c, t->ref, t->image_id, e) || image_event(c, "tag", t->image_id, t->ref, &labels, e) ? -1 : 0;
+	return put_tag(c, t->ref, t->image_id, t->confined_to, e) || image_event(c, "tag", t->image_id, t->ref, &labels, e) ? -1 : 0;
 }
 
 COMMAND(cmd_image_parent)

@@ -14,6 +14,7 @@
 #include "model/volume_snapshot.h"
 #include "store/cmd.h"
 #include "store/gate/author.h"
+#include "store/gate/builds.h"
 #include "store/gate/changes.h"
 #include "store/gate/judge.h"
 #include "store/gate/names.h"
@@ -388,6 +389,8 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 	if (is < 0)
 		return -1;
 	g->removed_volume |= was && !is;
+	if (!was && (!(j = judge_of(g, e)) || judge_build_cache(j, after.name, e)))
+		return -1;
 	if (was == is ? pairs_eq(&before.options, &after.options)
 	              : is_incidental(g, is ? &after : &before))
 		return 0;

@@ -7,6 +7,7 @@
  *     judge.c         says whether a user's roles allow an effect
  *     names.c         does both for the names that they take on a network
  *     project.c       keeps a user who is limited to host names within their projects
+ *     builds.c        keeps that user's images and caches out of the others' builds
  *     author.c        judges an author who is not the sender
  *     route_book.c    counts routes against the limits of the door
  *

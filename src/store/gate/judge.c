@@ -10,6 +10,7 @@
 #include "model/rbac.h"
 #include "model/secret.h"
 #include "model/service.h"
+#include "store/gate/builds.h"
 #include "store/gate/project.h"
 #include "store/secret.h"
 
@@ -230,7 +231,7 @@ static int need_volume(const struct judge *j, struct str name, bool anonymous, b
 	struct volume v = { 0 };
 	int found = get(j->state, KEY_VOLUME, j->account, name, volume_fields, &v, e);
 
-	if (found < 0)
+	if (found < 0 || (!is_removal && judge_build_cache(j, name, e)))
 		return -1;
 	if (!found)
 		return is_removal || anonymous ? 0
@@ -402,7 +403,8 @@ static int need_effect(const struct judge *j, const struct effect *it, bool is_r
 	case EFFECT_VOLUME:
 		return need_volumes(j, it, is_removal, e);
 	case EFFECT_BUILD_CACHE:
-		return judge_collection(j, "createimage", "images", e);
+		return judge_collection(j, "createimage", "images", e)
+		               ?: judge_build_cache(j, it->object, e);
 	case EFFECT_TREE:
 		return need_tree(j, e) ?: judge_tree_path(j, it->object, e);
 	case EFFECT_HOST_PATH:

@@ -58,6 +58,13 @@ static struct policy_request request_to_deploy(const struct judge *j)
 	return q;
 }
 
+bool judge_is_limited_to_projects(const struct judge *j)
+{
+	struct policy_request q = request_to_deploy(j);
+
+	return judge_is_limited_to_hosts(j, &q);
+}
+
 int judge_project(const struct judge *j, struct str name, struct err *e)
 {
 	struct policy_request q = request_to_deploy(j);

@@ -5,6 +5,8 @@
 
 #include "store/gate/judge.h"
 
+bool judge_is_limited_to_projects(const struct judge *j);
+
 /* These pass if there is no such project. */
 int judge_project(const struct judge *j, struct str name, struct err *e);
 /* The same within the request `q`, which a role without that limit may allow. */

@@ -78,10 +78,24 @@ static struct str pinned_name(struct deploy *d, const struct json *service,
 	                    str_drop(str_of(json_text(image, "Id")), strlen("sha256:")).p);
 }
 
+/* EIO if the account lacks it, and EPERM if its name is not to be trusted in this project. */
+static struct json *image_inspect(struct deploy *d, const char *name, struct err *e)
+{
+	struct str target = admin_path(&d->admin, "/images/", name, "/json");
+	struct str checked =
+		admin_query(&d->admin, admin_path(&d->admin, "/triton/deploy/images/", name, ""),
+	                    "project", d->project.name);
+	struct json *image = deploy_get(d, d->a, d->has_record ? checked : target, e);
+	struct err absent;
+
+	if (!image && e->code == EIO && d->has_record && deploy_get(d, d->a, target, &absent))
+		e->code = EPERM;
+	return image;
+}
+
 static int image_look(struct deploy *d, const struct json *service, const char *name, struct err *e)
 {
-	struct json *image =
-		deploy_get(d, d->a, admin_path(&d->admin, "/images/", name, "/json"), e);
+	struct json *image = image_inspect(d, name, e);
 
 	if (!image)
 		return -1;
@@ -183,7 +197,8 @@ int images_look(struct deploy *d, struct err *e)
 			   *file = dockerfile_of(d->a, json_at(service, "build"));
 		bool built = builder_of(d, service);
 
-		if (image_look(d, service, name, e) && e->code != EIO)
+		if (image_look(d, service, name, e) && e->code != EIO &&
+		    !(e->code == EPERM && (built || d->pull)))
 			return -1;
 		if (file && access(file, R_OK))
 			refuse(&d->findings, "%s: cannot read %s: %s; correct `build`",
