@@ -71,7 +71,10 @@ test_a_first_deploy_starts_what_compose_starts() {
 		    healthcheck: {test: "wget -qO- 127.0.0.1", interval: 300ms, retries: 1}
 		    networks: {default: {ipv4_address: 172.29.71.2}}
 		  setup: {<<: *idle, command: "sh -c 'until nc db 7000; do sleep 0.2; done'", depends_on: [db, helper]}
-		  helper: {image: busybox, command: "sh -c 'echo it exists; exit 1'"}
+		  helper:
+		    image: busybox
+		    command: sh -c 'echo it exists; exit 1'
+		    deploy: {update_config: {monitor: 1m}}
 		  extra: {<<: *idle, healthcheck: {test: "false", interval: 200ms, retries: 1}}
 		  $long:
 		    <<: *idle
@@ -170,9 +173,11 @@ test_compose_run_gets_the_deployed_files() {
 	is "$(in_service once_web 'cat /data/row')" new
 }
 
+has_started() { [ "$(docker exec "$1" sh -c 'wc -l </starts')" = "$2" ]; } # CONTAINER TIMES
+
 # limit test_the_commands_of_compose_work_or_say_what_to_type 150
 test_the_commands_of_compose_work_or_say_what_to_type() {
-	local id compose
+	local id compose starts=1
 	folder_begin tools
 	compose_file <<-'END'
 		services:
@@ -184,6 +189,7 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 	has "$out" 'worker: `docker compose run` needs --no-deps*once*compose restart` skips*once*run only once'
 	has_not "$(deploy --dry-run)" Note:
 	id=$(docker ps -qf name=tools_web)
+	wait_for 10 has_started "$id" $starts
 	for compose in "$ROOT"/build/cache/{clients,compose2}/bin/docker-compose; do
 		is "$($compose ps -a --format '{{.Name}} {{.State}}' | xargs)" "front running tools-once-1 exited tools-worker-1 running"
 		has "$($compose logs web)" "front*hello"
@@ -193,6 +199,7 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 		is "$($compose run --rm -T --no-deps worker echo alone)" alone
 		refused "docker compose run --no-deps" "$compose" run --rm -T worker true
 		$compose restart
+		wait_for 10 has_started "$id" $((++starts))
 		refused "docker service scale tools_web=0" "$compose" stop web
 		refused "docker stack rm tools" "$compose" down
 		refused "triton deploy" "$compose" up -d
@@ -230,8 +237,9 @@ test_a_failed_deploy_says_if_the_version_before_does_not_run_either() {
 		  db: {<<: *idle, restart: "no", command: "sh -c 'until [ -e /end ]; do sleep 0.1; done; exit 1'"}
 	END
 	deploy
-	in_service both_db '(sleep 0.3; touch /end) >/dev/null 2>&1 &'
+	in_service both_db 'touch /end' || true # the container's end may kill the command
 	wait_for 10 eval 'docker service ps both_db | grep -q Failed'
+	refused "both_db: failed" "$TRITON" service wait both_db
 	printf 'services: {gate: {image: busybox, command: "false"}, db: {depends_on: {gate: {condition: service_completed_successfully}}}}' >gate.yaml
 	refused "the version before, in which these do not run: db" deploy -f compose.yaml -f gate.yaml
 }

@@ -80,7 +80,7 @@ test_a_failure_takes_the_whole_stack_back() {
 		    <<: *idle
 		    command: sh /code/start
 		    volumes: [./code:/code]
-		    deploy: {update_config: {monitor: 2s}}
+		    deploy: {update_config: {monitor: "${MONITOR:-2s}"}}
 		    depends_on: {migrate: {condition: service_completed_successfully}}
 		  once: {image: busybox, command: echo prepared}
 		  extra: {<<: *idle, profiles: [extra]}
@@ -94,7 +94,7 @@ test_a_failure_takes_the_whole_stack_back() {
 	is "$(V=1 planned)" "db unchanged, migrate unchanged, once unchanged, web unchanged"
 
 	echo 'echo out of order; exit 7' >code/start
-	V=2 exits 1 deploy --profile extra
+	V=2 MONITOR=1m exits 1 deploy --profile extra
 	has "$out" "web | out of order*triton project restore back before-deploy.*back is back at"
 	is "$(in_service db 'echo $V; wc -l </data/runs' | xargs)" "1 3"
 	is "$(in_service web 'cat /code/start')" "sleep 1000"
@@ -230,6 +230,7 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	"$TRITON" sync .
 	docker compose up -d --wait
 	docker compose exec -T app sh -c 'echo kept | tee /named/f /anonymous/f /bound/f /settings.json'
+	wait_for 10 docker compose exec -T app wget -qO- db/name
 	before=$(docker compose exec -T app sh -c "$look")
 
 	echo 'services: {check: {image: busybox, command: "false", restart: "no", expose: [80], depends_on: [app]}}' >"$TMP/check.yaml"

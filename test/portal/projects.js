@@ -1,6 +1,15 @@
 // The projects of test/cluster/39-deploy-sites.sh, of which `preview` has just had a request.
 const { linkFor, withBrowser } = require('./browser.js');
 
+async function graphHasRequest(tab) {
+  const { x, y, width } = await tab.find('.u-over').boundingBox();
+  for (let at = width - 1; at >= 0; at -= 3) {
+    await tab.page.mouse.move(x + at, y + 10);
+    if (/[1-9]/.test(await tab.find('.legend', 'requests').innerText())) return true;
+  }
+  return false;
+}
+
 withBrowser({}, async (tab) => {
   await tab.page.goto(linkFor('ann'));
   await tab.sees('h1', 'Projects');
@@ -11,9 +20,10 @@ withBrowser({}, async (tab) => {
   await tab.sees('tr', 'current', 'ann');
   await tab.sees('.log', 'it says 200');
   await tab.sees('.chart canvas');
-  const { x, y, width } = await tab.find('.u-over').boundingBox();
-  for (let at = width - 1; !/[1-9]/.test(await tab.find('.legend', 'requests').innerText()); at -= 3) {
-    if (at < 0) throw new Error('the graph has no request');
-    await tab.page.mouse.move(x + at, y + 10);
+  await tab.sees('.u-over');
+  // The canvas is there before its data, and the log is read again every ten seconds.
+  const deadline = Date.now() + 60_000;
+  while (!await graphHasRequest(tab)) {
+    if (Date.now() > deadline) throw new Error('the graph has no request');
   }
 });
