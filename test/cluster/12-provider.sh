@@ -59,6 +59,7 @@ the_certificate_follows_the_record_through_the_cdn() {
 
 the_door_is_renewed_between_requests() {
 	local visitor
+	until_is 20 hello site 3
 	(until [ -e "$LAPTOP/enough" ]; do site 1 && site 3 && sleep 0.1 || exit; done) >"$C/visits" &
 	visitor=$!
 	rm "$C/release"/triton-backup-*

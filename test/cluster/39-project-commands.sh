@@ -32,6 +32,11 @@ write() { inside "$1_web" "for d in db fixed external anonymous data; do echo $2
 state_of() { inside "$1_web" 'echo v$VERSION $(cat /db/schema) / $(cat /data/sent /*/row)'; }
 shown() { by owner project show "$1" --json | jq -rc "$2"; }
 outcome() { "$@" --yes --json | jq -r .outcome; }
+all_names() { # a service's random id may spell a word
+	local kind
+	for kind in service volume network secret; do ann $kind ls --format '{{.Name}}'; done
+	ann image ls
+}
 
 test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 	local label undo
@@ -82,9 +87,9 @@ test_a_snapshot_saves_the_quick_volumes_after_the_slow_one() {
 	by owner deploy --yes --no-snapshot
 	api=$(awk '$1 == "api" { print $2 }' "$RUN/2/roles")
 	kill -STOP "$api"
-	by owner project snapshot pair both &
+	by owner project snapshot pair both >"$C/said" &
 	until_ok 60 says 'pair_quick@b' by owner volume snapshots
-	sleep 3
+	until_ok 20 grep '^pair_slow: ' "$C/said" # the client has waited for it
 	kill -CONT "$api"
 	wait $!
 	is "$(by owner volume snapshots --json | jq -r 'map(select(.name | startswith("b"))) | sort_by(.created)[] |
@@ -156,7 +161,7 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	by owner project remove old --yes
 	removal=$(by owner project remove --yes)
 	has "$removal" "blog-external stays, since it is external"
-	is "$(for kind in service volume network image secret; do ann $kind ls; done | grep -oE '(blog|trial|old)\S*' | xargs)" blog-external
+	is "$(all_names | grep -oE '(blog|trial|old)\S*' | xargs)" blog-external
 	refused "blog was removed" by owner project show blog
 	has "$removal" "triton deploy -p blog --host 'blog.example.test=web:80'"
 	has "$(by owner deploy --dry-run)" "blog_db starts empty"

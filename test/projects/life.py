@@ -444,7 +444,8 @@ def copy_make_and_remove(project, at):
     if at:
         interrupt(ci.start("deploy", "--yes", *flags, cwd=project.folder.path), at)
     result = deploy_attempt(ci, project.folder, *flags)
-    if check(result["outcome"] == "deployed", f"no copy: {result['said']}"):
+    outcomes = ("deployed", "unchanged") if at else ("deployed",)  # the signal may come too late
+    if check(result["outcome"] in outcomes, f"no copy: {result['said']}"):
         check(copy.look(owner) == project.seen, "the copy has other files")
         container_writes(copy)
     check(ci.attempt("project", "remove", project.name, "--yes").returncode, "CI removes the original")

@@ -11,6 +11,7 @@ import random
 import subprocess
 import sys
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 TRITON, DOCKERD = sys.argv[1:3]
@@ -147,8 +148,23 @@ def deploy(version, left_alone):
     run(OURS, TRITON, "deploy", "--yes", "--no-snapshot")
 
 
-def crash():
-    victims = [name for name, it in SERVICES.items() if it.get("x-crashes")]
+def starts(name):
+    return run(THEIRS, "docker", "logs", container(name)).count("starting")
+
+
+@contextmanager
+def restarting(names):
+    """Waits for each to start anew on dockerd: until then, its former run looks settled."""
+    before = {name: starts(name) for name in names}
+    yield
+    deadline = time.monotonic() + 90
+    for name, count in before.items():
+        while starts(name) == count:
+            assert time.monotonic() < deadline, f"dockerd has not restarted {name}"
+            time.sleep(0.5)
+
+
+def crash(victims):
     for env in THEIRS, OURS:
         for name in victims:
             run(env, "docker", "exec", "-d", container(name), "sh", "-c", "kill -9 $(cat /tmp/pid)")
@@ -164,7 +180,9 @@ def main():
     Path("compose.yaml").write_text(json.dumps({"services": SERVICES, "volumes": volumes}))
     deploy("1", [])
     compare("the first deploy")
-    crash()
+    victims = [name for name, it in SERVICES.items() if it.get("x-crashes")]
+    with restarting(victims):
+        crash(victims)
     compare("a crash")
     for env in THEIRS, OURS:
         compose(env, "restart", *intended("ended-stay-ended", having("serves", "works")))
