@@ -187,7 +187,7 @@ test_a_deploy_key_gets_no_rights_through_the_owners_commands() {
 		  web:
 		    <<: *idle
 		    command: sh -c 'test $V != bad && sleep 1000'
-		    deploy: {update_config: {monitor: 1s, order: stop-first}}
+		    deploy: {update_config: {monitor: "${MONITOR:-1s}", order: stop-first}}
 		    volumes: [/var/run/docker.sock:/var/run/docker.sock, ./settings:/settings:ro, ./html:/html:ro]
 	END
 	mkdir html && echo password | tee settings html/config
@@ -206,7 +206,7 @@ test_a_deploy_key_gets_no_rights_through_the_owners_commands() {
 
 	docker service inspect rights_web | jq '{base: {rights_web: (.[0].Spec | .TaskTemplate.ContainerSpec.Env = ["FORGED=1"])}}' |
 		typed_by job 'docker config create rights.deploy-history -'
-	V=bad refused "rights is back" owner
+	V=bad MONITOR=1m refused "rights is back" owner
 	has_not "$(docker service inspect rights_web)" FORGED
 	docker config rm rights.deploy-history
 
@@ -224,7 +224,7 @@ test_a_deploy_key_gets_no_rights_through_the_owners_commands() {
 	refused "may not bindfiles" typed_by viewer "docker save -o saved $image"
 	refused "may not bindfiles" typed_by viewer "docker save -o saved triton-files"
 
-	"$TRITON" service run rights_web -- sleep 30 &
+	"$TRITON" service run rights_web -- sleep 1000 &
 	wait_for 20 eval 'docker ps | grep -q rights_web.run'
 	refused "may not execmachine" typed_by job "docker exec $(docker ps -qf name=rights_web.run) true"
 	docker rm -f "$(docker ps -qf name=rights_web.run)"

@@ -9,6 +9,7 @@
 #include "tool/request.h"
 
 #include <arpa/inet.h>
+#include <signal.h>
 #include <sys/param.h>
 
 #define LOG_MAX          (64 << 20)
@@ -375,6 +376,14 @@ void show_log(struct deploy *d, const char *key, const struct json *task, const 
 	}
 }
 
+/* As happens to the check that runs while its container is stopped. */
+static bool was_cut_short(const struct json *result)
+{
+	int64_t status = json_int(result, "ExitCode");
+
+	return status < 0 || status == 128 + SIGKILL;
+}
+
 void show_failed_check(struct deploy *d, const char *key, const struct json *task)
 {
 	const char *id = json_text(task, "Status/ContainerStatus/ContainerID");
@@ -386,7 +395,8 @@ void show_failed_check(struct deploy *d, const char *key, const struct json *tas
 		return;
 	container = deploy_get(d, d->a, arena_printf(d->a, "/containers/%s/json", id), &ignored);
 	JSON_EACH (result, json_at(container, "State/Health/Log"))
-		last = result;
+		if (!json_int(last, "ExitCode") || !was_cut_short(result))
+			last = result;
 	if (!json_int(last, "ExitCode"))
 		return;
 	deploy_say(d, "%s: its health check has failed with status %lld", key,

@@ -9,9 +9,10 @@
 #include <sys/param.h>
 
 #define CONNECT_MS    3000
-#define GLANCE_MS     5000 /* for the old version's answer */
-#define ERROR_MS      3000 /* for which an error must last */
-#define GATEWAY_SHARE 4    /* of the time limit, for 502 to 504 from a site that has answered */
+#define GLANCE_MS     5000  /* for the old version's answer */
+#define ERROR_MS      3000  /* for which an error must last */
+#define GATEWAY_SHARE 4     /* of the time limit, for 502 to 504 from a site that has answered */
+#define ROUTE_MS      10000 /* for a new route to reach the door */
 #define RETRY_MS      500
 #define REDIRECTS_MAX 5
 #define LAST_LINES    "20"
@@ -34,6 +35,7 @@ enum verdict { SITE_ANSWERS, SITE_FAILS, SITE_LOOPS, SITE_UNKNOWN };
 struct answer {
 	enum verdict verdict;
 	int status; /* 0: there was none */
+	bool unrouted;
 	struct err why;
 };
 
@@ -134,7 +136,12 @@ static enum verdict follow(struct arena *a, struct http_client *c, const struct 
 			return out->why.code == ETIMEDOUT ? SITE_FAILS : SITE_UNKNOWN;
 		out->status = h.status;
 		err_set(&out->why, EIO, "it answers with status %d", h.status);
-		if (h.status == 421 || (site->guarded && (h.status == 401 || h.status == 403)))
+		out->unrouted = i == 0 && http_header(&h, "Triton-No-Route").n;
+		if (out->unrouted)
+			err_set(&out->why, ENOENT,
+			        "the door has no route for it; see `triton door status`");
+		if (out->unrouted || h.status == 421 ||
+		    (site->guarded && (h.status == 401 || h.status == 403)))
 			return SITE_UNKNOWN;
 		if (!http_is_redirect(&h) || http_header(&h, "Set-Cookie").n ||
 		    url_resolve(a, &next, http_header(&h, "Location"), &out->why) ||
@@ -174,11 +181,12 @@ static struct answer await(struct deploy *d, const struct sites *s, const struct
 	for (bool first = true;; first = false) {
 		struct answer got = ask(s, site, d->timeout_ms);
 		bool of_gateway = got.status >= 502 && got.status <= 504;
+		int64_t limit_ms = got.unrouted ? ROUTE_MS : of_gateway ? gateway_ms : ERROR_MS;
 
-		if (got.verdict == SITE_ANSWERS || got.verdict == SITE_UNKNOWN ||
-		    clock_mono_ms() - began_ms > (of_gateway ? gateway_ms : ERROR_MS))
+		if (got.verdict == SITE_ANSWERS || (got.verdict == SITE_UNKNOWN && !got.unrouted) ||
+		    clock_mono_ms() - began_ms > limit_ms)
 			return got;
-		if (first)
+		if (first && !got.unrouted)
 			deploy_say(d, "Waiting for https://%s%s: %s", site->host.p, site->path.p,
 			           got.why.msg);
 		clock_sleep_ms(RETRY_MS);
