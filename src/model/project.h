@@ -179,7 +179,7 @@ struct deploy_begin {
 	/* Of a project without releases: the services that the deploy before the last one had, as
 	 * their previous specs or as they are. Those become release 1. */
 	struct strs as_before, as_now;
-	struct str snapshot; /* the label of those that it has taken first */
+	struct str snapshot; /* the label of those that its first attempt has taken */
 	bool stops;          /* all services, since it is a restore */
 	/* Set by the leader. */
 	struct str author;

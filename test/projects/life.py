@@ -10,12 +10,21 @@ after a finding, and lists them all.
 import json
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
+from contextlib import contextmanager
 
 from world import Person, Project, eventually
 
+BAD_MIGRATION = """  migrate:
+    image: bb:1
+    command: sh -c 'touch /data/damage; echo damaged; until [ -e /data/end ]; do sleep 0.2; done; exit 1'
+    volumes: [./data:/data]
+  www:
+    depends_on: {migrate: {condition: service_completed_successfully}}
+"""
 SEED = int(sys.argv[1])
 TOP = os.path.join(os.environ["PEOPLE"], f"folders-{SEED}")
 draw = random.Random(SEED)
@@ -63,6 +72,16 @@ def edit(project):
         else:
             folder.write("data/" + path, word())
     folder.commit()
+
+
+@contextmanager
+def changed_file(project, *changes):
+    good = text = project.folder.read("compose.yaml")
+    for old, new in changes:
+        text = text.replace(old, new)
+    project.folder.write("compose.yaml", text)
+    yield
+    project.folder.write("compose.yaml", good)
 
 
 @event(5)
@@ -161,8 +180,9 @@ def ci_prunes(project):
 
 @event(1)
 def ci_lacks_the_variables(project):
-    result = deploy_attempt(ci, checkout(project))
-    check(result["outcome"] == "refused", "a deploy without the env file is not refused")
+    for variables in {}, {"SECRET": ""}:
+        result = deploy_attempt(ci, checkout(project), **variables)
+        check(result["outcome"] == "refused", f"a deploy with only {variables} is not refused")
 
 
 def older_deploy(project, *flags):
@@ -201,10 +221,8 @@ def deploy_is_interrupted(project):
 @event(1)
 def deploy_fails(project):
     edit(project)
-    good = project.folder.read("compose.yaml")
-    project.folder.write("compose.yaml", good.replace("httpd -f", "false"))
-    result = deploy_attempt(owner, project.folder)
-    project.folder.write("compose.yaml", good)
+    with changed_file(project, ("httpd -f", "false")):
+        result = deploy_attempt(owner, project.folder)
     check(result["outcome"] in ("rolled-back", "refused"), f"it has not gone back: {result['said']}")
 
 
@@ -216,6 +234,38 @@ def deploy_fails_without_a_deleted_file(project):
     del project.seen["./code/doomed"]
     os.remove(os.path.join(project.folder.path, "data/code/doomed"))
     deploy_fails(project)
+
+
+@event(1)
+def mount_is_mistyped(project):
+    deploy(project, owner, project.folder)
+    for wrong in "", ", ./data:/date", ", ./date:/data":
+        with changed_file(project, (", ./data:/data", wrong)):
+            plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
+        check("no longer see the data that it has in /data" in plan, f"'{wrong}' hides the data: {plan}")
+    project.inside(owner, "mkdir -p /more; touch /more/row")
+    with changed_file(project, ("./data:/data", "./data:/data, /more")):
+        plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
+    check("has written to /more" in plan, f"a new mount loses files: {plan}")
+
+
+@event(1)
+def bad_migration_is_interrupted(project):
+    """The renamed service waits for it, so the site is gone meanwhile."""
+    def problems():
+        return owner.attempt("status", "--run-dir", os.environ["RUN"] + "/1").stdout
+
+    deploy(project, owner, project.folder)
+    before = project.remember()
+    with changed_file(project, ("  web:\n", BAD_MIGRATION)):
+        flags = ("deploy", "--yes", "--host", f"{project.host}=www:80")
+        interrupt(owner.start(*flags, cwd=project.folder.path), "migrate | damaged")
+        eventually(lambda: f"service {project.name}_web is gone" in problems())
+        owner.docker("run", "--rm", "-v", f"/deploy/{project.name}/files/data:/data", "bb:1", "touch", "/data/end")
+        said = owner.attempt(*flags, cwd=project.folder.path).stdout
+    remedy = re.search(r"^  triton project restore \S+ (\S+)", said, re.MULTILINE)
+    assert remedy, f"no way back: {said}"
+    restore(project, before, remedy[1])
 
 
 @event(1)

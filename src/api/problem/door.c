@@ -1,7 +1,9 @@
 /* Problems of certificates, and of the door that serves them. */
 #include "api/problem/list.h"
 
+#include "api/object/blobs.h"
 #include "base/map_values.h"
+#include "store/project/read.h"
 #include "store/service/door_image.h"
 #include "store/service/routes.h"
 
@@ -128,6 +130,23 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	return 0;
 }
 
+static struct str rollback_advice(struct problem_search *s, const struct route *route)
+{
+	auto_state_walk all = { .state = object_tree_of(s->t, s->a),
+		                .prefix = key_prefix(s->a, KEY_PROJECT, route->account) };
+	struct project_record p;
+	struct err unknown;
+
+	while (STATE_NEXT(&all, project_record_fields, &p, &unknown) > 0)
+		if (p.previous && strs_has(&p.hosts, route->name))
+			return arena_printf(
+				s->a,
+				". If a deploy has caused it, go back with `triton deploy "
+				"--rollback -p %.*s`",
+				STR_ARG(p.name));
+	return STR("");
+}
+
 /* A site without a ready task is left to its service or container, which know the cause. */
 int find_failing_sites(struct problem_search *s, struct err *e)
 {
@@ -145,12 +164,11 @@ int find_failing_sites(struct problem_search *s, struct err *e)
 
 		if (s->now_ns - view_get_number(s->t, key) < DOOR_FAILING_S * NS_PER_SECOND &&
 		    route_ready(route) && !map_put(&seen, key, s))
-			problem_reportf(s, p,
-			                "most of its answers have had a status of 5xx for a "
-			                "minute; see `triton door log %.*s` and its service's log. "
-			                "If a deploy has caused it, go back with `triton deploy "
-			                "--rollback`",
-			                STR_ARG(route->name));
+			problem_reportf(
+				s, p,
+				"most of its answers have had a status of 5xx for a "
+				"minute; see `triton door log %.*s` and its service's log%s",
+				STR_ARG(route->name), rollback_advice(s, route).p);
 	}
 	return 0;
 }

@@ -225,24 +225,28 @@ static int sizes_check(const struct deploy_begin *q, struct err *e)
 	return 0;
 }
 
-/* A deploy that takes the place of an interrupted one goes back to the same release if it fails. */
+/* A deploy that takes the place of an interrupted one goes back to the same release if it fails. It
+ * also keeps that one's snapshot, since its own may have half a migration in it. */
 COMMAND(cmd_deploy_begin)
 {
-	struct deploy_begin *q = in;
+	struct deploy_begin *q = in, interrupted;
 	struct release_record target;
 	struct project_record p;
 
 	if (sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e) ||
-	    copy_confirm_filled(c, &p, e))
+	    copy_confirm_filled(c, &p, e) ||
+	    deploying_get(command_state(c), c->account, p.name, &interrupted, e) < 0)
 		return -1;
-	if (!txn_has(c->t, deploying_key(c, p.name)) &&
+	if (!interrupted.project.n &&
 	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e) ||
 	     (q->snapshot.n && p.current && project_snapshot_add(c, &p, q->snapshot, e))))
 		return -1;
 	if (q->release && release_get(command_state(c), c->account, p.name, q->release, &target, e))
 		return -1;
 	q->author = sender_login(c);
-	q->as_before.n = q->as_now.n = q->snapshot.n = 0;
+	if (interrupted.project.n || !p.current)
+		q->snapshot = interrupted.stops == q->stops ? interrupted.snapshot : STR_NONE;
+	q->as_before.n = q->as_now.n = 0;
 	q->restored = false;
 	p.deploy_began.ns = p.deploy_began.ns ?: c->now_ns;
 	p.removing = p.removed = false;

@@ -77,9 +77,14 @@ int project_unfinished(struct object_tree state, const struct project_record *p,
 			"a restore was interrupted %s the data went back; start the release that "
 			"belongs to the data with `triton deploy --rollback -p %.*s`",
 			deploy.restored ? "after" : "before", STR_ARG(p->name));
+	else if (deploy.project.n && p->current)
+		*out = arena_printf(
+			state.a,
+			"its last deploy has not come to its end; deploy it again, or go "
+			"back with `triton deploy --rollback -p %.*s`",
+			STR_ARG(p->name));
 	else if (deploy.project.n)
-		*out = STR("its last deploy has not come to its end; deploy it again, or restore "
-		           "the snapshot that it has taken");
+		*out = STR("its first deploy has not come to its end; deploy it again");
 	return 0;
 }
 

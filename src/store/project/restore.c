@@ -88,7 +88,7 @@ COMMAND(cmd_project_switch)
 	if (p.current != deploy.release)
 		p.previous = p.current;
 	p.current = deploy.release;
-	deploy.snapshot = q->undo;
+	deploy.snapshot = deploy.snapshot.n ? deploy.snapshot : q->undo;
 	deploy.restored = true;
 	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, &deploy, e)
 	               ?: older_client_forget(c, p.name, e) ?: project_save(c, &p, e);

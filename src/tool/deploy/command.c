@@ -153,6 +153,7 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 	if (json_at(d->history, "base")) {
 		note(&d->findings,
 		     "the last deploy has not come to its end; this one takes its place");
+		interrupted_snapshot_note(d);
 		plan.changes = true;
 	}
 	plan.changes |=
@@ -163,22 +164,27 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 
 /* --- changing the stack --- */
 
-/* Going back does not watch a service that it need not change. */
-static const char *failed_services(struct deploy *d)
+/* Going back does not watch a service that it need not change, and leaves the data as a
+ * migration has made it. */
+static const char *remaining_trouble(struct deploy *d)
 {
 	struct strs keys = { 0 };
+	struct err why;
 
 	JSON_EACH (service, d->stack.services)
 		if (json_is(service, "Progress/state", "failed") &&
 		    !service_has_finished(service) && !spec_is_job(json_at(service, "Spec")))
 			strs_add(d->a, &keys, str_of(spec_key(json_at(service, "Spec"))));
-	return words_join(d->a, keys);
+	if (keys.n)
+		return arena_printf(d->a, ", in which these do not run: %s", words_join(d->a, keys))
+		        .p;
+	return sites_recheck(d, &why) ? arena_printf(d->a, ", but %s", why.msg).p : "";
 }
 
 /* `e` has the failure, and gets what has become of the stack. */
 static int recover(struct deploy *d, struct result *r, struct err *e)
 {
-	const char *name = d->project.name, *state, *down = "";
+	const char *name = d->project.name, *state, *trouble = "";
 	struct err cause = *e, why;
 
 	if (!json_has(d->history, "base") && !json_first(d->stack.containers)) {
@@ -188,19 +194,18 @@ static int recover(struct deploy *d, struct result *r, struct err *e)
 		                .p;
 	} else if (deploy_undo(d, &r->plan, &why)) {
 		deploy_say(d, "Going back has failed: %s", why.msg);
-		state = d->snapshot ? "Going back has failed too; if the old version cannot use "
-		                      "the data any more, restore the snapshot above; otherwise "
-		                      "deploy again, or try --rollback"
-		                    : "Going back has failed too; deploy again, or try --rollback";
+		state = d->snapshot || d->first_snapshot
+		                ? "Going back has failed too; if the old version cannot use "
+		                  "the data any more, restore the snapshot above; otherwise "
+		                  "deploy again, or try --rollback"
+		                : "Going back has failed too; deploy again, or try --rollback";
 	} else {
 		r->outcome = "rolled-back";
 		if (services_refresh(d, &why) == 0) {
-			down = failed_services(d);
+			trouble = remaining_trouble(d);
 			deploy_tidy(d);
 		}
-		state = arena_printf(d->a, "%s is back at the version before%s%s", name,
-		                     *down ? ", in which these do not run: " : "", down)
-		                .p;
+		state = arena_printf(d->a, "%s is back at the version before%s", name, trouble).p;
 	}
 	show_snapshots(d, &r->plan);
 	return err_set(e, cause.code, "%s. %s", table_clean(d->a, str_of(cause.msg)).p, state);
@@ -268,6 +273,8 @@ static int apply(struct deploy *d, const struct json *release, struct result *r,
 		return err_wrap(e, "no service has changed (--no-snapshot deploys without)");
 	if (history_begin(d, release, e))
 		return err_wrap(e, "no service has changed");
+	if (d->resumes && json_has(d->history, "deploying/snapshot"))
+		d->first_snapshot = json_text(d->history, "deploying/snapshot");
 	deploy_on_interruption(
 		"\ntriton deploy: interrupted; repeat it to finish, or go back with --rollback\n");
 	if (deploy_roll_out(d, &r->plan, d->resumes ? ROLLOUT_RESUMED : ROLLOUT_FRESH, e))
@@ -299,6 +306,10 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 	r->outcome = r->plan.changes ? "deployed" : "unchanged";
 	if (sites_verify(d, &r->plan, e)) {
 		r->outcome = "failed";
+		if (r->plan.changes && json_has(d->history, "record/previous"))
+			deploy_say(d, "To return to release %s: triton deploy --rollback -p %s",
+			           json_text(d->history, "record/previous"), d->project.name);
+		show_snapshots(d, &r->plan);
 		return -1;
 	}
 	r->addresses = show_addresses(d);

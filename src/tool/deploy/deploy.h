@@ -23,8 +23,9 @@ struct deploy {
 	struct project project;
 	struct stack stack;
 	struct findings findings;
-	struct strs snapshots; /* that were taken, as VOLUME@NAME */
-	const char *snapshot;  /* that name */
+	struct strs snapshots;      /* that were taken, as VOLUME@NAME */
+	const char *snapshot;       /* that name */
+	const char *first_snapshot; /* of the interrupted deploy whose place this one takes */
 	bool connected;
 	bool has_tree; /* an operator's account has none */
 
@@ -244,6 +245,11 @@ int compose_containers_do(struct deploy *d, const struct json *spec, const char 
 /* --- differences.c --- */
 
 void differences_note(struct deploy *d, const struct plan *plan);
+
+/* --- data_notes.c --- */
+
+void interrupted_snapshot_note(struct deploy *d);
+void data_notes_add(struct deploy *d, const struct plan *plan);
 
 /* --- show.c --- */
 

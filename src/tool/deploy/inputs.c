@@ -142,7 +142,8 @@ int inputs_recall(struct deploy *d, struct err *e)
 
 /* --- variables --- */
 
-/* Compose reads the values. This finds only the names, and skips the lines of a quoted value. */
+/* Compose reads the values. This finds only the names that have one, and skips the lines of a
+ * quoted value. */
 void env_file_names(struct arena *a, struct str text, struct strs *names)
 {
 	char open_quote = 0;
@@ -161,7 +162,8 @@ void env_file_names(struct arena *a, struct str text, struct strs *names)
 			value = str_trim(value);
 			if (!str_is_name(str_drop(name, str_starts(name, STR("_"))), 1, UINT8_MAX))
 				continue;
-			strs_add(a, names, arena_str(a, name));
+			if (value.n && !str_is(value, "\"\"") && !str_is(value, "''"))
+				strs_add(a, names, arena_str(a, name));
 			if (!value.n || (value.p[0] != '"' && value.p[0] != '\''))
 				continue;
 			open_quote = value.p[0];
@@ -218,6 +220,12 @@ static bool would_empty(struct deploy *d, const struct json *spec, const char *s
 	       !*json_text(json_member(json_at(service, "environment"), name->p), "");
 }
 
+/* CI systems set a variable to nothing where its secret is missing. */
+static bool environment_has(const char *name)
+{
+	return *(getenv(name) ?: "");
+}
+
 /* A deploy of 0.6.0 has left no names, so there a variable counts that the file still has. */
 static struct strs variables_lost(struct deploy *d, struct strs defined)
 {
@@ -229,10 +237,10 @@ static struct strs variables_lost(struct deploy *d, struct strs defined)
 	JSON_EACH (service, d->stack.services)
 		JSON_EACH (setting, json_at(service, "Spec/" CONTAINER "Env"))
 			if (would_empty(d, json_at(service, "Spec"), setting->text, &name) &&
-			    !getenv(name.p))
+			    !environment_has(name.p))
 				strs_add(d->a, last_inputs(d) ? &emptied : &doubtful, name);
 	JSON_EACH (it, known)
-		if (!getenv(it->text) && !strs_has(&defined, str_of(it->text)))
+		if (!environment_has(it->text) && !strs_has(&defined, str_of(it->text)))
 			strs_add(d->a, &doubtful, str_of(it->text));
 	written = doubtful.n ? compose_read_as_written(d) : NULL;
 	for (size_t i = 0; i < doubtful.n; i++)
@@ -311,6 +319,22 @@ static void env_files_check(struct deploy *d)
 	}
 }
 
+static void emptied_note(struct deploy *d, const struct json *spec)
+{
+	const struct json *service =
+		json_member(json_at(d->project.compose, "services"), spec_key(spec));
+	struct strs emptied = { 0 };
+	struct str name;
+
+	JSON_EACH (setting, json_at(spec, CONTAINER "Env"))
+		if (would_empty(d, spec, setting->text, &name) &&
+		    json_member(json_at(service, "environment"), name.p))
+			strs_add(d->a, &emptied, name);
+	if (emptied.n)
+		note(&d->findings, "%s: these have a value now, and will be empty: %s",
+		     spec_key(spec), words_join(d->a, emptied));
+}
+
 /* --- services --- */
 
 static int services_check(struct deploy *d, struct err *e)
@@ -357,6 +381,8 @@ int inputs_check(struct deploy *d, struct err *e)
 			            json_string(d->a, d->profiles.v[i].p));
 	variables_check(d);
 	env_files_check(d);
+	JSON_EACH (service, d->stack.services)
+		emptied_note(d, json_at(service, "Spec"));
 	return services_check(d, e);
 }
 

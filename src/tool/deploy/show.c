@@ -246,48 +246,6 @@ static void tree_note(struct deploy *d, const struct plan *plan)
 		     words_join(d->a, paths));
 }
 
-/* A renamed volume or bound directory is another one, without the data. */
-static void left_data_note(struct deploy *d, const struct step *step)
-{
-	JSON_EACH (had, json_at(step->present, "Spec/" CONTAINER "Mounts")) {
-		const struct json *has = json_find(json_at(step->spec, CONTAINER "Mounts"),
-		                                   "Target", json_text(had, "Target"));
-
-		if (has && mount_holds_data(had) &&
-		    !json_is(has, "Source", json_text(had, "Source")))
-			note(&d->findings,
-			     "%s will no longer see the data that it has in %s, which stays "
-			     "behind in %s; to go on with that data, keep its former name",
-			     spec_key(step->spec), json_text(had, "Target"),
-			     json_text(had, "Source"));
-	}
-}
-
-/* A user who may not list the removed volumes gets no note. */
-static void removed_data_note(struct deploy *d, const struct plan *plan)
-{
-	const struct json *removed = NULL;
-	struct err ignored;
-
-	for (size_t i = 0; i < plan->steps.n; i++) {
-		JSON_EACH (mount, json_at(plan->steps.v[i].spec, CONTAINER "Mounts")) {
-			const char *name = volume_behind(&d->stack, mount);
-
-			if (d->copy.source || !mount_holds_data(mount) ||
-			    json_find(d->stack.volumes, "Name", name))
-				continue;
-			removed = removed
-			                  ?: deploy_get(d, d->a, STR("/triton/v1/removed-volumes"),
-			                                &ignored);
-			if (json_find(removed, "name", name))
-				note(&d->findings,
-				     "%s starts empty; for the data that it had, first run `triton "
-				     "volume undelete %s`",
-				     name, name);
-		}
-	}
-}
-
 void show_plan(struct deploy *d, const struct plan *plan)
 {
 	struct strs volumes = { 0 };
@@ -323,9 +281,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	guards_note(d, plan);
 	differences_note(d, plan);
 	tree_note(d, plan);
-	removed_data_note(d, plan);
-	for (size_t i = 0; i < plan->steps.n; i++)
-		left_data_note(d, &plan->steps.v[i]);
+	data_notes_add(d, plan);
 	show_notes(d, 0);
 }
 
@@ -416,7 +372,14 @@ void show_snapshots(struct deploy *d, const struct plan *plan)
 	                 json_find(json_at(d->history, "record/snapshots"), "label", d->snapshot);
 	struct str volume, name;
 
-	if (d->snapshots.n)
+	if (d->first_snapshot) {
+		deploy_say(d, "Data is not rolled back. To get it as it was before the interrupted "
+		              "deploy, without later writes:");
+		deploy_say(d, "  triton project restore %s %s", d->project.name, d->first_snapshot);
+	}
+	if (d->snapshots.n && d->first_snapshot)
+		deploy_say(d, "Or as it was just now, with whatever that deploy had done to it:");
+	else if (d->snapshots.n)
 		deploy_say(d, "Data is not rolled back. To get it as it was before this deploy, "
 		              "without later writes:");
 	if (is_listed)

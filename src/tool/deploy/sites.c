@@ -273,6 +273,20 @@ int sites_compare(struct deploy *d, const struct plan *plan, struct strs answere
 	return 0;
 }
 
+int sites_recheck(struct deploy *d, struct err *e)
+{
+	struct plan plan = release_plan(d->a, &d->stack, release_of_stack(d->a, &d->stack), true);
+	struct sites s = sites_of(d, &plan, true);
+
+	for (const struct site *site = s.all.v; site && site < s.all.v + s.all.n; site++) {
+		struct answer got = await(d, &s, site, ERROR_MS);
+
+		if (got.verdict == SITE_FAILS)
+			return err_set(e, EIO, "%s still fails: %s", site->host.p, got.why.msg);
+	}
+	return 0;
+}
+
 /* A door runs on without triton, with the routes that it had. */
 static void stale_doors_warn(struct deploy *d, const struct sites *s)
 {

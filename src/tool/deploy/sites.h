@@ -9,6 +9,8 @@
 struct strs sites_answering(struct deploy *d, const struct plan *plan);
 /* After it: EIO, with the logs shown, if one of those fails. */
 int sites_compare(struct deploy *d, const struct plan *plan, struct strs answered, struct err *e);
+/* After going back: EIO if a site of the present services fails. */
+int sites_recheck(struct deploy *d, struct err *e);
 /* At the end: the same for every route, when there is no better version to go back to. */
 int sites_verify(struct deploy *d, const struct plan *plan, struct err *e);
 

@@ -18,6 +18,7 @@ struct restore {
 	const struct json *release;
 	struct strs volumes, saved; /* saved: for the way back */
 	const char *undo;           /* the label of that, or NULL */
+	const char *first_undo;     /* that of an interrupted restore, or "" */
 	const char *rehearsal;      /* the label of its provisional snapshots */
 };
 
@@ -78,10 +79,10 @@ static void way_back_plan(struct restore *r)
 	}
 	if (!d->no_snapshot && (r->saved.n || !r->volumes.n))
 		r->undo = snapshot_label(d->a, RESTORE_SNAPSHOT);
-	if (json_has(d->history, "deploying/snapshot"))
-		note(&d->findings,
-		     "the data from before the interrupted restore is in the snapshot %s",
-		     json_text(d->history, "deploying/snapshot"));
+	r->first_undo = json_has(d->history, "deploying/stops")
+	                        ? json_text(d->history, "deploying/snapshot")
+	                        : "";
+	interrupted_snapshot_note(d);
 }
 
 static void plan_show(struct restore *r)
@@ -284,10 +285,15 @@ int project_restore(struct project_call *c, struct err *e)
 	                       "command, or see `triton project show`\n");
 	if (switch_over(&r, e) && switch_recover(&r, e))
 		return -1;
-	RESULT_SET(c, "undo", "'%s'", r.undo ?: "");
+	RESULT_SET(c, "undo", "'%s'", *r.first_undo ? r.first_undo : r.undo ?: "");
 	rc = release_start(&r, e);
+	if (*r.first_undo)
+		deploy_say(d,
+		           "To undo this and the interrupted restore: triton project restore %s %s",
+		           d->project.name, r.first_undo);
 	if (r.undo)
-		deploy_say(d, "To undo this: triton project restore %s %s", d->project.name,
+		deploy_say(d, "To undo %s: triton project restore %s %s",
+		           *r.first_undo ? "only this repetition" : "this", d->project.name,
 		           r.undo);
 	return rc;
 }

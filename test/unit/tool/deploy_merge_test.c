@@ -138,7 +138,7 @@ TEST(env_file_gives_its_names_and_no_part_of_a_value)
 
 	env_file_names(&a,
 	               STR("# X=1\r\nexport A=1\r\n B = "
-	                   "'one'\nC=\"-----\nc2VjcmV0=\n\\\"\nYWI=\"\n_D: 4\n\nE\n"),
+	                   "'one'\nC=\"-----\nc2VjcmV0=\n\\\"\nYWI=\"\n_D: 4\n\nE\nF=\nG=''\n"),
 	               &names);
 	CHECK_STR(strs_join(&a, &names, ' '), "A B C _D");
 }
