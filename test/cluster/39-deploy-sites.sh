@@ -54,10 +54,12 @@ test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 	operator door enable --acme none
 	agent=$(docker_at 1 inspect -f '{{.State.Pid}}' "$(docker_at 1 ps -qf label=com.triton.door)")
 	kill -STOP "$agent"
-	{ until_ok 30 says "late_app.*1/1" as ann service ls || :; sleep 2; kill -CONT "$agent"; } &
+	{ until_ok 30 eval 'as ann service ls | grep "late_app.*1/1"' || :; sleep 2; kill -CONT "$agent"; } &
 	STATUS=500 refused "it answers with status 500" project_deploy --host late.example.test=app
 	wait $!
 	STATUS=500 DELAY='0; exit 1' refused "before, but late.example.test still fails" project_deploy
+	as ann service rm late_app
+	has "$(project_deploy --dry-run)" "add --host late.example.test=SERVICE"
 }
 
 test_an_offline_copy_answers_the_door_and_the_portal_shows_both() {

@@ -109,13 +109,13 @@ test_the_program_comes_only_from_a_node_with_the_fingerprint() {
 # limit test_a_limited_key_chooses_no_code_for_the_others 180
 test_a_limited_key_chooses_no_code_for_the_others() {
 	local way cache first build="DOCKER_CONFIG=$TMP/docker DOCKER_BUILDKIT=1 docker build -q"
-	local deploy="cd ../apart; DOCKER_CONFIG=$TMP/docker triton deploy --yes -p stage"
+	local deploy="cd ../apart; DOCKER_CONFIG=$TMP/docker triton deploy --yes -p theirs"
 	folder_begin apart
 	ln -sf "$ROOT/build/cache/clients/bin/docker-buildx" "$DOCKER_CONFIG/cli-plugins/"
 	compose_file <<<'services: {app: {<<: *idle, image: apart-base}}'
 	cd "$ROOT" || return
 	users_begin
-	trap 'docker stack rm apart stage; docker rmi -f apart-{base,own}; docker builder prune -af; users_end' EXIT
+	trap 'docker stack rm apart theirs; docker rmi -f apart-{base,own}; docker builder prune -af; users_end' EXIT
 	colleague job --role deploy --host stage.example.test
 	owner() (cd "$TMP/apart" && eval "$1")
 
@@ -142,7 +142,7 @@ test_a_limited_key_chooses_no_code_for_the_others() {
 		refused "got its name from user job" owner deploy
 	done
 	typed_by job "$deploy"
-	owner "deploy -p stage"
+	owner "deploy -p theirs"
 	exits 1 owner deploy
 	eval "$(grep -o 'docker tag [^`]*' <<<"$out")"
 	owner "$build . && deploy --dry-run"

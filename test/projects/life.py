@@ -257,11 +257,14 @@ def bad_migration_is_interrupted(project):
 
     deploy(project, owner, project.folder)
     before = project.remember()
+    flags = ("deploy", "--yes", "--prune", "--host", f"{project.host}=www:80")
     with changed_file(project, ("  web:\n", BAD_MIGRATION)):
-        flags = ("deploy", "--yes", "--host", f"{project.host}=www:80")
         interrupt(owner.start(*flags, cwd=project.folder.path), "migrate | damaged")
-        eventually(lambda: f"service {project.name}_web is gone" in problems())
-        owner.docker("run", "--rm", "-v", f"/deploy/{project.name}/files/data:/data", "bb:1", "touch", "/data/end")
+    eventually(lambda: f"service {project.name}_web is gone" in problems())
+    owner.attempt("service", "exec", f"{project.name}_migrate", "--", "sh", "-c", "touch /data/end")
+    plan = owner.triton("deploy", "--dry-run", "--prune", cwd=project.folder.path)
+    check(f"https://{project.host}" in plan, f"the host name has gone with its service: {plan}")
+    with changed_file(project, ("  web:\n", BAD_MIGRATION)):
         said = owner.attempt(*flags, cwd=project.folder.path).stdout
     remedy = re.search(r"^  triton project restore \S+ (\S+)", said, re.MULTILINE)
     assert remedy, f"no way back: {said}"

@@ -9,15 +9,22 @@
 
 #define USUAL_PAUSE_NS (60 * NS_PER_SECOND)
 
-static int interrupted_deploy_report(struct problem_search *s, const struct project_record *project,
-                                     struct problem p, struct err *e)
+int check_project_deploy(struct problem_search *s, const void *record, struct err *e)
 {
+	const struct project_record *project = record;
+	struct problem p = { project->account, STR("project"), .name = project->name,
+		             .level = PROBLEM_CRITICAL, .wait = WAIT_NONE };
 	struct object_tree state = object_tree_of(s->t, s->a);
 	struct release_record release;
 	struct stack_members members;
+	struct deploy_begin deploy;
 	struct str text;
 
 	if (!project->current || project_lock_holds(project, s->now_ns))
+		return 0;
+	if (deploying_get(state, p.account, p.name, &deploy, e) < 0)
+		return -1;
+	if (!deploy.project.n || deploy.stops)
 		return 0;
 	if (project_unfinished(state, project, &text, e) ||
 	    release_get(state, p.account, p.name, project->current, &release, e) ||
@@ -39,7 +46,7 @@ static int interrupted_deploy_report(struct problem_search *s, const struct proj
 	return 0;
 }
 
-int check_project(struct problem_search *s, const void *record, struct err *e)
+int check_project_restore(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct project_record *project = record;
 	struct problem p = { project->account, STR("project"), .name = project->name,
@@ -50,7 +57,7 @@ int check_project(struct problem_search *s, const void *record, struct err *e)
 	if (deploying_get(state, project->account, project->name, &deploy, e) < 0)
 		return -1;
 	if (!deploy.stops)
-		return deploy.project.n ? interrupted_deploy_report(s, project, p, e) : 0;
+		return 0;
 	if (project_lock_holds(project, s->now_ns)) {
 		if (s->now_ns - project->deploy_began.ns < USUAL_PAUSE_NS)
 			return 0;

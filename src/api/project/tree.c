@@ -4,6 +4,7 @@
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/project/projects.h"
+#include "api/sizes.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "codec/crypto/sha256.h"
@@ -24,6 +25,7 @@
 static int volume_open(struct req *r, struct str name, bool create, struct err *e)
 {
 	struct volume v = { 0 }, made = { 0 };
+	int fd;
 
 	if (records_need(r, RECORDS_BINDS, "a bind mount", e) ||
 	    (api_volume_find(r, name, &v, e) && e->code != ENOENT))
@@ -38,8 +40,13 @@ static int volume_open(struct req *r, struct str name, bool create, struct err *
 	                  api_command(r, CMD_BIND_TREE_ENSURE, by_name_fields,
 	                              &(struct by_name){ name }, volume_fields, &made, e)))
 		return -1;
-	return api_stream(r, v.node.n ? v.node : made.node, OP_SYNC, volume_call_fields,
-	                  &(struct volume_call){ who(r)->login, name }, NODE_TIMEOUT_MS, e);
+	fd = api_stream(r, v.node.n ? v.node : made.node, OP_SYNC, volume_call_fields,
+	                &(struct volume_call){ who(r)->login, name }, NODE_TIMEOUT_MS, e);
+	if (fd < 0 && v.node.n && api_node_is_lost(r, v.node))
+		return err_set(e, e->code,
+		               "the node of volume %.*s is lost; `triton status` says how to go on",
+		               STR_ARG(name));
+	return fd;
 }
 
 static int image_open(struct req *r, struct str hex, struct err *e)

@@ -2,6 +2,7 @@
  *
  *     previous    the specs to which --rollback returns; read only for that
  *     base, goal  of a deploy that has not ended: the specs with which it began, and those it wants
+ *     current     the specs of the current release
  *     inputs      of the last deploy (inputs.c)
  *
  * A data center that knows no projects has the first three in a config (history_config.c). */
@@ -62,6 +63,7 @@ struct json *history_read(struct deploy *d, struct err *e)
 		return NULL;
 	json_set(d->a, history, "inputs",
 	         json_at(history, "deploying/inputs") ?: json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));
+	json_set(d->a, history, "current", json_at(current, "specs"));
 	if (is_under_way(history)) {
 		json_set(d->a, history, "base", json_at(current, "specs"));
 		json_set(d->a, history, "goal", json_at(history, "deploying/goal"));

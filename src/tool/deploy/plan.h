@@ -32,7 +32,8 @@ struct stack {
 	/* By name. Networks in "Spec" have their names. Two members are added: "Progress"
 	 * (model/service_progress.h), and "Tasks" with those of the present spec. */
 	struct json *services;
-	struct json *containers; /* of `docker compose up` */
+	const struct json *released; /* the specs of the current release, or NULL */
+	struct json *containers;     /* of `docker compose up` */
 	struct json *networks, *volumes, *secrets, *configs;
 	const char *bound_volume; /* of the project, if it has one or is about to */
 	const char *folder;       /* likewise, the path that leads to its files there */

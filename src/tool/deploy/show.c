@@ -152,6 +152,25 @@ void show_public(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "No longer open: %s", words_join(d->a, closed));
 }
 
+/* The releases, which have the flags, end with a project's last service. */
+static void former_hosts_note(struct deploy *d, const struct plan *plan)
+{
+	const struct json *former = json_at(d->history, "record/hosts");
+	bool creates = false;
+
+	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
+	     step++) {
+		if (hosts_of(d, step->spec).n || hosts_of(d, json_at(step->present, "Spec")).n)
+			return;
+		creates |= step->action == ACTION_CREATE;
+	}
+	if (creates && json_first(former))
+		note(&d->findings,
+		     "%s led to a service that was removed, and will lead nowhere; add --host "
+		     "%s=SERVICE",
+		     words_join(d->a, words_of(d->a, former)), json_first(former)->text);
+}
+
 /* The door holds only the requests that it sends to a service itself. */
 static void pauses_note(struct deploy *d, const struct plan *plan)
 {
@@ -277,6 +296,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "%s gets a copy of %s%s%s", copied->name, copied->text,
 		           d->copy.label ? "@" : "", d->copy.label ?: "");
 	show_public(d, plan);
+	former_hosts_note(d, plan);
 	pauses_note(d, plan);
 	guards_note(d, plan);
 	differences_note(d, plan);

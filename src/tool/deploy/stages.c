@@ -43,6 +43,7 @@ int deploy_project_read(struct deploy *d, struct err *e)
 	if (deploy_account_choose(&d->admin, e) || stack_read(d, e) ||
 	    !(d->history = history_read(d, e)))
 		return -1;
+	d->stack.released = json_at(d->history, "current");
 	if (json_has(d->history, "record/has_volume"))
 		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
 	if (json_has(d->history, "record/folder"))

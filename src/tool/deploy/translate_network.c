@@ -119,18 +119,26 @@ static void host_parse(struct json *hosts, struct str text, struct findings *f)
 		       STR_ARG(text));
 }
 
-/* They are sorted, so that repeating a flag changes nothing. */
+static void hosts_recall(struct arena *a, struct json *hosts, const struct json *spec)
+{
+	struct str rest = str_of(json_text(spec, SPEC_HOSTS)), one, name, port;
+
+	while (str_next(&rest, ',', &one) && str_cut(one, ':', &name, &port))
+		host_set(a, hosts, name, str_of(spec_key(spec)), port);
+}
+
+/* They are sorted, so that repeating a flag changes nothing. A service that was removed by hand or
+ * by an interrupted deploy comes back with its names. */
 struct json *hosts_resolve(const struct project *p, const struct stack *s, struct findings *f)
 {
 	struct json *hosts = json_make(f->a, "{}");
 
-	JSON_EACH (service, s->services) {
-		const struct json *spec = json_at(service, "Spec");
-		struct str rest = str_of(json_text(spec, SPEC_HOSTS)), one, name, port;
-
-		while (str_next(&rest, ',', &one) && str_cut(one, ':', &name, &port))
-			host_set(f->a, hosts, name, str_of(spec_key(spec)), port);
-	}
+	JSON_EACH (spec, s->released)
+		if (!json_member(s->services, spec->name) &&
+		    json_member(json_at(p->compose, "services"), spec_key(spec)))
+			hosts_recall(f->a, hosts, spec);
+	JSON_EACH (service, s->services)
+		hosts_recall(f->a, hosts, json_at(service, "Spec"));
 	for (size_t i = 0; i < p->hosts.n; i++)
 		host_parse(hosts, p->hosts.v[i], f);
 	json_sort(hosts);
