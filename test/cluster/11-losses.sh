@@ -81,6 +81,7 @@ two_servers_are_lost() {
 
 the_third_is_lost() {
 	order_place 3 third >>"$C/orders"
+	shop_deploy -p staging --from shop
 	backup_now
 	order_place 3 "after the backup"
 	servers_lose 3
@@ -91,6 +92,7 @@ the_third_is_lost() {
 	backup_is_announced "$result"
 	is "$(t status --json | jq -c .services_down)" null
 	shop_has_exactly 4 "$C/orders"
+	refused "staging" laptop "$TRITON" project show staging --as deploy
 }
 
 losses_begin() {

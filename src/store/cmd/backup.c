@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "model/backup_rotation.h"
 #include "store/cmd.h"
+#include "store/project/project.h"
 
 #include <errno.h>
 
@@ -153,7 +154,7 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		return read_back(c, s, q, e);
 	if (str_is(q->action, "restored")) {
 		s->restoring = STR_NONE;
-		return 0;
+		return copies_remove_unrestored(c, e);
 	}
 	if (str_is(q->action, "scheduled")) {
 		former_note(&s->scheduled, q);

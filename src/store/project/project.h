@@ -85,6 +85,12 @@ int copy_confirm_filled(struct command_env *c, struct project_record *p, struct 
 /* EPERM if this is a service of a copy, and would reach beyond it. */
 int copy_check_service(struct command_env *c, const struct service_put *q, struct err *e);
 
+/* --- removal.c --- */
+
+/* At the end of a data center's restore. The data of copies is in no backup, so their tasks would
+ * wait for the old nodes for ever. */
+int copies_remove_unrestored(struct command_env *c, struct err *e);
+
 /* --- older_client.c --- */
 
 /* EBUSY while a client of 0.6.0 deploys the project. */

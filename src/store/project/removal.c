@@ -3,6 +3,7 @@
 
 #include "codec/rec.h"
 #include "store/project/data.h"
+#include "store/restored.h"
 #include "store/service/service.h"
 #include "store/service/task.h"
 
@@ -127,4 +128,43 @@ COMMAND(cmd_project_remove)
 		c->a, project_remove_fields,
 		&(struct project_remove){ .volumes = p.removed_volumes, .done = !left });
 	return left ? project_save(c, &p, e) : rest_remove(c, &p, e);
+}
+
+/* Nothing can run on its volumes, so no container is awaited. */
+static int copy_remove_if_lost(struct command_env *c, struct project_record *p, struct err *e)
+{
+	struct project_volumes all;
+	struct strs own = { 0 };
+
+	if (project_volumes_get(command_state(c), p, &all, e))
+		return -1;
+	for (const struct project_volume *it = all.v; it < all.v + all.n; it++) {
+		if (it->volume.node.n && !pairs_get(&it->volume.labels, STR(LABEL_CONTENT)))
+			return 0;
+		if (it->is_own)
+			strs_add(c->a, &own, it->volume.name);
+	}
+	if (!own.n)
+		return 0;
+	p->lock_holder = STR("restore"); /* so that the record does not follow its last service */
+	p->lock_renewed.ns = c->now_ns;
+	if (project_save(c, p, e) || volumes_condemn(c, p, &own, e) || services_remove(c, p, e) ||
+	    containers_remove(c, p, e) < 0)
+		return -1;
+	return rest_remove(c, p, e);
+}
+
+int copies_remove_unrestored(struct command_env *c, struct err *e)
+{
+	auto_scan all = scan_copies(c, STR(KEY_PROJECT "/"), project_record_fields, e);
+	struct command_env owner = *c;
+	struct project_record p;
+
+	while (SCAN_NEXT(&all, &p)) {
+		owner.account = p.account;
+		if (p.copy_of.project.n && copy_remove_if_lost(&owner, &p, e))
+			return err_wrap(e, "the copy %.*s/%.*s", STR_ARG(p.account),
+			                STR_ARG(p.name));
+	}
+	return all.rc;
 }

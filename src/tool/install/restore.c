@@ -95,7 +95,7 @@ static void losses_announce(struct install *i)
 		install_announce(i, "%.*s loses the writes since its last backup, %s ago",
 		                 STR_ARG(b->trees.v[k].name), age.p);
 	install_announce(i, "containers with neither a volume nor the restart policy always or "
-	                    "unless-stopped are deleted");
+	                    "unless-stopped are deleted, and so are projects made with --from");
 	if (b->newer.n)
 		install_warn(i, NULL,
 		             "backup %.*s is newer, but incomplete; `triton help restore` "
