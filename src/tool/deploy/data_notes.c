@@ -36,11 +36,13 @@ static void left_data_note(struct deploy *d, const struct plan *plan, const stru
 	const struct json *has = json_find(json_at(step->spec, MOUNTS), "Target", target);
 
 	if (step->action == ACTION_REMOVE && !stays_mounted(plan, source))
-		note(&d->findings, "no service will see the data that %s has in %s, which stays behind in %s",
+		note(&d->findings,
+		     "no service will see the data that %s has in %s, which stays behind in %s",
 		     spec_key(step->spec), target, source_shown(d->a, source));
 	if (!json_is(has, "Source", source))
 		note(&d->findings,
-		     "%s will no longer see the data that it has in %s, which stays behind in %s; %s",
+		     "%s will no longer see the data that it has in %s, which stays behind in %s; "
+		     "%s",
 		     spec_key(step->spec), target, source_shown(d->a, source),
 		     has || keeps_writes_to(step->spec, target)
 		             ? "to go on with that data, keep its former name"
@@ -97,16 +99,19 @@ static void removed_data_note(struct deploy *d, const struct plan *plan)
 void data_notes_add(struct deploy *d, const struct plan *plan)
 {
 	removed_data_note(d, plan);
-	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n; step++) {
+	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
+	     step++) {
 		const struct json *was = json_at(step->present, "Spec");
 
 		JSON_EACH (had, json_at(was, MOUNTS))
 			if (mount_holds_data(had))
 				left_data_note(d, plan, step, had);
 		JSON_EACH (has, json_at(step->spec, MOUNTS))
-			if (mount_holds_data(has) && !keeps_writes_to(was, json_text(has, "Target")))
+			if (mount_holds_data(has) &&
+			    !keeps_writes_to(was, json_text(has, "Target")))
 				JSON_EACH (task, json_at(step->present, "Tasks"))
-					unmounted_data_note(d, task, spec_key(was), json_text(has, "Target"));
+					unmounted_data_note(d, task, spec_key(was),
+					                    json_text(has, "Target"));
 	}
 }
 
