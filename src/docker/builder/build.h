@@ -165,8 +165,8 @@ int build_git_fetch(struct build *b, const struct remote *from, struct str root,
 
 /* --- docker/builder/cache.c --- */
 int build_cache_sources(struct build *b, struct err *e); /* sets b->sources */
-/* The next image, b->image.config being what it is to have. `created_by`: the instruction as history shows it; `what`: of what else it
- * depends, where images of this account are looked for. From the cache: 1, said to the client. Else *step is what to record and 0. */
+/* The next image, b->image.config being what it is to have. `created_by`: the instruction as history shows it; `what`: of what else a
+ * RUN depends, where images of this account are looked for. From the cache: 1, said to the client. Else *step is what to record and 0. */
 int build_cached(struct build *b, struct str created_by, struct str what, struct str *step, struct err *e);
 
 /* --- docker/builder/fetch.c --- */

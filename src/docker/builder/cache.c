@@ -177,9 +177,11 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 {
 	const struct image *source;
 	struct str id = STR_NONE, shared = step_of(b, created_by, what), user = api_confinement(b->r);
+	struct str own = user.n ? inline_digest(b->a, user, shared) : shared;
+	bool is_run = what.n;
 	int found;
 
-	*step = user.n ? inline_digest(b->a, user, shared) : shared;
+	*step = is_run ? own : shared;
 	if (b->mode == BUILD_REHEARSE) {
 		b->recipe = inline_digest(b->a, b->recipe, shared);
 		return 1;
@@ -188,11 +190,11 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 		return missed(b, e);
 	if (build_cache_sources(b, e))
 		return -1;
-	found = find_made(b, shared, *step, &id, e);
+	found = find_made(b, shared, own, &id, e);
 	if (found == 1 && image_here(b->r, id, &(struct err){ 0 })) /* a step has one copy, which may be lost with its node */
 		found = 0;
 	if (found == 0 && (source = find_source(b, created_by))) {
-		if (take_source(b, source, *step, &id, e))
+		if (take_source(b, source, own, &id, e))
 			return -1;
 		found = 1;
 	}

@@ -2,10 +2,11 @@
  * code of other projects. So what a user who is limited to host names writes there is confined:
  *
  *     a name that the user gives    has the user's id (image_tag.confined_to), unless it is pulled
- *     a step of the user's build    is recorded under a digest that others do not look for
+ *     a RUN, or --cache-from        is recorded under a digest that others do not look for
  *     a cache mount                 is a volume whose name begins with build_cache_prefix()
  *
- * Every refusal is EPERM. */
+ * The digest of any other step covers all that goes into it, so everybody may take that step from
+ * the cache. Every refusal is EPERM. */
 #ifndef STORE_GATE_BUILDS_H
 #define STORE_GATE_BUILDS_H
 
