@@ -12,7 +12,7 @@ site_begin() { # PROJECT
 	project_begin "$1"
 	programs_tar | as ann import - box
 	cat >"$FOLDER/compose.yaml" <<-'END'
-		x-quick: &quick {stop_signal: SIGKILL, deploy: {update_config: {monitor: 300ms}}}
+		x-quick: &quick {stop_signal: SIGKILL, deploy: {update_config: {monitor: "${MONITOR:-300ms}"}}}
 		services:
 		  app:
 		    <<: *quick
@@ -57,7 +57,7 @@ test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 	{ until_ok 30 eval 'as ann service ls | grep "late_app.*1/1"' || :; sleep 2; kill -CONT "$agent"; } &
 	STATUS=500 refused "it answers with status 500" project_deploy --host late.example.test=app
 	wait $!
-	STATUS=500 DELAY='0; exit 1' refused "before, but late.example.test still fails" project_deploy
+	STATUS=500 DELAY='0; exit 1' MONITOR=1m refused "before, but late.example.test still fails" project_deploy
 	as ann service rm late_app
 	has "$(project_deploy --dry-run)" "add --host late.example.test=SERVICE"
 }
