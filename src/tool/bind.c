@@ -1,7 +1,6 @@
 /* `triton bind`: lists and removes paths of the account's tree. */
 #include "tool/sync.h"
 
-#include "codec/json_tree.h"
 #include "model/binds.h"
 #include "tool/request.h"
 #include "volume/sync/client.h"
@@ -114,24 +113,9 @@ static const struct field listed_fields[] = {
 	FIELD_END,
 };
 
-/* An older data center has none. */
-static struct pairs folders_read(struct admin *c)
-{
-	struct pairs all = { 0 };
-	struct err older;
-
-	if (admin_do(c, "GET", STR("/triton/v1/projects"), &older))
-		return all;
-	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
-		if (json_has(project, "folder"))
-			pairs_add(&c->arena, &all, str_of(json_text(project, "name")),
-			          str_of(json_text(project, "folder")));
-	return all;
-}
-
 static int check_unused(struct admin *c, struct str path, struct err *e)
 {
-	struct pairs folders = folders_read(c);
+	struct pairs folders = sync_project_folders(c);
 	struct str resolved = tree_path_resolve(&c->arena, &folders, path);
 	LIST_OF(struct listed) all = { 0 };
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "codec/json_format.h"
 #include "codec/text.h"
+#include "model/binds.h"
 #include "os/fd.h"
 #include "tool/request.h"
 #include "volume/sync/client.h"
@@ -133,6 +134,26 @@ static void show_totals(const struct sync_command *c, const struct sync_totals *
 	fflush(stdout);
 }
 
+/* A project that came from Compose has its live data at the path of its folder, so the habit of
+ * `triton sync .` would replace that with the laptop's. */
+static int live_data_check(struct admin *c, struct strs changed, struct err *e)
+{
+	struct pairs folders = changed.n ? sync_project_folders(c) : (struct pairs){ 0 };
+
+	for (size_t i = 0; i < changed.n; i++) {
+		auto_arena a = ARENA_INIT;
+		struct str path = tree_path_resolve(&a, &folders, changed.v[i]), below;
+		struct str project = tree_path_project(path, &below);
+
+		if (project.n)
+			return err_set(e, EEXIST,
+			               "%s is live data of project %.*s, so nothing was sent; use "
+			               "`triton deploy`, or add --keep-changed",
+			               table_clean(&a, changed.v[i]).p, STR_ARG(project));
+	}
+	return 0;
+}
+
 /* Only the first round has listed the tree already. */
 static int push(struct sync_command *c, const struct root *r, bool listed, struct sync_plan *plan,
                 struct sync_stream *s, struct sync_totals *totals, struct err *e)
@@ -145,6 +166,8 @@ static int push(struct sync_command *c, const struct root *r, bool listed, struc
 	    (!listed && sync_list_remote(s, r->path, r->excludes, &there, e)))
 		return -1;
 	changed = sync_find_changed(&a, plan, listed ? &r->synced : &there, c->keep);
+	if (!c->keep && live_data_check(&c->admin, changed, e))
+		return -1;
 	for (size_t i = 0; i < changed.n && !c->quiet; i++)
 		fprintf(stderr, "%s %s, which a container has changed%s\n",
 		        c->keep ? "Keeping" : "Overwriting", table_clean(&a, changed.v[i]).p,

@@ -1,7 +1,9 @@
 #include "tool/sync.h"
 
+#include "codec/json_tree.h"
 #include "image/change.h"
 #include "tool/profile.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -101,4 +103,19 @@ int sync_absolute(struct arena *a, const char *typed, struct str *path, struct e
 	if (!path->n)
 		*path = STR("/");
 	return 0;
+}
+
+/* An older data center has none. */
+struct pairs sync_project_folders(struct admin *c)
+{
+	struct pairs all = { 0 };
+	struct err older;
+
+	if (admin_do(c, "GET", STR("/triton/v1/projects"), &older))
+		return all;
+	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
+		if (json_has(project, "folder"))
+			pairs_add(&c->arena, &all, str_of(json_text(project, "name")),
+			          str_of(json_text(project, "folder")));
+	return all;
 }

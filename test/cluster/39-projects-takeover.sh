@@ -38,6 +38,9 @@ compose_site_moves() {
 	version_set 2
 	has "$(by owner deploy --yes)" "moves from the account's tree to the volume triton-binds.wiki"
 	is "$(ann run --rm -v triton-binds:/t -v "$PWD/data:/d" bb:1 sh -c "ls /t$parent; cat /d/upload")" late
+	echo stale >data/upload
+	refused "data/upload is live data of project wiki" by owner sync .
+	rm data/upload
 	has "$(by owner bind list "$parent")" "$PWD"
 	has "$(by owner bind remove /deploy/wiki/files 2>&1)" "binds $PWD/data"
 	has "$(older owner bind remove --force /deploy/wiki 2>&1)" "in use"
