@@ -15,9 +15,11 @@
 #include "api/transfer/volume_snapshots.h"
 #include "base/agreed_time.h"
 #include "base/version.h"
+#include "model/backup.h"
 #include "model/volume_default.h"
 #include "model/write_tracking.h"
 #include "store/lasting.h"
+#include "store/restored.h"
 #include "store/sites.h"
 #include "store/volume_copy.h"
 
@@ -325,11 +327,20 @@ int admin_volume_snapshot_remove(struct req *r, struct err *e)
 /* The remedy for a node that is down may be typed long after the volume has come back. */
 static int check_home_is_down(struct req *r, const struct volume *v, struct err *e)
 {
+	struct backup_status backups = { 0 };
 	const struct node *home;
 	auto_view t = { 0 };
 
-	if (api_view(r, &t, e))
+	if (api_view(r, &t, e) ||
+	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &backups, e) < 0)
 		return -1;
+	if (backups.restoring.n && pairs_get(&v->labels, STR(LABEL_CONTENT)))
+		return err_set(
+			e, EBUSY,
+			"volume %.*s waits for the data of backup %.*s, which is newer than its "
+			"snapshots; let the restore of the data center finish, or leave out "
+			"--if-down",
+			STR_ARG(v->name), STR_ARG(backups.restoring));
 	home = node_seen(r, &t, &(struct nodes_seen){ 0 }, v->node);
 	if (!home || node_is_lost(home) || home->shutdown)
 		return 0;

@@ -1,5 +1,6 @@
 /* `triton backup` and `triton restore`: the state of a data center as one file, and a first node of it again from that file.
  * The file holds the authority's key. */
+#include "base/find.h"
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
@@ -230,6 +231,8 @@ static const char *verb_meant(const char *word)
 {
 	static const char *const verbs[] = { "schedule", "list", "verify" };
 
+	if (str_lists(STR("status show now"), ' ', str_of(word)))
+		return "schedule";
 	for (size_t i = 0; i < sizeof verbs / sizeof *verbs && !strpbrk(word, "/.-_0123456789"); i++) {
 		bool has_other_letters = word[strspn(word, verbs[i])];
 

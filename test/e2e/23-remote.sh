@@ -101,7 +101,7 @@ test_a_remote_backup_restores() {
 	refused "name a file" remote backup --json -
 	(
 		cd "$TMP" || exit
-		for name in shedule Schedule list lsit verfy; do refused "give ./$name" remote backup $name; done
+		for name in shedule Schedule list lsit verfy status; do refused "give ./$name" remote backup $name; done
 		for name in ./shedule last list.1; do remote backup $name; done
 	)
 	"$TRITON" restore --data-dir "$TMP/data" "$TMP/backup"

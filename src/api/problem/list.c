@@ -100,8 +100,9 @@ void problem_report(struct problem_search *s, struct problem p)
 	if ((s->account.n && !str_eq(s->account, p.account)) || problem_is_of_paused_backups(s, &p))
 		return;
 	if (s->restoring && needs_data(&p)) {
-		p.text = STR("it waits for the data of the backup, which `triton restore --data` "
-		             "brings back");
+		p.text = STR(
+			"it waits for the data of the backup, which the restore of the data center "
+			"brings back");
 		p.level = PROBLEM_NOTICE;
 	}
 	if (s->restoring && p.wait == WAIT_USUAL) /* nobody is alerted to the restore's own work */

@@ -54,7 +54,9 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 
 		if (rec_decode(keep, arena_str(keep, val), volume_fields, &v, e))
 			return -1;
-		if (v.node.n && !pairs_get(&v.options, STR("type")) && !volume_is_of_copy(&v))
+		if (volume_is_of_copy(&v))
+			ARENA_APPEND(keep, &out->unsaved, v);
+		else if (v.node.n && !pairs_get(&v.options, STR("type")))
 			add_tree(out,
 			         (struct state_tree){
 					 .account = v.account, .id = v.name, .volume = v },

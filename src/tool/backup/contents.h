@@ -26,6 +26,7 @@ struct contents {
 	struct backup_status backups;
 	struct strs nodes; /* their ids */
 	LIST_OF(struct state_tree) trees;
+	LIST_OF(struct volume) unsaved; /* those of projects that are copies */
 	LIST_OF(struct saved_image) images;
 };
 

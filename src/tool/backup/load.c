@@ -5,6 +5,7 @@
 #include "codec/json_format.h"
 #include "model/account.h"
 #include "model/migration.h"
+#include "model/project.h"
 #include "model/volume_snapshot.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"
@@ -163,6 +164,13 @@ static int load_images(struct loader *l, struct err *e)
 
 /* --- volumes and disks --- */
 
+static int homes_read(struct loader *l, struct err *e)
+{
+	l->homes = (struct volume_homes){ 0 };
+	return admin_get_list(l->c, STR("/triton/v1/volumes?all=1"), volume_home_fields, &l->homes,
+	                      e);
+}
+
 /* NULL if it has been removed. */
 static const struct volume_home *home_of(const struct loader *l, const struct volume *v)
 {
@@ -190,6 +198,26 @@ static void warn_skipped(const struct loader *l, const struct volume *v)
 	        "%.*s/%.*s --to NAME\n",
 	        STR_ARG(v->account), STR_ARG(v->name), STR_ARG(l->from.totals->name),
 	        STR_ARG(v->account), STR_ARG(v->name));
+}
+
+static void warn_removed_copies(struct loader *l)
+{
+	struct err unknown;
+
+	if (!l->contents.unsaved.n || homes_read(l, &unknown))
+		return;
+	backup_progress_end();
+	for (size_t i = 0; i < l->contents.unsaved.n; i++) {
+		const struct volume *v = &l->contents.unsaved.v[i];
+
+		if (!home_of(l, v))
+			fprintf(stderr,
+			        "triton: warning: volume %.*s/%.*s is gone with project %.*s, "
+			        "because "
+			        "copies are in no backup; make it again with `triton deploy "
+			        "--from`\n",
+			        STR_ARG(v->account), STR_ARG(v->name), STR_ARG(volume_project(v)));
+	}
 }
 
 /* In the first format, the snapshot has come back with the other objects. */
@@ -379,8 +407,7 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 		               "machine",
 		               repo->dest, repo->key);
 	if (read_head(&l, status.restoring, e) < 0 || load_blobs(&l, e) || load_images(&l, e) ||
-	    admin_get_list(c, STR("/triton/v1/volumes?all=1"), volume_home_fields, &l.homes, e) ||
-	    load_trees(&l, false, e) || load_trees(&l, true, e))
+	    homes_read(&l, e) || load_trees(&l, false, e) || load_trees(&l, true, e))
 		return -1;
 	if (out->problems)
 		return err_set(
@@ -388,5 +415,8 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 			"not all was restored (%lld missing); remove the causes and run this "
 			"again",
 			(long long)out->problems);
-	return backup_step(c, &(struct backup_step){ STR("restored"), .name = out->name }, NULL, e);
+	if (backup_step(c, &(struct backup_step){ STR("restored"), .name = out->name }, NULL, e))
+		return -1;
+	warn_removed_copies(&l);
+	return 0;
 }

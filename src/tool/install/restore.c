@@ -94,8 +94,9 @@ static void losses_announce(struct install *i)
 	for (size_t k = 0; k < b->trees.n; k++)
 		install_announce(i, "%.*s loses the writes since its last backup, %s ago",
 		                 STR_ARG(b->trees.v[k].name), age.p);
-	install_announce(i, "containers with neither a volume nor the restart policy always or "
-	                    "unless-stopped are deleted, and so are projects made with --from");
+	install_announce(
+		i, "containers with neither a volume nor the restart policy always or "
+		   "unless-stopped are deleted, and so are projects whose volumes came by --from");
 	if (b->newer.n)
 		install_warn(i, NULL,
 		             "backup %.*s is newer, but incomplete; `triton help restore` "
