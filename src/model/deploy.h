@@ -9,6 +9,8 @@
 
 /* On a service: its name in the Compose file. */
 #define LABEL_DEPLOY_SERVICE "deploy.triton.service"
+/* On such a service: NAME:PORT of each --host, with commas between them. */
+#define LABEL_DEPLOY_HOSTS "deploy.triton.hosts"
 
 /* A snapshot whose name is one of these and so many digits is deleted after so many days. */
 #define DEPLOY_SNAPSHOT        "before-deploy."

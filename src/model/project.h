@@ -114,6 +114,7 @@ struct project_record {
 	struct str folder;           /* that has moved along (store/project/tree_paths.h) */
 	struct raw last_inputs;      /* of its last deploy, unless the current release has them */
 	struct strs former_services; /* as the Compose file called them, for their images' sake */
+	struct pairs former_hosts;   /* their LABEL_DEPLOY_HOSTS, until the next release */
 
 	LIST_OF(struct release_period) periods; /* oldest first */
 	struct field_time deploy_began;         /* of the one that is under way, or 0 */

@@ -125,8 +125,10 @@ test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 	by owner deploy --yes
 	is "$(inside flags_web 'echo $DB')" live
 	refused "with --to N" by owner project restore last --yes
+	sed -i 's|\[/data\]|[/data, /more]|' compose.yaml
 	by owner deploy --yes --host flags.example.test=web:80
-	has "$(by owner project restore last --to 1 --dry-run)" "No longer open: https://flags.example.test"
+	has "$(by owner project restore last --to 1 --dry-run)" "No longer open: https://flags.example.test" \
+		"no longer see the data that it has in /more"
 }
 
 test_a_copy_is_apart_and_a_removal_can_be_undone() {

@@ -103,7 +103,7 @@ test_a_second_copy_takes_neither_volume_nor_port() {
 		volumes: {data: {name: rows}}
 	END
 	deploy
-	refused "the volume rows belongs to project first*-p first*by service first_db of project first" deploy -p second
+	refused "the volume rows belongs to project first*-p first*by service first_db of project first*-p first" deploy -p second
 	sed -i 's/name: rows/&, external: true/; s/18084/18085/' compose.yaml
 	deploy -p second --dry-run
 }
@@ -182,14 +182,21 @@ test_data_that_outlives_its_services_keeps_its_variables_and_gets_a_snapshot() {
 }
 
 test_the_plan_says_what_a_service_would_lose() {
+	local blank
 	folder_begin loses
-	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data], env_file: [{path: api.env, required: false}]}}'
+	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data], env_file: [{path: api.env, required: false}], secrets: [key]}}'
+	echo 'secrets: {key: {file: key.txt}}' >>compose.yaml && echo word >key.txt
 	mkdir data && echo sent >data/settings && echo KEY=1 >api.env
 	deploy
 	in_service web 'echo precious >/data/settings'
 	has "$(deploy --dry-run --overwrite data/settings)" "overwrites what a container has written: ./data/settings"
 	mv data storage && sed -i 's|[.]/data|./storage|' compose.yaml
 	has "$(deploy --dry-run)" "web will no longer see the data that it has in /data"
+	for blank in "" $'\n'; do
+		printf %s "$blank" >key.txt
+		refused "secret key: ./key.txt is empty here" deploy
+		has "$(deploy --dry-run --prune)" /run/secrets/key
+	done
 	: >api.env
 	refused "api.env is missing or empty here, and web would lose the values of KEY" deploy
 	rm api.env

@@ -184,6 +184,8 @@ test_all_refusals_come_at_once_and_change_nothing() {
 	echo 'services: [' >compose.yaml
 	refused "Compose cannot read the project" deploy
 	refused "needs the docker command with Compose 2.20" env PATH=/nowhere "$TRITON" deploy
+	mkdir impatient && printf '#!/bin/sh\nkill -INT $PPID\n' >impatient/docker && chmod +x impatient/docker
+	refused "interrupted before it has changed any service" env PATH="$PWD/impatient" "$TRITON" deploy
 	exits 2 deploy compose.yaml
 }
 

@@ -185,6 +185,24 @@ def ci_lacks_the_variables(project):
         check(result["outcome"] == "refused", f"a deploy with only {variables} is not refused")
 
 
+@event(0)
+def checkout_is_stale(project):
+    def plan():
+        return ci.attempt("deploy", "--dry-run", cwd=folder.path, SECRET=project.secret).stdout
+
+    owner_deploys(project)
+    folder = checkout(project)
+    project.folder.write("static/index.html", word())
+    project.folder.commit()
+    deploy(project, owner, project.folder)
+    check("lacks commit" in plan(), "a stale checkout gets no warning")
+    check(" of commit " in owner.triton("deploy", "--rollback", "--dry-run", "-p", project.name),
+          "a rollback does not say where it leads")
+    folder.git("pull")
+    folder.write("static/index.html", word())
+    check("lacks commit" not in plan(), "a current checkout is called stale")
+
+
 def older_deploy(project, *flags):
     """It brings deleted files back, and names none that it deletes, so less is asked of it."""
     older.triton("deploy", "--yes", "--env-file", project.env_file, *flags, cwd=project.folder.path)
@@ -239,10 +257,13 @@ def deploy_fails_without_a_deleted_file(project):
 @event(1)
 def mount_is_mistyped(project):
     deploy(project, owner, project.folder)
-    for wrong in "", ", ./data:/date", ", ./date:/data":
+    for wrong in "", ", ./data:/date", ", ./date:/data", ", ./data:/data, /data/uploads":
         with changed_file(project, (", ./data:/data", wrong)):
             plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
         check("no longer see the data that it has in /data" in plan, f"'{wrong}' hides the data: {plan}")
+    with changed_file(project, ("./data:/data", "./data:/data, ./data/code:/data/code")):
+        plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
+    check("no longer" not in plan, f"a mount of the same files is called a loss: {plan}")
     project.inside(owner, "mkdir -p /more; touch /more/row")
     with changed_file(project, ("./data:/data", "./data:/data, /more")):
         plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
@@ -509,6 +530,30 @@ def copy_make_and_remove(project, at):
           "the copy is still there")
 
 
+@event(0)
+def copy_goes_back(project):
+    """Each way back has the rules and the warnings of a deploy."""
+    name = f"{project.name}-back"
+    host = f"{name}.example.test"
+    deploy(project, owner, project.folder)
+    flags = ("deploy", "--yes", "-p", name, "--from", project.name, "--host", f"{host}=web:80")
+    owner.triton(*flags, cwd=project.folder.path)
+    for way in (("project", "snapshot", name, "open"), ("project", "restore", name, "open", "--dry-run"),
+                ("deploy", "--dry-run", "-p", "further", "--from", name)):
+        check("this snapshot will be" in owner.triton(*way, cwd=project.folder.path),
+              f"{way} puts a copy into the backups unannounced")
+    project.folder.write("static/index.html", word())
+    with changed_file(project, ("    image:", "    labels: {triton.http.allow: 192.0.2.0/24}\n    image:")):
+        owner.triton(*flags, cwd=project.folder.path)
+    for way in ("deploy", "--rollback", "-p", name), ("project", "restore", name, "open"):
+        plan = owner.triton(*way, "--dry-run")
+        check(f"{host} has no password" in plan and "Snapshots first" not in plan, f"it is no copy to {way}: {plan}")
+        check("no pause" not in plan, f"{way} hides a pause: {plan}")
+        check(f"{host} will no longer be limited" in plan, f"{way} opens the site unannounced: {plan}")
+    owner.triton("project", "remove", name, "--yes")
+    deploy(project, owner, project.folder)
+
+
 @event(2)
 def project_is_copied(project):
     copy_make_and_remove(project, None)
@@ -526,6 +571,16 @@ def project_is_removed_and_comes_back(project):
     owner.triton("project", "remove", project.name, "--yes")
     owner.triton("volume", "undelete", volume)
     deploy(project, owner, project.folder, "--host", f"{project.host}=web:80")
+    project.page_before = None
+
+
+@event(0)
+def stack_is_removed_and_comes_back(project):
+    deploy(project, owner, project.folder)
+    owner.docker("stack", "rm", project.name)
+    eventually(lambda: f"{project.name}_" not in owner.docker("ps", "-a").stdout)
+    deploy(project, owner, project.folder)
+    check(shown(project.name)["hosts"] == [project.host], "the host name has gone with the stack")
     project.page_before = None
 
 

@@ -7,6 +7,7 @@
 #include "codec/rec.h"
 #include "model/author.h"
 #include "model/binds.h"
+#include "model/deploy.h"
 #include "model/rbac.h"
 #include "store/gate/gate.h"
 
@@ -118,16 +119,30 @@ static int create(struct command_env *c, struct str name, struct project_record 
 	return gate_sender(c).n ? 0 : snapshots_inherit(c, p, e);
 }
 
-/* It keeps the inputs, or the next deploy would run with the variables of another env file. */
+/* Or the next deploy would run with the variables of another env file, and without host names. */
+static void flags_keep(struct arena *a, struct project_record *p, const struct release_record *last)
+{
+	if (!p->last_inputs.json.n)
+		p->last_inputs = last->inputs;
+	p->former_hosts = (struct pairs){ 0 };
+	for (size_t i = 0; i < last->services.n; i++) {
+		const struct pairs *labels = &last->services.v[i].spec.labels;
+
+		if (pairs_value(labels, LABEL_DEPLOY_HOSTS).n)
+			pairs_set(a, &p->former_hosts, pairs_value(labels, LABEL_DEPLOY_SERVICE),
+			          pairs_value(labels, LABEL_DEPLOY_HOSTS));
+	}
+}
+
 int project_retire(struct command_env *c, struct project_record *p, struct err *e)
 {
 	struct release_record last;
 	struct err damaged;
 	struct strs names;
 
-	if (p->current && !p->last_inputs.json.n &&
+	if (p->current &&
 	    release_get(command_state(c), c->account, p->name, p->current, &last, &damaged) == 0)
-		p->last_inputs = last.inputs;
+		flags_keep(c->a, p, &last);
 	if (project_service_names(c, p->name, &names, &damaged) == 0 && names.n)
 		p->former_services = names;
 	p->current = p->previous = p->deploy_began.ns = 0;

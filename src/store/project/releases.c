@@ -120,6 +120,7 @@ int release_add(struct command_env *c, struct project_record *p,
 			  r.number, deploy->author, { c->now_ns }, deploy->commit, true });
 	p->current = r.number;
 	p->last_inputs = (struct raw){ 0 };
+	p->former_hosts = (struct pairs){ 0 };
 	project_settle(c, p, members);
 	return txn_put_raw(c->t, release_key(c->a, c->account, p->name, r.number), bytes, e);
 }

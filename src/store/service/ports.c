@@ -319,6 +319,19 @@ static int64_t former_target(const struct service *s, const struct service_port 
 	return p->target;
 }
 
+/* Another project that wants the port may be the same application in a renamed folder. */
+static const char *project_describe(struct arena *a, struct str holder,
+                                    const struct service_spec *asking)
+{
+	if (!holder.n)
+		return "";
+	if (!service_project(asking).n || str_eq(service_project(asking), holder))
+		return arena_printf(a, " of project %.*s", STR_ARG(holder)).p;
+	return arena_printf(a, " of project %.*s (if that is this application, use `-p %.*s`)",
+	                    STR_ARG(holder), STR_ARG(holder))
+	        .p;
+}
+
 /* Names only a service of the same account. */
 static const char *holder_describe(struct command_env *c, const struct service *s,
                                    const struct service_port *p)
@@ -334,10 +347,9 @@ static const char *holder_describe(struct command_env *c, const struct service *
 		for (size_t i = 0; i < other.spec.ports.n && !str_eq(other.id, s->id); i++)
 			if (other.spec.ports.v[i].published == p->published &&
 			    str_eq(other.spec.ports.v[i].protocol, p->protocol))
-				return arena_printf(c->a, " by service %.*s%s%.*s",
+				return arena_printf(c->a, " by service %.*s%s",
 				                    STR_ARG(other.spec.name),
-				                    project.n ? " of project " : "",
-				                    STR_ARG(project))
+				                    project_describe(c->a, project, &s->spec))
 				        .p;
 	}
 	return "";

@@ -289,6 +289,7 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 {
 	const struct json *release;
 
+	deploy_on_interruption("\ntriton deploy: interrupted before it has changed any service\n");
 	if (deploy_survey(d, e) ||
 	    !(release = d->rollback ? release_before(d, e) : release_of_folder(d, e)))
 		return -1;

@@ -52,11 +52,8 @@ int copy_survey(struct deploy *d, struct err *e)
 	const struct json *origin = json_at(d->history, "record/copy_of");
 	struct str source, label;
 
-	d->project.is_copy = d->copy.from || json_has(origin, "project");
-	if (!d->copy.from) {
-		d->project.online = json_has(origin, "online");
+	if (!d->copy.from)
 		return 0;
-	}
 	if (str_cut(str_of(d->copy.from), '@', &source, &label))
 		d->copy.label = label.p ?: "";
 	source = arena_str(d->a, source);
@@ -88,12 +85,8 @@ static const struct json *source_volumes(struct deploy *d)
 
 static void passwords_note(struct deploy *d, const struct json *spec)
 {
-	struct container_config config = { 0 };
-	struct route_requests routes;
+	struct route_requests routes = spec_routes(d->a, spec);
 
-	JSON_EACH (label, json_at(spec, "Labels"))
-		pairs_add(d->a, &config.labels, str_of(label->name), str_of(label->text));
-	route_labels_parse(d->a, &config, &routes, NULL);
 	for (const struct route_request *r = routes.v; r < routes.v + routes.n; r++)
 		if (!r->options.users.n && !str_is(r->options.path, ACME_CHALLENGE_PATH))
 			note(&d->findings,
@@ -123,8 +116,17 @@ void copy_plan(struct deploy *d, const struct json *release)
 	if (!d->copy.source)
 		return;
 	d->copy.volumes = copy_volumes_match(&d->project, release, source_volumes(d), &d->findings);
+	if (!d->copy.label)
+		copy_snapshot_note(d, d->copy.source);
 	JSON_EACH (path, json_at(d->copy.source, "shared_paths"))
 		note(&d->findings, "%s is in the account's tree, and is not copied", path->text);
+}
+
+void copy_snapshot_note(struct deploy *d, const struct json *shown)
+{
+	if (json_has(shown, "copy_of"))
+		note(&d->findings, "%s is in no backup, but this snapshot will be",
+		     json_text(shown, "name"));
 }
 
 /* --- the data --- */

@@ -4,12 +4,25 @@
 #define MOUNTS       CONTAINER "Mounts"
 #define KIND_DELETED 2 /* in the answer of `docker diff` */
 
-static bool keeps_writes_to(const struct json *spec, const char *path)
+/* The innermost mount at or above the path, or NULL. */
+static const struct json *mount_over(const struct json *spec, const char *path)
 {
+	const struct json *found = NULL;
+
 	JSON_EACH (mount, json_at(spec, MOUNTS))
-		if (mount_holds_data(mount) && path_is_within(path, json_text(mount, "Target")))
-			return true;
-	return false;
+		if (path_is_within(path, json_text(mount, "Target")) &&
+		    strlen(json_text(mount, "Target")) > strlen(json_text(found, "Target")))
+			found = mount;
+	return found;
+}
+
+/* Where the files are that a container has at the path, which is within the mount. */
+static struct str place_of(struct arena *a, const struct json *mount, const char *path)
+{
+	const char *subpath = json_text(mount, "VolumeOptions/Subpath");
+
+	return arena_printf(a, "%s%s%s%s", json_text(mount, "Source"), *subpath ? "/" : "", subpath,
+	                    path + strlen(json_text(mount, "Target")));
 }
 
 static bool stays_mounted(const struct plan *plan, const char *source)
@@ -21,32 +34,29 @@ static bool stays_mounted(const struct plan *plan, const char *source)
 	return false;
 }
 
-/* Each replica has its own volume where the name has a placeholder. */
-static const char *source_shown(struct arena *a, const char *source)
-{
-	size_t fixed = strcspn(source, "{");
-
-	return arena_printf(a, "%.*s%s", (int)fixed, source, source[fixed] ? "*" : "").p;
-}
-
 static void left_data_note(struct deploy *d, const struct plan *plan, const struct step *step,
-                           const struct json *had)
+                           const char *path)
 {
-	const char *source = json_text(had, "Source"), *target = json_text(had, "Target");
-	const struct json *has = json_find(json_at(step->spec, MOUNTS), "Target", target);
+	const struct json *had = mount_over(json_at(step->present, "Spec"), path);
+	const struct json *has = mount_over(step->spec, path);
+	const char *key = spec_key(step->spec), *source = json_text(had, "Source");
 
+	if (!mount_holds_data(had))
+		return;
 	if (step->action == ACTION_REMOVE && !stays_mounted(plan, source))
 		note(&d->findings,
 		     "no service will see the data that %s has in %s, which stays behind in %s",
-		     spec_key(step->spec), target, source_shown(d->a, source));
-	if (!json_is(has, "Source", source))
+		     key, path, volume_pattern(d->a, source).p);
+	if (!has || !str_eq(place_of(d->a, had, path), place_of(d->a, has, path)))
 		note(&d->findings,
 		     "%s will no longer see the data that it has in %s, which stays behind in %s; "
 		     "%s",
-		     spec_key(step->spec), target, source_shown(d->a, source),
-		     has || keeps_writes_to(step->spec, target)
-		             ? "to go on with that data, keep its former name"
+		     key, path, volume_pattern(d->a, source).p,
+		     json_has(has, "Source")
+		             ? "to go on with that data, keep its former mount"
 		             : "whatever it writes there will be lost with its container");
+	else if (!mount_holds_data(has))
+		note(&d->findings, "%s can no longer write to %s", key, path);
 }
 
 /* Whoever adds a mount may have just noticed that the data is in the container itself. */
@@ -72,7 +82,7 @@ static void unmounted_data_note(struct deploy *d, const struct json *task, const
 }
 
 /* A user who may not list the removed volumes gets no note. */
-static void removed_data_note(struct deploy *d, const struct plan *plan)
+void removed_data_note(struct deploy *d, const struct plan *plan)
 {
 	const struct json *removed = NULL;
 	struct err ignored;
@@ -96,22 +106,22 @@ static void removed_data_note(struct deploy *d, const struct plan *plan)
 	}
 }
 
-void data_notes_add(struct deploy *d, const struct plan *plan)
+void mount_changes_note(struct deploy *d, const struct plan *plan)
 {
-	removed_data_note(d, plan);
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
 	     step++) {
 		const struct json *was = json_at(step->present, "Spec");
 
 		JSON_EACH (had, json_at(was, MOUNTS))
-			if (mount_holds_data(had))
-				left_data_note(d, plan, step, had);
-		JSON_EACH (has, json_at(step->spec, MOUNTS))
-			if (mount_holds_data(has) &&
-			    !keeps_writes_to(was, json_text(has, "Target")))
+			left_data_note(d, plan, step, json_text(had, "Target"));
+		JSON_EACH (has, json_at(step->spec, MOUNTS)) {
+			const char *target = json_text(has, "Target");
+
+			left_data_note(d, plan, step, target);
+			if (mount_holds_data(has) && !mount_over(was, target))
 				JSON_EACH (task, json_at(step->present, "Tasks"))
-					unmounted_data_note(d, task, spec_key(was),
-					                    json_text(has, "Target"));
+					unmounted_data_note(d, task, spec_key(was), target);
+		}
 	}
 }
 

@@ -4,6 +4,7 @@
 #ifndef TOOL_DEPLOY_DEPLOY_H
 #define TOOL_DEPLOY_DEPLOY_H
 
+#include "model/route_labels.h"
 #include "tool/deploy/plan.h"
 #include "tool/profile.h"
 #include "tool/request.h"
@@ -87,6 +88,8 @@ int deploy_undo(struct deploy *d, const struct plan *failed, struct err *e);
 /* Reads the source, and takes its inputs. */
 int copy_survey(struct deploy *d, struct err *e);
 void copy_plan(struct deploy *d, const struct json *release);
+/* Before a snapshot of the project that `triton project show` describes so. */
+void copy_snapshot_note(struct deploy *d, const struct json *shown);
 int copy_volumes_fill(struct deploy *d, struct err *e);
 
 /* --- compose.c --- */
@@ -114,6 +117,7 @@ bool inputs_have_new_flags(const struct deploy *d);
 void env_file_names(struct arena *a, struct str text, struct strs *names);
 
 const char *git_commit(struct deploy *d); /* "" without one */
+void stale_checkout_note(struct deploy *d);
 
 /* --- stack.c --- */
 
@@ -249,7 +253,14 @@ void differences_note(struct deploy *d, const struct plan *plan);
 /* --- data_notes.c --- */
 
 void interrupted_snapshot_note(struct deploy *d);
-void data_notes_add(struct deploy *d, const struct plan *plan);
+void removed_data_note(struct deploy *d, const struct plan *plan);
+void mount_changes_note(struct deploy *d, const struct plan *plan);
+
+/* --- route_notes.c --- */
+
+struct route_requests spec_routes(struct arena *a, const struct json *spec);
+/* The routes that lose their password or their list of addresses. */
+void opened_routes_note(struct deploy *d, const struct plan *plan);
 
 /* --- show.c --- */
 

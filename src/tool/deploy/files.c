@@ -289,6 +289,21 @@ static int bind_survey(struct survey *v, const char *key, const struct json *bin
 
 /* --- the file's secrets and configs --- */
 
+/* A CI job writes an empty file, or an empty line, where its secret is missing. */
+static int emptied_check(struct deploy *d, const struct source_file *s, const char *file,
+                         const struct json *present, struct err *e)
+{
+	bool is_blank = !s->bytes.n || str_is(s->bytes, "\n") || str_is(s->bytes, "\r\n");
+
+	if (d->prune || !is_blank || !json_has(present, "SecretName") ||
+	    json_is(present, "SecretName", s->name))
+		return 0;
+	return err_set(e, EINVAL,
+	               "%s is empty here, and the last deploy had a value; fill it, or add --prune "
+	               "to do without",
+	               path_relative(d, file));
+}
+
 /* A file that cannot be a secret or config, such as an empty one, is bound as Compose binds it. */
 static int definition_read(struct survey *v, struct source_file *s, const struct json *it,
                            const struct json *present, struct err *e)
@@ -306,6 +321,8 @@ static int definition_read(struct survey *v, struct source_file *s, const struct
 			s->mode |= st.st_mode & 0111;
 		else
 			mode_take(s, &st);
+		if (S_ISREG(st.st_mode) && !st.st_size && emptied_check(v->d, s, file, present, e))
+			return -1;
 		if (!S_ISREG(st.st_mode) || !st.st_size || st.st_size > most) {
 			s->kind = SOURCE_VERSION;
 			s->version = version_of(v->d, present);
@@ -322,7 +339,9 @@ static int definition_read(struct survey *v, struct source_file *s, const struct
 		               variable);
 	if (!s->bytes.n || s->bytes.n > (size_t)most)
 		return err_set(e, EINVAL, "it must have 1 to %d bytes; use `file` instead", most);
-	return content_name(v->d, s, it->name, e);
+	if (content_name(v->d, s, it->name, e))
+		return -1;
+	return *file ? emptied_check(v->d, s, file, present, e) : 0;
 }
 
 static int external_find(struct deploy *d, const char *noun, const char *name, struct err *e)

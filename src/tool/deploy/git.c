@@ -24,6 +24,32 @@ const char *git_commit(struct deploy *d)
 	return arena_cstr(d->a, str_head(commit, strcspn(commit.p, "\r\n")));
 }
 
+/* A shallow clone, as CI makes one, cannot tell. */
+void stale_checkout_note(struct deploy *d)
+{
+	const char *number = json_text(d->history, "record/current");
+	const struct json *live =
+		json_find(json_at(d->history, "record/releases"), "number", number);
+	struct str commit, dirty, said;
+
+	str_cut(str_of(json_text(live, "commit")), '-', &commit, &dirty);
+	commit = arena_str(d->a, commit);
+	if (d->rollback || !commit.n || !str_is_hex(commit, commit.n) ||
+	    git_read(d->a,
+	             ARGV("git", "-C", d->directory, "merge-base", "--is-ancestor", commit.p,
+	                  "HEAD"),
+	             STR(""), &said) == 0)
+		return;
+	git_read(d->a, ARGV("git", "-C", d->directory, "rev-parse", "--is-shallow-repository"),
+	         STR(""), &said);
+	if (str_starts(said, STR("false")))
+		note(&d->findings,
+		     "this checkout lacks commit %.7s, which %s has deployed as release %s; to "
+		     "keep its "
+		     "changes, pull or merge first",
+		     commit.p, json_text(live, "author"), number);
+}
+
 static struct file_row *row_next(struct folder *f, struct str *names)
 {
 	auto_arena a = ARENA_INIT;

@@ -163,8 +163,10 @@ static bool tasks_differ(struct arena *a, const struct json *present, const stru
 	json_set(a, rest, "TaskTemplate", json_at(present, "TaskTemplate"));
 	JSON_EACH (label, json_at(spec, "Labels"))
 		if (str_starts(str_of(label->name), STR("triton.")))
-			json_set(a, json_at(rest, "Labels"), label->name,
-			         json_member(json_at(present, "Labels"), label->name));
+			json_set(a, json_at(rest, "Labels"), label->name, NULL);
+	JSON_EACH (label, json_at(present, "Labels"))
+		if (str_starts(str_of(label->name), STR("triton.")))
+			json_set(a, json_at(rest, "Labels"), label->name, label);
 	json_put(a, rest, SPEC_HOSTS, json_at(present, SPEC_HOSTS));
 	json_set(a, rest, "EndpointSpec", json_at(present, "EndpointSpec"));
 	return changes_of(a, rest, spec).n;
@@ -259,15 +261,19 @@ const char *volume_behind(const struct stack *s, const struct json *mount)
 	               : BIND_TREE;
 }
 
+struct str volume_pattern(struct arena *a, const char *source)
+{
+	size_t fixed = strcspn(source, "{");
+
+	return arena_printf(a, "%.*s%s", (int)fixed, source, source[fixed] ? "*" : "");
+}
+
 /* A volume with a type or on each node has none, and `snapshot=off` asks for none. */
 static void snapshots_add(struct arena *a, const struct stack *s, const struct json *spec,
                           struct strs *out)
 {
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts")) {
-		const char *source = volume_behind(s, mount);
-		size_t fixed = strcspn(source, "{");
-		struct str pattern =
-			arena_printf(a, "%.*s%s", (int)fixed, source, source[fixed] ? "*" : "");
+		struct str pattern = volume_pattern(a, volume_behind(s, mount));
 
 		JSON_EACH (v, mount_holds_data(mount) ? s->volumes : NULL)
 			if (str_glob(pattern, str_of(json_text(v, "Name"))) &&

@@ -20,8 +20,8 @@
 #define CONTAINER     "TaskTemplate/ContainerSpec/"
 #define SPEC_KEY      "Labels/" LABEL_DEPLOY_SERVICE /* its name in the file */
 #define SPEC_AFTER    "Labels/deploy.triton.after"   /* the services that it depends on */
-#define SPEC_HOSTS    "Labels/deploy.triton.hosts"   /* NAME:PORT of each --host */
-#define SPEC_PREPARES "Labels/deploy.triton.for"     /* a hash of those that wait for this job */
+#define SPEC_HOSTS    "Labels/" LABEL_DEPLOY_HOSTS
+#define SPEC_PREPARES "Labels/deploy.triton.for" /* a hash of those that wait for this job */
 /* JSON: for each writable path of the tree that it binds, the version that belongs there. */
 #define SPEC_FILES CONTAINER "Labels/" LABEL_DEPLOY_FILES
 
@@ -32,8 +32,9 @@ struct stack {
 	/* By name. Networks in "Spec" have their names. Two members are added: "Progress"
 	 * (model/service_progress.h), and "Tasks" with those of the present spec. */
 	struct json *services;
-	const struct json *released; /* the specs of the current release, or NULL */
-	struct json *containers;     /* of `docker compose up` */
+	const struct json *released;     /* the specs of the current release, or NULL */
+	const struct json *former_hosts; /* as in the project's record */
+	struct json *containers;         /* of `docker compose up` */
 	struct json *networks, *volumes, *secrets, *configs;
 	const char *bound_volume; /* of the project, if it has one or is about to */
 	const char *folder;       /* likewise, the path that leads to its files there */
@@ -162,6 +163,8 @@ void plan_add_files(struct arena *a, const struct stack *s, const char *live, st
 struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const char *project,
                                    const struct plan *plan);
 const char *volume_behind(const struct stack *s, const struct json *mount);
+/* A glob. Each replica has its own volume where the name has a placeholder. */
+struct str volume_pattern(struct arena *a, const char *source);
 bool specs_differ(struct arena *a, const struct json *one, const struct json *other);
 const char *action_name(enum action action);
 

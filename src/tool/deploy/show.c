@@ -150,9 +150,10 @@ void show_public(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, opened));
 	if (closed.n)
 		deploy_say(d, "No longer open: %s", words_join(d->a, closed));
+	opened_routes_note(d, plan);
 }
 
-/* The releases, which have the flags, end with a project's last service. */
+/* A removed service gets its names back only if the file still has it. */
 static void former_hosts_note(struct deploy *d, const struct plan *plan)
 {
 	const struct json *former = json_at(d->history, "record/hosts");
@@ -265,15 +266,27 @@ static void tree_note(struct deploy *d, const struct plan *plan)
 		     words_join(d->a, paths));
 }
 
+static const char *release_describe(struct deploy *d)
+{
+	const char *number = arena_printf(d->a, "%lld", (long long)d->release).p;
+	const struct json *entry =
+		json_find(json_at(d->history, "record/releases"), "number", number);
+
+	if (!entry)
+		return "the deploy before";
+	return arena_printf(d->a, "release %s%s%.7s", number,
+	                    json_has(entry, "commit") ? " of commit " : "",
+	                    json_text(entry, "commit"))
+	        .p;
+}
+
 void show_plan(struct deploy *d, const struct plan *plan)
 {
 	struct strs volumes = { 0 };
 	int width = 0;
 
 	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name, d->admin.as,
-	           d->to         ? arena_printf(d->a, "release %s", d->to).p
-	           : d->rollback ? "the deploy before"
-	                         : words_join(d->a, d->files_read));
+	           d->rollback ? release_describe(d) : words_join(d->a, d->files_read));
 	for (size_t i = 0; i < plan->steps.n; i++)
 		width = MAX(width, (int)strlen(spec_key(plan->steps.v[i].spec)));
 	for (size_t i = 0; i < plan->steps.n; i++) {
@@ -296,12 +309,15 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "%s gets a copy of %s%s%s", copied->name, copied->text,
 		           d->copy.label ? "@" : "", d->copy.label ?: "");
 	show_public(d, plan);
+	if (plan->changes)
+		stale_checkout_note(d);
 	former_hosts_note(d, plan);
 	pauses_note(d, plan);
 	guards_note(d, plan);
 	differences_note(d, plan);
 	tree_note(d, plan);
-	data_notes_add(d, plan);
+	removed_data_note(d, plan);
+	mount_changes_note(d, plan);
 	show_notes(d, 0);
 }
 

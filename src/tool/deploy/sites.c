@@ -45,16 +45,12 @@ static void sites_add(struct arena *a, const struct step *step, const struct jso
                       struct sites *out)
 {
 	struct str path = str_of(json_text(spec, "Labels/" LABEL_READY_PATH));
-	struct container_config config = { 0 };
-	struct route_requests routes;
+	struct route_requests routes = spec_routes(a, spec);
 
 	if (str_is(path, "none") || spec_is_job(spec) ||
 	    (json_is(spec, "Mode/Replicated/Replicas", "0") &&
 	     !json_has(spec, "Labels/triton.scale.max")))
 		return;
-	JSON_EACH (label, json_at(spec, "Labels"))
-		pairs_add(a, &config.labels, str_of(label->name), str_of(label->text));
-	route_labels_parse(a, &config, &routes, NULL);
 	for (const struct route_request *r = routes.v; r < routes.v + routes.n; r++) {
 		struct str root = arena_printf(a, "%.*s/", STR_ARG(r->options.path));
 

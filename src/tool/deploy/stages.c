@@ -43,7 +43,11 @@ int deploy_project_read(struct deploy *d, struct err *e)
 	if (deploy_account_choose(&d->admin, e) || stack_read(d, e) ||
 	    !(d->history = history_read(d, e)))
 		return -1;
+	d->project.is_copy = d->copy.from || json_has(d->history, "record/copy_of/project");
+	if (!d->copy.from)
+		d->project.online = json_has(d->history, "record/copy_of/online");
 	d->stack.released = json_at(d->history, "current");
+	d->stack.former_hosts = json_at(d->history, "record/former_hosts");
 	if (json_has(d->history, "record/has_volume"))
 		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
 	if (json_has(d->history, "record/folder"))

@@ -119,12 +119,12 @@ static void host_parse(struct json *hosts, struct str text, struct findings *f)
 		       STR_ARG(text));
 }
 
-static void hosts_recall(struct arena *a, struct json *hosts, const struct json *spec)
+static void hosts_recall(struct arena *a, struct json *hosts, const char *key, const char *label)
 {
-	struct str rest = str_of(json_text(spec, SPEC_HOSTS)), one, name, port;
+	struct str rest = str_of(label), one, name, port;
 
 	while (str_next(&rest, ',', &one) && str_cut(one, ':', &name, &port))
-		host_set(a, hosts, name, str_of(spec_key(spec)), port);
+		host_set(a, hosts, name, str_of(key), port);
 }
 
 /* They are sorted, so that repeating a flag changes nothing. A service that was removed by hand or
@@ -133,12 +133,17 @@ struct json *hosts_resolve(const struct project *p, const struct stack *s, struc
 {
 	struct json *hosts = json_make(f->a, "{}");
 
+	JSON_EACH (label, s->former_hosts)
+		if (!json_find(s->services, "Spec/" SPEC_KEY, label->name) &&
+		    json_member(json_at(p->compose, "services"), label->name))
+			hosts_recall(f->a, hosts, label->name, label->text);
 	JSON_EACH (spec, s->released)
 		if (!json_member(s->services, spec->name) &&
 		    json_member(json_at(p->compose, "services"), spec_key(spec)))
-			hosts_recall(f->a, hosts, spec);
+			hosts_recall(f->a, hosts, spec_key(spec), json_text(spec, SPEC_HOSTS));
 	JSON_EACH (service, s->services)
-		hosts_recall(f->a, hosts, json_at(service, "Spec"));
+		hosts_recall(f->a, hosts, spec_key(json_at(service, "Spec")),
+		             json_text(service, "Spec/" SPEC_HOSTS));
 	for (size_t i = 0; i < p->hosts.n; i++)
 		host_parse(hosts, p->hosts.v[i], f);
 	json_sort(hosts);

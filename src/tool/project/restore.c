@@ -114,6 +114,10 @@ static void plan_show(struct restore *r)
 	deploy_say(d, "Once the data is unpacked and verified, all services pause. %s",
 	           r->undo ? "A snapshot keeps the present state."
 	                   : "No snapshot keeps the present state.");
+	mount_changes_note(d, &code);
+	copy_plan(d, r->release);
+	if (r->undo)
+		copy_snapshot_note(d, r->c->shown);
 	JSON_EACH (remark, json_at(r->order, "notes"))
 		note(&d->findings, "%s", remark->text);
 	JSON_EACH (path, json_at(r->c->shown, "shared_paths"))

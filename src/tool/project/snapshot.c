@@ -76,8 +76,7 @@ int project_snapshot(struct project_call *c, struct err *e)
 		     "%s is in the account's tree, which all projects share, and is not in the "
 		     "snapshot",
 		     path->text);
-	if (json_has(c->shown, "copy_of"))
-		note(&d->findings, "%s is in no backup, but this snapshot will be", name);
+	copy_snapshot_note(d, c->shown);
 	if ((go = project_plan_confirm(c, NULL, e)) <= 0)
 		return go;
 	if (!json_has(d->history, "record/current") || json_at(d->history, "base"))
