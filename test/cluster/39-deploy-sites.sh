@@ -59,6 +59,8 @@ test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 	wait $!
 	STATUS=500 DELAY='0; exit 1' MONITOR=1m refused "before, but late.example.test still fails" project_deploy
 	as ann service rm late_app
+	has "$(project_deploy --dry-run)" "Open to the world: https://late.example.test"
+	sed -i 's/^  app:/  renamed:/' "$FOLDER/compose.yaml"
 	has "$(project_deploy --dry-run)" "add --host late.example.test=SERVICE"
 }
 
