@@ -35,6 +35,7 @@ test_the_flags_of_the_last_deploy_hold_but_no_path_outside() {
 	deploy -f live.yaml --env-file live.env --profile live
 	echo KEY=development >.env
 	has "$(deploy)" "Using -f live.yaml --env-file live.env --profile live*web  unchanged"
+	has "$(deploy --dry-run --env-file .env)" "from .env, and no longer from live.env"
 	ln -sf ../outside.env live.env
 	refused "KEY" deploy
 	has "$(KEY=live deploy)" "web  unchanged"

@@ -352,6 +352,24 @@ test_only_the_folders_own_project_gets_the_data_that_compose_has_left() {
 	is "$(in_service app 'ls /data')" precious
 }
 
+# Like nginx, the proxy looks the name up once.
+test_a_proxy_finds_a_renamed_service_again_after_going_back() {
+	folder_begin found
+	compose_file <<-'END'
+		services:
+		  app: {<<: *idle, command: httpd -f -h /etc}
+		  proxy:
+		    <<: *idle
+		    depends_on: [app]
+		    command: sh -c 'until wget -O- app/hosts 2>/said; do sleep 0.2; done; httpd -f'
+	END
+	deploy
+	sed -i 's/ app:/ site:/; s/\[app/[site/' compose.yaml
+	deploy
+	has "$(deploy --rollback)" "proxy  restart*app gets a new address"
+	wait_for 20 in_service found_proxy 'timeout 2 wget -O- "$(grep -o "[0-9.]*:80" /said)/hosts"'
+}
+
 test_changes_by_hand_and_renamed_services() {
 	folder_begin names
 	compose_file <<-'END'
@@ -366,7 +384,9 @@ test_changes_by_hand_and_renamed_services() {
 	has "$(deploy --dry-run)" "old  update   DEBUG; no pause"
 	sed -i s/old:/new:/ compose.yaml
 	refused "none of the services that names has (old)*-p*--prune" deploy
-	has "$(deploy --prune)" "new  create*old  remove"
+	exits 0 deploy --prune
+	has "$out" "new  create*old  remove"
+	has_not "$out" "No longer open"
 	is "$(docker service ls --format '{{.Name}}')" names_new
 	deploy --rollback
 	is "$(docker service ls --format '{{.Name}} {{.Replicas}}')" "names_old 2/2"

@@ -282,6 +282,8 @@ def bad_migration_is_interrupted(project):
     with changed_file(project, ("  web:\n", BAD_MIGRATION)):
         interrupt(owner.start(*flags, cwd=project.folder.path), "migrate | damaged")
     eventually(lambda: f"service {project.name}_web is gone" in problems())
+    eventually(lambda: "migrate is still running" in
+               owner.triton("deploy", "--rollback", "--dry-run", "-p", project.name))
     owner.attempt("service", "exec", f"{project.name}_migrate", "--", "sh", "-c", "touch /data/end")
     plan = owner.triton("deploy", "--dry-run", "--prune", cwd=project.folder.path)
     check(f"https://{project.host}" in plan, f"the host name has gone with its service: {plan}")

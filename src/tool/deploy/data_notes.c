@@ -1,4 +1,4 @@
-/* What a plan says about data that a service will no longer see. */
+/* What a plan says about data that it hides or puts at risk. */
 #include "tool/deploy/deploy.h"
 
 #define MOUNTS       CONTAINER "Mounts"
@@ -123,6 +123,19 @@ void mount_changes_note(struct deploy *d, const struct plan *plan)
 					unmounted_data_note(d, task, spec_key(was), target);
 		}
 	}
+}
+
+/* The interruption of a deploy does not end its migration. */
+void running_migrations_note(struct deploy *d, const struct plan *plan)
+{
+	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n; step++)
+		if (step->action != ACTION_NONE && spec_runs_once(json_at(step->present, "Spec")) &&
+		    json_find(json_at(step->present, "Tasks"), "Status/State", "running"))
+			note(&d->findings,
+			     "%s is still running, and will be stopped halfway; to let it finish, "
+			     "first "
+			     "run `triton service wait %s`",
+			     spec_key(step->spec), step->name.p);
 }
 
 void interrupted_snapshot_note(struct deploy *d)

@@ -253,6 +253,7 @@ void differences_note(struct deploy *d, const struct plan *plan);
 /* --- data_notes.c --- */
 
 void interrupted_snapshot_note(struct deploy *d);
+void running_migrations_note(struct deploy *d, const struct plan *plan);
 void removed_data_note(struct deploy *d, const struct plan *plan);
 void mount_changes_note(struct deploy *d, const struct plan *plan);
 

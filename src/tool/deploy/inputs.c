@@ -365,6 +365,21 @@ static int services_check(struct deploy *d, struct err *e)
 	return 0;
 }
 
+/* Whoever names the env file of staging may have forgotten its -p. */
+static void other_env_file_note(struct deploy *d)
+{
+	const char *was = words_join(d->a, words_of(d->a, json_at(last_inputs(d), "env-file")));
+	const char *now = words_join(d->a, words_of(d->a, json_at(d->inputs, "env-file")));
+
+	was = json_at(last_inputs(d), "env-file") ? was : ".env";
+	if (json_has(last_inputs(d), "variables") && json_first(d->stack.services) && *was &&
+	    *now && strcmp(was, now) != 0)
+		note(&d->findings,
+		     "%s gets its variables from %s, and no longer from %s; for another project, "
+		     "add -p",
+		     d->project.name, now, was);
+}
+
 int inputs_check(struct deploy *d, struct err *e)
 {
 	d->folder_id = folder_identify(d);
@@ -381,6 +396,7 @@ int inputs_check(struct deploy *d, struct err *e)
 			            json_string(d->a, d->profiles.v[i].p));
 	variables_check(d);
 	env_files_check(d);
+	other_env_file_note(d);
 	JSON_EACH (service, d->stack.services)
 		emptied_note(d, json_at(service, "Spec"));
 	return services_check(d, e);

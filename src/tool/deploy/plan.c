@@ -197,6 +197,27 @@ static struct step step_make(struct arena *a, const struct stack *s, const struc
 	return step;
 }
 
+/* A service that is created again gets another address, and a proxy such as nginx looks a name up
+ * only when it starts. `plan` has the steps before this one. */
+static void addresses_follow(struct arena *a, const struct plan *plan, struct step *step,
+                             bool returning)
+{
+	const struct json *was = json_at(step->present, "Spec");
+
+	if (!was || step->replaces_tasks || step->in_the_way || spec_is_job(step->spec) ||
+	    service_has_finished(step->present))
+		return;
+	for (const struct step *it = plan->steps.v; it < plan->steps.v + plan->steps.n; it++) {
+		if ((it->present && !it->in_the_way) || spec_is_job(it->spec) ||
+		    !spec_depends_on(step->spec, it->name.p) ||
+		    !(returning || spec_depends_on(was, it->name.p)))
+			continue;
+		step->action = ACTION_RESTART;
+		add_once(a, &step->changes,
+		         arena_printf(a, "%s gets a new address", spec_key(it->spec)));
+	}
+}
+
 static void order_visit(struct arena *a, const struct json *release, const struct json *spec,
                         struct strs *seen, struct strs *order)
 {
@@ -346,6 +367,7 @@ struct plan release_plan(struct arena *a, const struct stack *s, const struct js
 	for (size_t i = 0; i < order.n; i++) {
 		struct step step = step_make(a, s, json_member(release, order.v[i].p), returning);
 
+		addresses_follow(a, &plan, &step, returning);
 		ARENA_APPEND(a, &plan.steps, step);
 	}
 	if (plan.steps.n)

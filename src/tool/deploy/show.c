@@ -134,6 +134,17 @@ static struct strs public_of(struct deploy *d, const struct plan *plan)
 	return all;
 }
 
+/* Whichever service is behind it. */
+static bool is_among(struct strs all, struct str public)
+{
+	ptrdiff_t service = str_find(public, '(');
+
+	for (size_t i = 0; i < all.n && service > 0; i++)
+		if (str_starts(all.v[i], str_head(public, (size_t)service)))
+			return true;
+	return strs_has(&all, public);
+}
+
 void show_public(struct deploy *d, const struct plan *plan)
 {
 	struct strs opened = public_of(d, plan), closed = { 0 }, before;
@@ -144,7 +155,7 @@ void show_public(struct deploy *d, const struct plan *plan)
 		             (struct step){ .spec = json_at(service, "Spec") });
 	before = public_of(d, &present);
 	for (size_t i = 0; i < before.n; i++)
-		if (!strs_has(&opened, before.v[i]))
+		if (!is_among(opened, before.v[i]))
 			strs_add(d->a, &closed, before.v[i]);
 	if (opened.n)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, opened));
@@ -316,6 +327,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	guards_note(d, plan);
 	differences_note(d, plan);
 	tree_note(d, plan);
+	running_migrations_note(d, plan);
 	removed_data_note(d, plan);
 	mount_changes_note(d, plan);
 	show_notes(d, 0);

@@ -134,6 +134,26 @@ TEST(deploy_plans_each_service_once_and_after_its_dependencies)
 	}
 }
 
+TEST(deploy_restarts_those_that_knew_a_service_which_comes_back)
+{
+	for (int round = 0; round < ROUNDS; round++, arena_release(&a)) {
+		const struct json *release = release_for(any_services(), &empty, NULL);
+		const struct json *gone = json_member(release, PICK("p_s1", "p_s2"));
+		struct stack s = deployed(release);
+		struct plan plan;
+
+		if (!gone)
+			continue;
+		json_set(&a, s.services, gone->name, NULL);
+		plan = release_plan(&a, &s, release, round % 2);
+		for (const struct step *step = plan.steps.v; step < plan.steps.v + plan.steps.n;
+		     step++)
+			CHECK_INT(step->action == ACTION_RESTART,
+			          spec_depends_on(step->spec, gone->name) && !spec_is_job(gone) &&
+			                  !spec_is_job(step->spec));
+	}
+}
+
 TEST(deploy_of_one_variable_changes_its_service_and_runs_its_migrations)
 {
 	for (int round = 0; round < ROUNDS; round++, arena_release(&a)) {
