@@ -358,6 +358,7 @@ test_a_proxy_finds_a_renamed_service_again_after_going_back() {
 	compose_file <<-'END'
 		services:
 		  app: {<<: *idle, command: httpd -f -h /etc}
+		  loose: {<<: *idle, command: httpd -f, ports: ["18087:80"]}
 		  proxy:
 		    <<: *idle
 		    depends_on: [app]
@@ -366,7 +367,7 @@ test_a_proxy_finds_a_renamed_service_again_after_going_back() {
 	deploy
 	sed -i 's/ app:/ site:/; s/\[app/[site/' compose.yaml
 	deploy
-	has "$(deploy --rollback)" "proxy  restart*app gets a new address"
+	has "$(deploy --rollback)" "proxy  restart*app gets a new address*update --force found_loose"
 	wait_for 20 in_service found_proxy 'timeout 2 wget -O- "$(grep -o "[0-9.]*:80" /said)/hosts"'
 }
 

@@ -168,6 +168,24 @@ static int files_check_out(struct rollout *r, const struct json *spec, struct er
 	return refreshed;
 }
 
+/* The plan restarts only those that have the service in depends_on. */
+static void new_address_warn(struct rollout *r, const struct run *created)
+{
+	for (const struct run *it = r->runs; it < r->end; it++) {
+		const struct step *step = it->step;
+
+		if ((step->action == ACTION_NONE || step->action == ACTION_UPDATE) &&
+		    !step->replaces_tasks &&
+		    (spec_hosts(r->d->a, step->spec).n ||
+		     json_has(step->spec, "EndpointSpec/Ports")))
+			deploy_say(r->d,
+			           "%s: warning: %s gets a new address; if it has looked that name "
+			           "up only "
+			           "once, as nginx does, run `docker service update --force %s`",
+			           it->key, created->key, step->name.p);
+	}
+}
+
 /* A service that the data center has rolled back has the right spec, but its task may have read the
  * failed version's files. Sending that spec again also ends the report of its failure. */
 static int begin(struct rollout *r, struct run *run, struct err *e)
@@ -199,6 +217,9 @@ static int begin(struct rollout *r, struct run *run, struct err *e)
 		           step->action == ACTION_RUN ? "running"
 		           : step->present            ? "updating"
 		                                      : "starting");
+	if (!step->present && !spec_is_job(step->spec) &&
+	    (r->d->returning || json_member(r->d->stack.released, step->name.p)))
+		new_address_warn(r, run);
 	if ((step->in_the_way && service_delete(r->d, run, e)) ||
 	    compose_containers_do(r->d, step->spec, "POST", "/stop", e))
 		return -1;
