@@ -358,7 +358,7 @@ test_a_proxy_finds_a_renamed_service_again_after_going_back() {
 	compose_file <<-'END'
 		services:
 		  app: {<<: *idle, command: httpd -f -h /etc}
-		  loose: {<<: *idle, command: httpd -f, ports: ["18087:80"]}
+		  loose: {<<: *idle, command: httpd -f, ports: ["18173:80"]}
 		  proxy:
 		    <<: *idle
 		    depends_on: [app]

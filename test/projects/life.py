@@ -185,7 +185,7 @@ def ci_lacks_the_variables(project):
         check(result["outcome"] == "refused", f"a deploy with only {variables} is not refused")
 
 
-@event(0)
+@event(1)
 def checkout_is_stale(project):
     def plan():
         return ci.attempt("deploy", "--dry-run", cwd=folder.path, SECRET=project.secret).stdout
@@ -532,7 +532,7 @@ def copy_make_and_remove(project, at):
           "the copy is still there")
 
 
-@event(0)
+@event(1)
 def copy_goes_back(project):
     """Each way back has the rules and the warnings of a deploy."""
     name = f"{project.name}-back"
@@ -576,7 +576,7 @@ def project_is_removed_and_comes_back(project):
     project.page_before = None
 
 
-@event(0)
+@event(1)
 def stack_is_removed_and_comes_back(project):
     deploy(project, owner, project.folder)
     owner.docker("stack", "rm", project.name)
