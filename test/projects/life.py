@@ -552,6 +552,7 @@ def copy_goes_back(project):
         check(f"{host} has no password" in plan and "Snapshots first" not in plan, f"it is no copy to {way}: {plan}")
         check("no pause" not in plan, f"{way} hides a pause: {plan}")
         check(f"{host} will no longer be limited" in plan, f"{way} opens the site unannounced: {plan}")
+    owner.triton("project", "remove-snapshot", name, "open", "--yes")
     owner.triton("project", "remove", name, "--yes")
     deploy(project, owner, project.folder)
 
