@@ -119,7 +119,7 @@ static int create(struct command_env *c, struct str name, struct project_record 
 	return gate_sender(c).n ? 0 : snapshots_inherit(c, p, e);
 }
 
-/* Or the next deploy would run with the variables of another env file, and without host names. */
+/* The flags outlast the releases, or the next deploy would lack its env file and host names. */
 static void flags_keep(struct arena *a, struct project_record *p, const struct release_record *last)
 {
 	if (!p->last_inputs.json.n)

@@ -88,7 +88,7 @@ int deploy_undo(struct deploy *d, const struct plan *failed, struct err *e);
 /* Reads the source, and takes its inputs. */
 int copy_survey(struct deploy *d, struct err *e);
 void copy_plan(struct deploy *d, const struct json *release);
-/* Before a snapshot of the project that `triton project show` describes so. */
+/* Warns that a snapshot of a copy is backed up. `shown` is as in `triton project show`. */
 void copy_snapshot_note(struct deploy *d, const struct json *shown);
 int copy_volumes_fill(struct deploy *d, struct err *e);
 

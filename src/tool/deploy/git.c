@@ -24,7 +24,7 @@ const char *git_commit(struct deploy *d)
 	return arena_cstr(d->a, str_head(commit, strcspn(commit.p, "\r\n")));
 }
 
-/* A shallow clone, as CI makes one, cannot tell. */
+/* A shallow clone lacks older commits anyway, so it gets no note. */
 void stale_checkout_note(struct deploy *d)
 {
 	const char *number = json_text(d->history, "record/current");

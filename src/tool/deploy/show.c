@@ -134,7 +134,7 @@ static struct strs public_of(struct deploy *d, const struct plan *plan)
 	return all;
 }
 
-/* Whichever service is behind it. */
+/* A name or a port stays open if only the service behind it changes. */
 static bool is_among(struct strs all, struct str public)
 {
 	ptrdiff_t service = str_find(public, '(');
