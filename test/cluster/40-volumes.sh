@@ -258,8 +258,17 @@ test_an_exec_waits_for_the_freeze_of_a_snapshot() {
 	d rm -f "$id"
 }
 
+# A freeze may last only milliseconds, so the node role is held up once it has begun one.
+freeze_prolong() { # CONTAINER_ID: sets $tracer
+	: >"$C/strace.err"
+	strace -o /dev/null -p "$(role_pid 2 node)" -e trace=write -e inject=write:delay_exit=60s \
+		--trace-path=/sys/fs/cgroup{,/freezer}/triton-cl$$-2/"$1"/{freezer.state,cgroup.freeze} 2>"$C/strace.err" &
+	tracer=$!
+	until_ok 10 grep -q attached "$C/strace.err"
+}
+
 test_only_a_pause_outlives_serve() {
-	local id paused copy pids client
+	local id paused copy pids client tracer
 	paused=$(d run -d -e constraint:node==n2 -v busy:/d bb:1 sh -c "$IDLE")
 	id=$(d run -d -e constraint:node==n2 -v busy:/d bb:1 sh -c 'dd if=/dev/urandom of=/big bs=1M count=16
 		busybox cp /big /d/big; busybox mkfifo /nap; while :; do echo >>/d/big; read -t 0.01 <>/nap; done')
@@ -267,11 +276,12 @@ test_only_a_pause_outlives_serve() {
 	until_ok 20 d exec "$id" busybox test -p /nap
 	for copy in "d commit $id" "t volume snapshot busy"; do
 		pids=$(serve_pid 2 && awk '$2 { print $2 }' "$RUN/2/roles")
+		freeze_prolong "$id"
 		$copy &
 		client=$!
-		until frozen "$id"; do alive $client || fail "$copy froze nothing"; done
+		until_ok 15 frozen "$id"
 		# shellcheck disable=SC2086
-		kill -9 $pids
+		kill -9 $pids $tracer
 		until_ok 5 eval "! frozen $id"
 		frozen "$paused"
 		serve_start 2
