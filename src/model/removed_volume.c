@@ -24,6 +24,8 @@ const struct field removed_volume_fields[] = {
 	FIELD(14, removed_volume, found, "found", 0),
 	FIELD(15, removed_volume, unsaved, "unsaved", FIELD_OMIT_EMPTY),
 	FIELD(16, removed_volume, installed, "installed", FIELD_NO_JSON),
+	FIELD(17, removed_volume, origin.snapshot, "origin", FIELD_NO_JSON),
+	FIELD(18, removed_volume, origin.installed, "origin_installed", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(removed_volume, unknown),
 	FIELD_END,
 };

@@ -7,6 +7,7 @@
 #define MODEL_REMOVED_VOLUME_H
 
 #include "model/image.h"
+#include "model/volume_restore.h"
 
 #define KEY_REMOVED      "removed"        /* /<account>/<node>/<id>: struct removed_volume */
 #define KEY_KEEP_REMOVED "m/keep-removed" /* the setting, as it was typed */
@@ -37,6 +38,7 @@ struct removed_volume {
 	bool unsaved;         /* its node was lost without warning, so no snapshot may be as new */
 	struct str undeleted_as;     /* the volume whose restore was the last to ask for it */
 	struct field_time installed; /* since when the volume had these files; 0: unknown */
+	struct files_origin origin;
 	struct field_time removed;
 	struct field_time set_aside; /* when the node reported it; 0: not yet */
 	int64_t bytes;               /* on the node's disk, from that report */

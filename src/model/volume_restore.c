@@ -34,6 +34,8 @@ const struct field volume_restore_fields[] = {
 	FIELD(111, volume_restore, backup, "backup", FIELD_OMIT_EMPTY),
 	FIELD(112, volume_restore, had_from, "had_from", FIELD_NO_JSON),
 	FIELD(113, volume_restore, had_until, "had_until", FIELD_NO_JSON),
+	FIELD(114, volume_restore, had_origin.snapshot, "had_origin", FIELD_NO_JSON),
+	FIELD(115, volume_restore, had_origin.installed, "had_origin_installed", FIELD_NO_JSON),
 	FIELD(130, volume_restore, from_tree, "from_tree", FIELD_OMIT_EMPTY),
 	FIELD(131, volume_restore, folder, "folder", FIELD_NO_JSON),
 	FIELD(140, volume_restore, project, "project", FIELD_OMIT_EMPTY),

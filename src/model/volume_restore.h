@@ -20,6 +20,12 @@
 #define KEY_RESTORE  "restore" /* /<account>/<volume>: struct volume_restore */
 #define HOLD_REPLACE "replace" /* a value of volume.hold */
 
+/* The snapshot from which a set of files was restored. It stays with them through an undelete. */
+struct files_origin {
+	struct str snapshot; /* VOLUME@NAME, or empty */
+	struct field_time installed;
+};
+
 struct volume_restore {
 	struct str id, account, volume;
 	struct str source, target; /* node ids; no source if the volume was never used */
@@ -51,7 +57,8 @@ struct volume_restore {
 	struct field_time origin_installed;
 	struct field_time had_from,
 		had_until; /* of undeleted files: when the volume had them before */
-	int64_t disk;      /* for a volume that has no quota yet */
+	struct files_origin had_origin;
+	int64_t disk; /* for a volume that has no quota yet */
 	int64_t bytes_total, bytes_done;
 	struct field_time created, finished;
 	struct str unknown;

@@ -140,19 +140,21 @@ static int64_t began_ns(const struct volume_snapshot *it)
 /* The volume was equal to the snapshot that it was restored from, which may be another volume's.
  * The restore has discarded only what came after that, so the volume's earlier ones are the last
  * resort. */
-static int origin_find(struct search *s, struct err *e)
+static int origin_find(struct search *s, struct files_origin from, struct err *e)
 {
 	const struct volume_snapshot *origin;
 	struct volume_snapshots all;
 	struct str volume, name;
 	int found;
 
-	if (!str_cut(s->last.origin, '@', &volume, &name))
+	if (!str_cut(from.snapshot, '@', &volume, &name))
 		return 0;
 	if (snapshots_list(s->state, s->v->account, volume, &all, e))
 		return -1;
 	origin = FIND_BY(&all, name, name);
-	found = snapshot_offer(s, origin, s->since_ns, e);
+	if (origin && s->last.had_until.ns && origin->order >= s->last.had_until.ns)
+		return 0; /* other files have got that name meanwhile */
+	found = snapshot_offer(s, origin, from.installed.ns, e);
 	s->best.restored = found > 0;
 	if (!origin || !str_eq(volume, s->v->name) || s->q.unattended)
 		return found < 0 ? -1 : 0;
@@ -164,14 +166,13 @@ static int origin_find(struct search *s, struct err *e)
 
 static bool had_these_files_at(const struct search *s, int64_t ns)
 {
-	if (s->since_ns == s->v->past.returned.ns)
+	if (!s->last.had_until.ns) /* an earlier release has removed them */
 		return existed_at(s->v, ns);
 	return ns >= s->last.had_from.ns && ns < s->last.had_until.ns;
 }
 
-/* Until undeleted files get a new snapshot, they have those from before their removal. If the
- * volume went with them, nothing says whether a restore had discarded those, so a failover takes
- * none. */
+/* Until undeleted files get a new snapshot, they have those from before their removal. Those may be
+ * much older than the schedule of a failover promises, so that takes none. */
 static int past_find(struct search *s, const struct volume_snapshots *all, struct err *e)
 {
 	int found = 0;
@@ -181,6 +182,8 @@ static int past_find(struct search *s, const struct volume_snapshots *all, struc
 	for (size_t i = all->n; !found && i-- > 0;)
 		if (had_these_files_at(s, all->v[i].order))
 			found = snapshot_offer(s, &all->v[i], began_ns(&all->v[i]), e);
+	if (!found)
+		return origin_find(s, s->last.had_origin, e);
 	return found < 0 ? -1 : 0;
 }
 
@@ -210,7 +213,11 @@ static int snapshot_find(struct search *s, struct err *e)
 	if (!found && (s->since_ns == s->v->past.returned.ns || s->last.had_until.ns))
 		return past_find(s, &all, e);
 	if (found <= 0)
-		return found ?: origin_find(s, e);
+		return found
+		               ?: origin_find(
+					  s,
+					  (struct files_origin){ s->last.origin, { s->since_ns } },
+					  e);
 	if (plan.turn.current.ns > MAX(s->best.time_ns, s->since_ns))
 		found = snapshot_offer(s, confirmed, plan.turn.current.ns, e);
 	return found < 0 ? -1 : 0;

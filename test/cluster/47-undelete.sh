@@ -115,7 +115,10 @@ test_a_restore_and_a_move_can_be_undone() {
 test_a_node_that_is_down_keeps_what_was_removed_meanwhile() {
 	local volume
 	tenant_begin
-	for volume in early late purged given-up; do volume_on n3 $volume; done
+	for volume in early late purged given-up mended; do volume_on n3 $volume; done
+	laptop volume snapshot mended good && laptop volume snapshot mended discarded
+	laptop volume restore mended good
+	laptop volume remove-snapshot mended@good
 	laptop volume snapshot given-up first
 	ann run --rm -v given-up:/d bb:1 sh -c 'echo unsaved >/d/file'
 	account bob
@@ -130,6 +133,7 @@ test_a_node_that_is_down_keeps_what_was_removed_meanwhile() {
 	laptop volume purge purged
 	refused "n3, which is lost" laptop volume undelete late
 	laptop volume restore given-up
+	refused "its latest, discarded, is from before its last restore" laptop volume restore mended
 	volume_on n1 late
 
 	power_on 3

@@ -26,6 +26,21 @@ int api_restore_copy(struct req *r, const struct volume *v, const struct volume_
 	return api_restore_find(r, v->name, out, e);
 }
 
+static int latest_check(struct req *r, const struct volume_snapshot *latest, struct err *e)
+{
+	struct volume_restore last = { 0 };
+
+	if (api_volume_record(r, KEY_RESTORE, latest->volume, volume_restore_fields, &last, e) < 0)
+		return -1;
+	if (latest->order >= last.origin_installed.ns)
+		return 0;
+	return err_set(
+		e, ENOENT,
+		"no snapshot of the present files of %.*s can be read, and its latest, %.*s, is "
+		"from before its last restore; name one of `triton volume snapshots`",
+		STR_ARG(latest->volume), STR_ARG(latest->name));
+}
+
 /* Who restores after the loss of a node wants the files that the volume had last, wherever they
  * are. Otherwise it goes back to the latest snapshot, for which `out` stays empty. */
 static int source_choose(struct req *r, const struct volume *v, struct volume_copy *out,
@@ -42,9 +57,11 @@ static int source_choose(struct req *r, const struct volume *v, struct volume_co
 		return all.n ? 0 : volume_backup_copy(object_tree_of(&t, &r->arena), v, q, out, e);
 	if (volume_newest_copy(object_tree_of(&t, &r->arena), v, q, out, e))
 		return -1;
-	if (out->manual && all.n)
-		*out = (struct volume_copy){ 0 };
-	return 0;
+	view_end(&t);
+	if (!all.n || (out->kind != VOLUME_COPY_NONE && !out->manual))
+		return 0;
+	*out = (struct volume_copy){ 0 };
+	return latest_check(r, &all.v[all.n - 1], e);
 }
 
 int api_restore_begin(struct req *r, struct str volume, struct str snapshot,

@@ -342,8 +342,12 @@ static int keep(struct command_env *c, struct removed_volume it, struct err *e)
 	    txn_get(c->t, c->a, key_make(c->a, KEY_RESTORE, v->account, v->name),
 	            volume_restore_fields, &last, e) < 0)
 		return -1;
-	if (records_known(c, RECORDS_VOLUME_ID))
+	if (records_known(c, RECORDS_VOLUME_ID)) {
 		it.installed.ns = MAX(v->created.ns, last.origin_installed.ns);
+		it.origin = last.origin.n
+		                    ? (struct files_origin){ last.origin, last.origin_installed }
+		                    : last.had_origin;
+	}
 	if (m.id.n && it.move.n)
 		return 0;
 	if (m.formatted)

@@ -85,6 +85,7 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	r->origin_installed = old.origin_installed;
 	r->had_from = old.had_from;
 	r->had_until = old.had_until;
+	r->had_origin = old.had_origin;
 	if (str_is(v->hold, HOLD_REPLACE))
 		r->containers = old.containers;
 	if (v->node.n && !r->source_lost)
@@ -234,6 +235,7 @@ static int take_over(struct command_env *c, struct volume_restore *r, struct vol
 	if (was.v->installed.ns && str_eq(v->name, was.v->volume.name)) {
 		r->had_from = was.v->installed;
 		r->had_until = was.v->removed;
+		r->had_origin = was.v->origin;
 	}
 	if (volume_save(c, v, e))
 		return -1;
@@ -252,6 +254,7 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 	r->origin = r->snapshot;
 	r->origin_installed.ns = c->now_ns;
 	r->had_from.ns = r->had_until.ns = 0;
+	r->had_origin = (struct files_origin){ 0 };
 	if (volume_save(c, &v, e) || (r->from_tree && snapshot_plan_hasten(c, &v, e)) ||
 	    (r->removed.n ? take_over(c, r, &v, e) : drbd_volume_renew(c, &v, e)))
 		return -1;

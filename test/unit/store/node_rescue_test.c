@@ -130,15 +130,21 @@ static struct volume_copy newest_copy(void)
 	return copy_for((struct copy_query){ 0 });
 }
 
-static void snapshot_put(int64_t began_ns)
+static void snapshot_put_as(const char *name, int64_t began_ns)
 {
-	struct object_change q = { .path = STR("/alice/stor/volume-snapshots/data/old"),
+	struct object_change q = { .path = arena_printf(
+					   &f.a, "/alice/stor/volume-snapshots/data/%s", name),
 		                   .object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
 		                   .parents = true };
 
 	pairs_add(&f.a, &q.object.meta.headers, STR(SNAPSHOT_BEGAN_HEADER),
 	          arena_printf(&f.a, "%lld", (long long)began_ns));
 	REQUIRE_OK(fixture_run(&f, CMD_OBJECT_PUT, object_change_fields, &q, NULL, NULL), f.e);
+}
+
+static void snapshot_put(int64_t began_ns)
+{
+	snapshot_put_as("old", began_ns);
 }
 
 TEST(a_snapshot_is_as_old_as_its_beginning)
@@ -367,6 +373,66 @@ TEST(files_that_an_undelete_puts_back_have_their_snapshots_and_no_others)
 	CHECK_INT(newest_copy().time_ns, taken_ns);
 	restore_undo();
 	CHECK_STR(newest_copy().ref, "older");
+	close_datacenter();
+}
+
+static void remove_and_undelete(void)
+{
+	REQUIRE_OK(RUN(&f, CMD_VOLUME_REMOVE, by_name, { data.name }), f.e);
+	restore_undo();
+	data = (struct volume){ 0 };
+	fixture_get(&f, STR(KEY_VOLUME "/alice/data"), volume_fields, &data);
+}
+
+TEST(undeleted_files_keep_the_snapshot_that_they_were_restored_from)
+{
+	open_datacenter();
+	snapshot_put_as("good", f.now_ns);
+	snapshot_put_as("discarded", f.now_ns);
+	restore_from("data@good");
+	for (int round = 0; round < 2; round++) {
+		remove_and_undelete();
+		CHECK_STR(newest_copy().ref, "data@good");
+	}
+	restore_from("data@discarded");
+	restore_undo();
+	CHECK_STR(newest_copy().ref, "data@good");
+	close_datacenter();
+}
+
+/* A set of files is modelled by the snapshots from which it descends, one bit for each. */
+TEST(the_newest_copy_is_never_of_discarded_files)
+{
+	uint64_t present = 0, aside = 0, saved[48];
+	unsigned count = 0;
+
+	open_datacenter();
+	while (count < sizeof saved / sizeof *saved) {
+		unsigned event = count ? test_rand() % 4 : 0,
+			 chosen = count ? test_rand() % count : 0;
+		uint64_t before = present;
+		int64_t number;
+
+		if (event == 0) {
+			snapshot_put_as(arena_printf(&f.a, "%u", count).p, f.now_ns);
+			present |= 1ULL << count;
+			saved[count++] = present;
+		} else if (event == 1) {
+			restore_from(arena_printf(&f.a, "data@%u", chosen).p);
+			present = saved[chosen];
+			aside = before;
+		} else if (event == 2 && aside) {
+			restore_undo();
+			present = aside;
+			aside = before;
+		} else {
+			remove_and_undelete();
+		}
+		if (str_to_i64(str_drop(newest_copy().ref, strlen("data@")), &number))
+			REQUIRE(present >> number & 1);
+		else
+			REQUIRE(event > 1); /* only a second undelete forgets snapshots */
+	}
 	close_datacenter();
 }
 
