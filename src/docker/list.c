@@ -1,4 +1,5 @@
 /* GET /containers/json: which containers a list has, in which order. */
+#include "api/project/projects.h"
 #include "api/service/compose_view.h"
 #include "api/sizes.h"
 #include "base/budget.h"
@@ -31,6 +32,7 @@ struct listing {
 	struct strs ancestors;                        /* image ids */
 	struct compose_replicas replicas;             /* only for Compose */
 	bool all;
+	bool limited;                                 /* to some projects, so the answer is not for other callers */
 };
 
 /* "80", "80/udp", "8000-8010". */
@@ -282,6 +284,23 @@ static int rows_of(struct req *r, struct view_txn *t, bool copy, struct rows *ou
 	return rc;
 }
 
+static int rows_keep_visible(struct req *r, struct view_txn *t, struct rows *rows, struct err *e)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < rows->n; i++) {
+		auto_arena a = ARENA_INIT;
+		struct container c = { 0 };
+
+		if (rec_decode(&a, rows->v[i].record, container_listed_fields, &c, e))
+			return -1;
+		if (project_is_visible(r, t, labels_project(&c.config.labels)))
+			rows->v[kept++] = rows->v[i];
+	}
+	rows->n = kept;
+	return 0;
+}
+
 /* The size of each row that will be listed. Counting takes time, so this reads what the list needs of the state and ends `t` first. */
 static const struct size_query *rows_measure(struct req *r, struct view_txn *t, const struct listing *l, int64_t limit, struct rows *rows,
 					     struct nodes_seen *nodes, struct err *e)
@@ -321,7 +340,7 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 	const struct size_query *sizes = NULL;
 	int64_t n = 0, until;
 
-	if (rows_of(r, t, size, &rows, e))
+	if (rows_of(r, t, size, &rows, e) || (l->limited && rows_keep_visible(r, t, &rows, e)))
 		return -1;
 	for (size_t i = 0; i < rows.n; i++)
 		if (links_collect(&r->arena, rows.v[i].record, &env.link_names, e))
@@ -374,7 +393,8 @@ int containers_get(struct req *r, struct err *e)
 	if (req_query_i64(r, "limit", 0, &limit, e) || api_view(r, &t, e))
 		return -1;
 	revision = view_revision(&t);
-	kept = size ? NULL : answers_get(&api_of(r)->lists, key, revision, env.now_ns);
+	l.limited = !projects_are_all_visible(r, &t);
+	kept = size || l.limited ? NULL : answers_get(&api_of(r)->lists, key, revision, env.now_ns);
 	if (kept) {
 		view_end(&t);
 		rc = reply_text(r, 200, "application/json", str_make(kept->p, kept->n), e);
@@ -389,7 +409,7 @@ int containers_get(struct req *r, struct err *e)
 	if (listing_of(r, &t, &l, e) || list_render(r, &t, &l, limit, size, env, b, &until_ns, e))
 		return -1;
 	view_end(&t);
-	if (size || !buf_ok(b))
+	if (size || l.limited || !buf_ok(b))
 		return reply_json(r, 200, b, e);
 	buf_char(b, '\n');
 	answers_keep(&api_of(r)->lists, key, revision, env.now_ns, until_ns, buf_as_str(b));

@@ -187,7 +187,7 @@ int services_get(struct req *r, struct err *e)
 		    !filters_match(&f, "mode", str_of(modes[s->spec.mode])) ||
 		    !filters_match(&f, "runtime", STR("container")) ||
 		    !filters_match_labels(&f, &s->spec.labels) ||
-		    !project_service_is_visible(r, &t, s))
+		    !project_is_visible(r, &t, service_project(&s->spec)))
 			continue;
 		if (render_listed(r, &t, s, json_array_next(&b), e))
 			return -1;

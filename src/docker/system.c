@@ -8,6 +8,7 @@
 #include "codec/rec.h"
 #include "docker/compose_events.h"
 #include "docker/render.h"
+#include "api/project/projects.h"
 #include "api/sizes.h"
 #include "api/auth/users.h"
 #include "model/shutdown.h"
@@ -408,7 +409,8 @@ static int events_pass(struct req *r, const struct event_query *q, struct str *a
 			then = UNTIL_MET;
 		else if (a.total + b.n > PASS_BYTES)
 			then = MORE;
-		if (then != UNTIL_MET && str_eq(ev.account, who(r)->login) && ev.time.ns >= q->since_ns && event_wanted(&q->f, &ev))
+		if (then != UNTIL_MET && str_eq(ev.account, who(r)->login) && ev.time.ns >= q->since_ns && event_wanted(&q->f, &ev) &&
+		    project_is_visible(r, &t, labels_project(&ev.attributes)))
 			event_render(&b, &ev);
 	}
 	view_scan_end(&s);
@@ -469,6 +471,7 @@ int sys_events(struct req *r, struct err *e)
 
 struct disk_usage {
 	struct containers containers;
+	bool *visible;                                /* for each of those */
 	struct { struct volume *v; size_t n; } volumes;
 };
 
@@ -477,8 +480,13 @@ static int usage_read(struct req *r, struct view_txn *t, struct disk_usage *u, s
 	struct arena *a = &r->arena;
 	struct str login = who(r)->login;
 
-	return view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_listed_fields, sizeof(*u->containers.v), &u->containers, e) ||
-	       view_list(t, a, key_prefix(a, "v", login, STR_NONE), volume_fields, sizeof(*u->volumes.v), &u->volumes, e) ? -1 : 0;
+	if (view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_listed_fields, sizeof(*u->containers.v), &u->containers, e) ||
+	    view_list(t, a, key_prefix(a, "v", login, STR_NONE), volume_fields, sizeof(*u->volumes.v), &u->volumes, e))
+		return -1;
+	u->visible = arena_new_n(a, bool, u->containers.n);
+	for (size_t i = 0; i < u->containers.n; i++)
+		u->visible[i] = project_is_visible(r, t, labels_project(&u->containers.v[i].config.labels));
+	return 0;
 }
 
 static void usage_containers(struct req *r, const struct disk_usage *u, struct buf *b)
@@ -491,11 +499,13 @@ static void usage_containers(struct req *r, const struct disk_usage *u, struct b
 		sizes[i] = (struct size_query){ u->containers.v[i].node, u->containers.v[i].id, -1 };
 	api_container_sizes(r, sizes, u->containers.n);
 	buf_char(b, '[');
-	for (size_t i = 0; i < u->containers.n; i++) {
+	for (size_t i = 0, shown = 0; i < u->containers.n; i++) {
+		if (!u->visible[i])
+			continue;
 		env.size.rw = env.size.root = (struct raw){ 0 };
 		if (sizes[i].bytes >= 0)              /* unknown while its node is lost */
 			container_sizes(r, &u->containers.v[i], sizes[i].bytes, &env, &ignored);
-		buf_puts(b, i ? "," : "");
+		buf_puts(b, shown++ ? "," : "");
 		render_container_item(&env, b, &u->containers.v[i]);
 	}
 	buf_char(b, ']');

@@ -207,7 +207,8 @@ int tasks_get(struct req *r, struct err *e)
 		struct tasks tasks = { 0 };
 
 		if (filters_match_labels(&f, &s->spec.labels) &&
-		    project_service_is_visible(r, &t, s) && service_tasks(&a, &t, s, &tasks, e))
+		    project_is_visible(r, &t, service_project(&s->spec)) &&
+		    service_tasks(&a, &t, s, &tasks, e))
 			return -1;
 		for (size_t k = 0; k < tasks.n && buf_ok(&b); k++)
 			if (is_listed(r, &t, &nodes, &f, s, &tasks.v[k]) &&

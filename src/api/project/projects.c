@@ -31,7 +31,29 @@ int project_authorize(struct req *r, struct view_txn *t, struct str name, struct
 	return judge_project(&j, name, e);
 }
 
-bool project_service_is_visible(struct req *r, struct view_txn *t, const struct service *s)
+static struct policy_request request_to_list(const struct judge *j)
+{
+	struct policy_request q = j->request;
+
+	q.action = STR("listservices");
+	q.resource.path = arena_printf(j->state.a, "/%.*s/services", STR_ARG(j->account));
+	return q;
+}
+
+bool projects_are_all_visible(struct req *r, struct view_txn *t)
+{
+	struct policy_request q;
+	auto_arena a = ARENA_INIT;
+	struct judge j;
+
+	if (!who(r)->user.n)
+		return true;
+	j = api_judge(r, t, &a);
+	q = request_to_list(&j);
+	return !judge_is_limited_to_hosts(&j, &q);
+}
+
+bool project_is_visible(struct req *r, struct view_txn *t, struct str name)
 {
 	struct policy_request q;
 	auto_arena a = ARENA_INIT;
@@ -41,10 +63,8 @@ bool project_service_is_visible(struct req *r, struct view_txn *t, const struct 
 	if (!who(r)->user.n)
 		return true;
 	j = api_judge(r, t, &a);
-	q = j.request;
-	q.action = STR("listservices");
-	q.resource.path = arena_printf(&a, "/%.*s/services", STR_ARG(j.account));
-	return judge_project_within(&j, &q, service_project(&s->spec), &refused) == 0;
+	q = request_to_list(&j);
+	return judge_project_within(&j, &q, name, &refused) == 0;
 }
 
 int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,

@@ -11,8 +11,10 @@ struct judge api_judge(struct req *r, struct view_txn *t, struct arena *a);
 
 /* EPERM for a user who is limited to other host names. */
 int project_authorize(struct req *r, struct view_txn *t, struct str name, struct err *e);
-/* Whether a list may show the service, whose spec has its variables. */
-bool project_service_is_visible(struct req *r, struct view_txn *t, const struct service *s);
+/* Whether a list may show its services, containers and events, which may have its variables in
+ * them. */
+bool project_is_visible(struct req *r, struct view_txn *t, struct str name);
+bool projects_are_all_visible(struct req *r, struct view_txn *t);
 /* An image that holds a project's files needs the right to those. */
 int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,
                             struct err *e);
