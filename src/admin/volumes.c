@@ -334,7 +334,7 @@ static int check_home_is_down(struct req *r, const struct volume *v, struct err 
 	if (api_view(r, &t, e) ||
 	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &backups, e) < 0)
 		return -1;
-	if (backups.restoring.n && pairs_get(&v->labels, STR(LABEL_CONTENT)))
+	if (volume_awaits_backup(v, &backups))
 		return err_set(
 			e, EBUSY,
 			"volume %.*s waits for the data of backup %.*s, which is newer than its "

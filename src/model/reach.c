@@ -142,6 +142,10 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 	                                STR_ARG(s->volume.name), STR_ARG(s->home.name), state);
 	struct str copy = volume_copy_describe(a, &s->copy);
 
+	if (s->awaited.n)
+		return arena_printf(
+			a, "%s; the restore of the data center brings it back from backup %.*s",
+			cause.p, STR_ARG(s->awaited));
 	if (s->copy.drained.n)
 		return arena_printf(
 			a,
@@ -184,7 +188,7 @@ static struct str sites_explain_down(struct arena *a, const struct reach *r)
 		    volume_type_of(&s->volume.options).n || strs_has(&named, s->volume.name))
 			continue;
 		strs_add(a, &named, s->volume.name);
-		if (volume_copy_is_restorable(&s->copy))
+		if (volume_copy_is_restorable(&s->copy) && !s->awaited.n)
 			text = arena_printf(
 				a,
 				"%s. It also needs `triton volume restore %.*s --if-down`, from %s",

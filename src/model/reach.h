@@ -24,6 +24,7 @@ struct site {
 	struct volume volume;
 	struct node home;
 	struct volume_copy copy; /* its newest; known only if the home is lost */
+	struct str awaited;      /* likewise, the backup from which it is about to be restored */
 };
 
 struct sites {

@@ -212,3 +212,8 @@ int restored_count(struct view_txn *t, struct status *s, struct err *e)
 		s->no_content.volumes += strs_has(&gone, v.node);
 	return tags.failed || volumes.failed ? -1 : 0;
 }
+
+bool volume_awaits_backup(const struct volume *v, const struct backup_status *status)
+{
+	return status->restoring.n && pairs_get(&v->labels, STR(LABEL_CONTENT));
+}

@@ -12,6 +12,9 @@ struct txn;
 #define LABEL_CONTENT "com.triton.content"
 void restored_unmark(struct pairs *labels); /* removes that label */
 
+/* Whether the restore of the data center has yet to fill it. */
+bool volume_awaits_backup(const struct volume *v, const struct backup_status *status);
+
 /* Rewrites `*val` if it is the record of something with content. `node` is the restored node,
  * `made_ns` the time of the backup, `data` its name if its data will follow. */
 int restored_mark(struct arena *a, struct str key, struct str *val, struct str node,

@@ -1,13 +1,16 @@
 #include "store/sites.h"
 
+#include "model/backup.h"
 #include "model/keys.h"
 #include "store/cmd/object.h"
+#include "store/restored.h"
 #include "store/volume_copy.h"
 
 int site_read(struct object_tree state, struct str account, struct str volume, struct site *out,
               struct err *e)
 {
 	struct str key = key_make(state.a, KEY_VOLUME, account, volume);
+	struct backup_status backups = { 0 };
 
 	*out = (struct site){ 0 };
 	if (state.get(state.txn, state.a, key, volume_fields, &out->volume, e) < 0)
@@ -19,6 +22,10 @@ int site_read(struct object_tree state, struct str account, struct str volume, s
 		return -1;
 	if (!str_is(out->home.state, "lost"))
 		return 0;
+	if (state.get(state.txn, state.a, STR(KEY_BACKUP), backup_status_fields, &backups, e) < 0)
+		return -1;
+	if (volume_awaits_backup(&out->volume, &backups))
+		out->awaited = backups.restoring;
 	return volume_newest_copy(state, &out->volume, (struct copy_query){ .restorable = true },
 	                          &out->copy, e);
 }

@@ -43,6 +43,7 @@ test_each_volume_returns_to_the_node_of_its_name() {
 	NAME=n2 join 5 4
 	NAME=other join 6 4
 	refused "waits for the data of backup" t 4 volume restore plain3 --if-down
+	until_ok 30 eval "docker_at 4 service ps --no-trunc pinned | grep 'brings it back from backup'"
 	out=$(t 4 restore --data dest --key key 2>&1) || fail "$out"
 	is "$(grep -o 'is gone with project [a-z]*' <<<"$out")" "is gone with project trial"
 	is "$(homes 4)" "data.n1@other data.n2@n2 data.n3@n3 plain3@n3"

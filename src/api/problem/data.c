@@ -220,7 +220,8 @@ int find_object_problems(struct problem_search *s, struct err *e)
 	if (unreadable || h->degraded)
 		problem_reportf(
 			s, p,
-			"%lld short of copies, %lld unavailable, %lld lost; repair needs nodes "
+			"%lld short of copies, %lld unavailable, %lld lost; repair runs by itself, "
+			"on nodes "
 			"that are up and have room (`triton storage check --all`)%s",
 			(long long)h->degraded, (long long)h->unavailable, (long long)h->lost,
 			h->lost ? "; `triton storage prune` gives up lost snapshots and logs" : "");

@@ -28,7 +28,7 @@ static bool awaits_backup(struct view_txn *t, struct arena *a, const struct volu
 	struct backup_status backup = { 0 };
 
 	view_get(t, a, STR(KEY_BACKUP), backup_status_fields, &backup, NULL);
-	return backup.restoring.n && pairs_get(&v->labels, STR(LABEL_CONTENT));
+	return volume_awaits_backup(v, &backup);
 }
 
 static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *v)

@@ -52,9 +52,9 @@ int copy_check_room(const struct copy *c, int64_t bytes, int64_t inodes, struct 
 	                  MIN(fs.f_blocks * fs.f_frsize / 20, RESERVE_BYTES));
 	if (bytes > spare)
 		return err_set(e, ENOSPC,
-		               "no room for the copy: it needs %lld MiB more, and the disk can "
-		               "spare %lld MiB; free that much there, or add a server",
-		               (long long)(bytes >> 20) + 1, (long long)MAX(spare, 0) >> 20);
+		               "no room for the copy: it needs %lld MiB more than the disk can "
+		               "spare; free that much there, or add a server",
+		               (long long)((bytes - spare) >> 20) + 1);
 	if (fs.f_files && inodes > (int64_t)(fs.f_ffree - MIN(fs.f_files / 20, RESERVE_INODES)))
 		return err_set(e, ENOSPC, "no room for the copy: the disk has too few inodes left");
 	return 0;
