@@ -115,12 +115,14 @@ static const struct field listed_fields[] = {
 
 static int check_unused(struct admin *c, struct str path, struct err *e)
 {
-	struct pairs folders = sync_project_folders(c);
-	struct str resolved = tree_path_resolve(&c->arena, &folders, path);
 	LIST_OF(struct listed) all = { 0 };
+	struct pairs folders;
+	struct str resolved;
 
-	if (admin_get_list(c, STR("/containers/json?all=1"), listed_fields, &all, e))
+	if (sync_project_folders(c, &folders, e) ||
+	    admin_get_list(c, STR("/containers/json?all=1"), listed_fields, &all, e))
 		return -1;
+	resolved = tree_path_resolve(&c->arena, &folders, path);
 	for (size_t i = 0; i < all.n; i++) {
 		for (size_t k = 0; k < all.v[i].mounts.n; k++) {
 			const struct mount_point *m = &all.v[i].mounts.v[k];

@@ -138,8 +138,10 @@ static void show_totals(const struct sync_command *c, const struct sync_totals *
  * `triton sync .` would replace that with the laptop's. */
 static int live_data_check(struct admin *c, struct strs changed, struct err *e)
 {
-	struct pairs folders = changed.n ? sync_project_folders(c) : (struct pairs){ 0 };
+	struct pairs folders = { 0 };
 
+	if (changed.n && sync_project_folders(c, &folders, e))
+		return -1;
 	for (size_t i = 0; i < changed.n; i++) {
 		auto_arena a = ARENA_INIT;
 		struct str path = tree_path_resolve(&a, &folders, changed.v[i]), below;

@@ -25,8 +25,9 @@ void sync_disconnect(struct sync_stream *stream);
 /* The path that docker and Compose would send for `typed`: absolute, with links not resolved. */
 int sync_absolute(struct arena *a, const char *typed, struct str *path, struct err *e);
 
-/* For tree_path_resolve(). */
-struct pairs sync_project_folders(struct admin *c);
+/* For tree_path_resolve(). There are none if the data center refuses the question, as an older one
+ * does. */
+int sync_project_folders(struct admin *c, struct pairs *out, struct err *e);
 
 /* The patterns of the directory's .tritonignore, if it has one. */
 int sync_read_ignored(struct arena *a, const char *directory, struct str *patterns, struct err *e);

@@ -106,16 +106,14 @@ int sync_absolute(struct arena *a, const char *typed, struct str *path, struct e
 }
 
 /* An older data center has none. */
-struct pairs sync_project_folders(struct admin *c)
+int sync_project_folders(struct admin *c, struct pairs *out, struct err *e)
 {
-	struct pairs all = { 0 };
-	struct err older;
-
-	if (admin_do(c, "GET", STR("/triton/v1/projects"), &older))
-		return all;
+	*out = (struct pairs){ 0 };
+	if (admin_do(c, "GET", STR("/triton/v1/projects"), e))
+		return e->code == EIO ? 0 : -1;
 	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
 		if (json_has(project, "folder"))
-			pairs_add(&c->arena, &all, str_of(json_text(project, "name")),
+			pairs_add(&c->arena, out, str_of(json_text(project, "name")),
 			          str_of(json_text(project, "folder")));
-	return all;
+	return 0;
 }
