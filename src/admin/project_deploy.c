@@ -102,15 +102,29 @@ static int release_number(struct req *r, int64_t *number, struct err *e)
 	return err_set(e, EINVAL, "releases have numbers, which count from 1");
 }
 
+/* A removed project counts as absent, so the gate would let any key read its variables. */
+static int former_check(struct req *r, struct str name, struct err *e)
+{
+	struct project_record p;
+
+	if (api_project_get(r, name, &p, e) < 0)
+		return -1;
+	if (!p.has_former_release)
+		return err_set(e, ENOENT, "%.*s has no former release", STR_ARG(name));
+	return 0;
+}
+
 int admin_release_show(struct req *r, struct err *e)
 {
 	auto_buf b = BUF_INIT(8 * RELEASE_SPECS_MAX);
 	struct release_record release;
 	auto_view t = { 0 };
 	struct str name;
-	int64_t number;
+	int64_t number = RELEASE_FORMER;
 
-	if (admin_project_named(r, &name, e) || release_number(r, &number, e) ||
+	if (admin_project_named(r, &name, e) ||
+	    (str_is(req_var(r, "release"), "former") ? former_check(r, name, e)
+	                                             : release_number(r, &number, e)) ||
 	    api_view(r, &t, e) ||
 	    release_get(object_tree_of(&t, &r->arena), who(r)->login, name, number, &release, e))
 		return -1;

@@ -66,7 +66,7 @@ const struct field project_record_fields[] = {
 	FIELD(22, project_record, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
 	FIELD(23, project_record, deploy_began, "deploy_began", FIELD_NO_JSON),
 	FIELD(24, project_record, folder, "folder", FIELD_OMIT_EMPTY),
-	FIELD(25, project_record, former_hosts, "former_hosts", FIELD_OMIT_EMPTY),
+	FIELD(25, project_record, has_former_release, "has_former_release", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
 	FIELD_END,
 };

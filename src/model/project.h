@@ -114,7 +114,7 @@ struct project_record {
 	struct str folder;           /* that has moved along (store/project/tree_paths.h) */
 	struct raw last_inputs;      /* of its last deploy, unless the current release has them */
 	struct strs former_services; /* as the Compose file called them, for their images' sake */
-	struct pairs former_hosts;   /* their LABEL_DEPLOY_HOSTS, until the next release */
+	bool has_former_release;
 
 	LIST_OF(struct release_period) periods; /* oldest first */
 	struct field_time deploy_began;         /* of the one that is under way, or 0 */
@@ -134,6 +134,10 @@ struct release_service {
 	struct str name, author, image_id;
 	struct service_spec spec;
 };
+
+/* The last release of a project whose services were removed stays under this number, so that the
+ * next deploy can compare with it. It cannot be run, and keeps no image, secret or network. */
+#define RELEASE_FORMER 0
 
 struct release_record {
 	struct str project;

@@ -106,7 +106,7 @@ test_data_rollbacks_and_snapshots_outlast_the_takeover() {
 
 	has "$(by owner volume restore triton-binds before 2>&1)" "blog, shop" "triton-binds.PROJECT"
 	until_is 20 "5 2 early" seen shop
-	has "$(by owner deploy --yes)" "web  restart  files"
+	has "$(by owner deploy --yes)" "web  restart  files; pauses"
 	is "$(seen shop)" "5 5 early"
 	older owner volume restore triton-binds after
 	until_is 20 "5 4 late" seen shop

@@ -180,6 +180,27 @@ test_data_that_outlives_its_services_keeps_its_variables_and_gets_a_snapshot() {
 	wait_for 30 sh -c '! docker ps -aqf name=^again_ | grep .'
 	has "$(deploy --json | jq -r '.snapshots[]')" "triton-binds.again@"
 	is "$(in_service web 'echo $TOKEN')" staging
+	has "$("$TRITON" project show again)" before-deploy.
+}
+
+test_the_guards_hold_after_the_stack_is_removed() {
+	folder_begin down
+	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data, "./site:/site:ro"], env_file: api.env, secrets: [key]}}'
+	echo 'secrets: {key: {file: key.txt}}' >>compose.yaml
+	mkdir data site && echo word | tee key.txt >site/page && echo KEY=1 >api.env
+	deploy
+	docker stack rm down
+	wait_for 30 sh -c '! docker ps -aqf name=^down_ | grep .'
+	slip() { rm -rf ../slip && cp -r . ../slip && (cd ../slip && eval "$1" && deploy -p down --dry-run); } # SCRIPT
+	refused "key.txt is empty here" slip ': >key.txt'
+	refused "api.env is missing or empty here" slip ': >api.env'
+	refused "site is not on this machine" slip 'rm -r site'
+	refused "site is empty on this machine" slip 'rm site/page'
+	refused "none of the services that down has (web)" slip 'sed -i s/web/other/ compose.yaml'
+	has "$(slip 'sed -i s,./data:,./date:, compose.yaml')" "web will no longer see the data that it has in /data"
+	docker image prune -af --filter label=deploy.triton.files-of=down | grep -i deleted
+	deploy
+	is "$(in_service web 'cat /site/page')" word
 }
 
 test_the_plan_says_what_a_service_would_lose() {

@@ -252,6 +252,10 @@ test_a_container_sees_what_it_saw_under_compose_and_keeps_its_data() {
 	refused "already runs this as service taken_*docker stack rm taken" docker compose up -d
 	is "$(docker ps -aqf label=com.docker.compose.project=taken)" ""
 	docker stack rm taken
+	wait_for 30 sh -c '! docker ps -aqf name=^taken_ | grep .'
+	deploy --no-snapshot
+	is "$(in_service app 'cat /anonymous/f')" kept
+	docker stack rm taken
 	wait_for 30 docker compose up -d
 	is "$(docker compose exec -T app cat /named/f /bound/f | xargs)" "kept kept"
 	docker compose down

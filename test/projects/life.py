@@ -264,6 +264,9 @@ def mount_is_mistyped(project):
     with changed_file(project, ("./data:/data", "./data:/data, ./data/code:/data/code")):
         plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
     check("no longer" not in plan, f"a mount of the same files is called a loss: {plan}")
+    with changed_file(project, ("./data:/data", "./data:/data:ro")):
+        plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
+    check(re.search("no longer (write to|see the data that it has in) /data", plan), f"':ro' gets no warning: {plan}")
     project.inside(owner, "mkdir -p /more; touch /more/row")
     with changed_file(project, ("./data:/data", "./data:/data, /more")):
         plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
@@ -280,6 +283,8 @@ def bad_migration_is_interrupted(project):
     before = project.remember()
     flags = ("deploy", "--yes", "--prune", "--host", f"{project.host}=www:80")
     with changed_file(project, ("  web:\n", BAD_MIGRATION)):
+        plan = owner.triton(*flags, "--dry-run", cwd=project.folder.path)
+        check("connections fail until its successor" in plan, f"a rename hides its pause: {plan}")
         interrupt(owner.start(*flags, cwd=project.folder.path), "migrate | damaged")
     eventually(lambda: f"service {project.name}_web is gone" in problems())
     eventually(lambda: "migrate is still running" in
@@ -341,7 +346,10 @@ def guest_tries(project):
         *(guest.docker("create", "--mount", f"type={m['Type']},src={m['Source']},dst=/m", "bb:1", "true")
           for m in mounts),
     ]
-    check(name not in guest.docker("service", "ls").stdout, "the guest can list the variables")
+    for way in ("service", "ls"), ("ps",), ("system", "df", "-v"), ("events", "--until=0s", "-f", "type=container"):
+        check(f"{name}_web" in ci.docker(*way).stdout, f"CI cannot list with {way}")
+        seen = guest.docker(*way)
+        check(seen.returncode == 0 and f"{name}_web" not in seen.stdout, f"the guest can list with {way}")
     for done in attempts:
         check(done.returncode and ("usehostname" in done.stderr or "host names" in done.stderr),
               f"the guest may {done.args[-5:]}: {done.stderr}")
@@ -579,9 +587,16 @@ def project_is_removed_and_comes_back(project):
 
 @event(1)
 def stack_is_removed_and_comes_back(project):
-    deploy(project, owner, project.folder)
+    users = os.path.join(TOP, "users")
+    with open(users, "w") as file:
+        file.write("ann:$2y$05$" + "a" * 53 + "\n")
+    owner.docker("secret", "create", "users", users)
+    with changed_file(project, ("    image:", "    labels: {triton.http.users: users}\n    image:")):
+        deploy(project, owner, project.folder)
     owner.docker("stack", "rm", project.name)
     eventually(lambda: f"{project.name}_" not in owner.docker("ps", "-a").stdout)
+    plan = owner.triton("deploy", "--dry-run", cwd=project.folder.path)
+    check(f"{project.host} will no longer ask for a password" in plan, f"the site opens unannounced: {plan}")
     deploy(project, owner, project.folder)
     check(shown(project.name)["hosts"] == [project.host], "the host name has gone with the stack")
     project.page_before = None

@@ -7,7 +7,6 @@
 #include "codec/rec.h"
 #include "model/author.h"
 #include "model/binds.h"
-#include "model/deploy.h"
 #include "model/rbac.h"
 #include "store/gate/gate.h"
 
@@ -20,6 +19,12 @@ int project_save(struct command_env *c, struct project_record *p, struct err *e)
 {
 	release_periods_follow(c, p);
 	return txn_put(c->t, project_key(c->a, p->account, p->name), project_record_fields, p, e);
+}
+
+int project_delete(struct command_env *c, struct project_record *p, struct err *e)
+{
+	return former_release_drop(c, p, e)
+	               ?: txn_del(c->t, project_key(c->a, c->account, p->name), e);
 }
 
 struct str deploying_key(struct command_env *c, struct str project)
@@ -69,8 +74,7 @@ static int retired_evict(struct command_env *c, struct err *e)
 	auto_scan all = scan_readable(c, key_prefix(c->a, KEY_PROJECT, c->account),
 	                              project_record_fields, e);
 	int64_t oldest_ns = INT64_MAX;
-	struct project_record p, seen;
-	struct str key = STR("");
+	struct project_record p, seen, oldest = { 0 };
 
 	while (SCAN_NEXT(&all, &p)) {
 		if (p.current || p.lock_holder.n || p.lock_renewed.ns >= oldest_ns ||
@@ -79,9 +83,9 @@ static int retired_evict(struct command_env *c, struct err *e)
 		    seen.has_volume || seen.copy_of.project.n)
 			continue;
 		oldest_ns = p.lock_renewed.ns;
-		key = arena_str(c->a, all.key);
+		oldest.name = arena_str(c->a, p.name);
 	}
-	return all.rc ?: key.n ? txn_del(c->t, key, e) ?: 1 : 0;
+	return all.rc ?: oldest.name.n ? project_delete(c, &oldest, e) ?: 1 : 0;
 }
 
 /* The snapshots of a removed project's volumes stay, so its successor can restore their data. One
@@ -116,24 +120,12 @@ static int create(struct command_env *c, struct str name, struct project_record 
 		               "`triton project remove`",
 		               STR_ARG(c->account), PROJECTS_PER_ACCOUNT);
 	*p = (struct project_record){ c->account, name, .creator = author_of(gate_sender(c)) };
+	if (former_release_drop(c, p, e)) /* of a removed project with this name */
+		return -1;
 	return gate_sender(c).n ? 0 : snapshots_inherit(c, p, e);
 }
 
-/* The flags outlast the releases, or the next deploy would lack its env file and host names. */
-static void flags_keep(struct arena *a, struct project_record *p, const struct release_record *last)
-{
-	if (!p->last_inputs.json.n)
-		p->last_inputs = last->inputs;
-	p->former_hosts = (struct pairs){ 0 };
-	for (size_t i = 0; i < last->services.n; i++) {
-		const struct pairs *labels = &last->services.v[i].spec.labels;
-
-		if (pairs_value(labels, LABEL_DEPLOY_HOSTS).n)
-			pairs_set(a, &p->former_hosts, pairs_value(labels, LABEL_DEPLOY_SERVICE),
-			          pairs_value(labels, LABEL_DEPLOY_HOSTS));
-	}
-}
-
+/* It keeps the inputs, or the next deploy would run with the variables of another env file. */
 int project_retire(struct command_env *c, struct project_record *p, struct err *e)
 {
 	struct release_record last;
@@ -141,8 +133,12 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 	struct strs names;
 
 	if (p->current &&
-	    release_get(command_state(c), c->account, p->name, p->current, &last, &damaged) == 0)
-		flags_keep(c->a, p, &last);
+	    release_get(command_state(c), c->account, p->name, p->current, &last, &damaged) == 0) {
+		if (!p->last_inputs.json.n)
+			p->last_inputs = last.inputs;
+		if (former_release_keep(c, p, &last, e))
+			return -1;
+	}
 	if (project_service_names(c, p->name, &names, &damaged) == 0 && names.n)
 		p->former_services = names;
 	p->current = p->previous = p->deploy_began.ns = 0;
@@ -159,7 +155,7 @@ static int save_or_retire(struct command_env *c, struct project_record *p, struc
 	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
 	    p->removing)
 		return project_save(c, p, e);
-	return txn_del(c->t, project_key(c->a, c->account, p->name), e);
+	return project_delete(c, p, e);
 }
 
 COMMAND(cmd_project_lock)
@@ -254,7 +250,7 @@ COMMAND(cmd_deploy_begin)
 		return -1;
 	if (!interrupted.project.n &&
 	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e) ||
-	     (q->snapshot.n && p.current && project_snapshot_add(c, &p, q->snapshot, e))))
+	     (q->snapshot.n && p.releases.n && project_snapshot_add(c, &p, q->snapshot, e))))
 		return -1;
 	if (q->release && release_get(command_state(c), c->account, p.name, q->release, &target, e))
 		return -1;

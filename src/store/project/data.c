@@ -240,7 +240,8 @@ static int snapshot_choose(struct object_tree state, const struct project_record
 
 	if (!s || !is_whole(state, p->account, s))
 		return err_set(e, ENOENT,
-		               "%.*s has no snapshot %.*s; see `triton project show %.*s`",
+		               "%.*s has no snapshot %.*s; see `triton project show %.*s`, or "
+		               "`triton volume snapshots` for those of single volumes",
 		               STR_ARG(p->name), STR_ARG(str_head(label, 128)), STR_ARG(p->name));
 	*out = (struct restore_plan){
 		.source = arena_printf(state.a, "the snapshot %.*s", STR_ARG(label)),

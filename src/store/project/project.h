@@ -12,6 +12,7 @@
 /* --- cmd/project.c --- */
 
 int project_save(struct command_env *c, struct project_record *p, struct err *e);
+int project_delete(struct command_env *c, struct project_record *p, struct err *e);
 /* EBUSY unless `holder` has its lock. */
 int project_load_locked(struct command_env *c, struct str name, struct str holder,
                         struct project_record *out, struct err *e);
@@ -40,6 +41,10 @@ int release_add(struct command_env *c, struct project_record *p,
                 struct err *e);
 /* The same for the services as they are, if they have been changed since the last deploy. */
 int release_add_drift(struct command_env *c, struct project_record *p, struct err *e);
+/* These two write and delete RELEASE_FORMER. */
+int former_release_keep(struct command_env *c, struct project_record *p,
+                        const struct release_record *last, struct err *e);
+int former_release_drop(struct command_env *c, struct project_record *p, struct err *e);
 /* Notes these services as those that a deploy has left. */
 void project_settle(struct command_env *c, struct project_record *p,
                     const struct stack_members *members);

@@ -120,9 +120,10 @@ int release_add(struct command_env *c, struct project_record *p,
 			  r.number, deploy->author, { c->now_ns }, deploy->commit, true });
 	p->current = r.number;
 	p->last_inputs = (struct raw){ 0 };
-	p->former_hosts = (struct pairs){ 0 };
 	project_settle(c, p, members);
-	return txn_put_raw(c->t, release_key(c->a, c->account, p->name, r.number), bytes, e);
+	return former_release_drop(c, p, e)
+	               ?: txn_put_raw(c->t, release_key(c->a, c->account, p->name, r.number), bytes,
+	                              e);
 }
 
 int release_add_drift(struct command_env *c, struct project_record *p, struct err *e)
@@ -137,6 +138,22 @@ int release_add_drift(struct command_env *c, struct project_record *p, struct er
 	    (p->current && str_eq(stack_digests_of(c->a, &members).specs, p->specs_digest)))
 		return 0;
 	return release_add(c, p, &members, &(struct deploy_begin){ 0 }, e);
+}
+
+int former_release_keep(struct command_env *c, struct project_record *p,
+                        const struct release_record *last, struct err *e)
+{
+	struct release_record former = { p->name, RELEASE_FORMER, .services = last->services };
+
+	p->has_former_release = true;
+	return txn_put(c->t, release_key(c->a, c->account, p->name, RELEASE_FORMER),
+	               release_record_fields, &former, e);
+}
+
+int former_release_drop(struct command_env *c, struct project_record *p, struct err *e)
+{
+	p->has_former_release = false;
+	return txn_del(c->t, release_key(c->a, c->account, p->name, RELEASE_FORMER), e);
 }
 
 void release_periods_follow(struct command_env *c, struct project_record *p)

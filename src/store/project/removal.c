@@ -110,8 +110,7 @@ static int rest_remove(struct command_env *c, struct project_record *p, struct e
 	p->removed = true;
 	p->lock_holder = STR_NONE;
 	p->lock_version++;
-	return p->removed_volumes.n ? project_save(c, p, e)
-	                            : txn_del(c->t, project_key(c->a, c->account, p->name), e);
+	return p->removed_volumes.n ? project_save(c, p, e) : project_delete(c, p, e);
 }
 
 COMMAND(cmd_project_remove)

@@ -152,7 +152,10 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 		plan.snapshots.n = 0;
 	if (json_at(d->history, "base")) {
 		note(&d->findings,
-		     "the last deploy has not come to its end; this one takes its place");
+		     "the last deploy has not come to its end; this one takes its place%s",
+		     json_has(d->history, "record/lock_holder")
+		             ? ", unless that one is still running"
+		             : "");
 		interrupted_snapshot_note(d);
 		plan.changes = true;
 	}

@@ -34,10 +34,15 @@ static bool stays_mounted(const struct plan *plan, const char *source)
 	return false;
 }
 
+static const struct json *spec_before(struct deploy *d, const struct step *step)
+{
+	return json_at(step->present, "Spec") ?: json_member(d->stack.released, step->name.p);
+}
+
 static void left_data_note(struct deploy *d, const struct plan *plan, const struct step *step,
                            const char *path)
 {
-	const struct json *had = mount_over(json_at(step->present, "Spec"), path);
+	const struct json *had = mount_over(spec_before(d, step), path);
 	const struct json *has = mount_over(step->spec, path);
 	const char *key = spec_key(step->spec), *source = json_text(had, "Source");
 
@@ -110,7 +115,7 @@ void mount_changes_note(struct deploy *d, const struct plan *plan)
 {
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
 	     step++) {
-		const struct json *was = json_at(step->present, "Spec");
+		const struct json *was = spec_before(d, step);
 
 		JSON_EACH (had, json_at(was, MOUNTS))
 			left_data_note(d, plan, step, json_text(had, "Target"));

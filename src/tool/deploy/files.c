@@ -75,14 +75,14 @@ static int content_read(struct deploy *d, struct source_file *s, const char *pat
 /* The mount, secret or config that the service has at this path, or NULL. */
 static const struct json *present_at(const struct survey *v, const char *target)
 {
-	const struct json *service = json_find(v->d->stack.services, "Spec/" SPEC_KEY, v->key);
+	const struct json *spec = stack_last_spec(&v->d->stack, v->key);
 	bool above;
 
 	target = arena_cstr(v->d->a,
 	                    path_clean(v->d->a, arena_printf(v->d->a, "/%s", target), &above));
-	return json_find(json_at(service, "Spec/" CONTAINER "Mounts"), "Target", target)
-	       ?: json_find(json_at(service, "Spec/" CONTAINER "Secrets"), "File/Name", target)
-	       ?: json_find(json_at(service, "Spec/" CONTAINER "Configs"), "File/Name", target);
+	return json_find(json_at(spec, CONTAINER "Mounts"), "Target", target)
+	       ?: json_find(json_at(spec, CONTAINER "Secrets"), "File/Name", target)
+	       ?: json_find(json_at(spec, CONTAINER "Configs"), "File/Name", target);
 }
 
 /* The version that it is, or NULL. */

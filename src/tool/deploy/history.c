@@ -3,6 +3,7 @@
  *     previous    the specs to which --rollback returns; read only for that
  *     base, goal  of a deploy that has not ended: the specs with which it began, and those it wants
  *     current     the specs of the current release
+ *     former      those of the last one, if its services have been removed
  *     inputs      of the last deploy (inputs.c)
  *
  * A data center that knows no projects has the first three in a config (history_config.c). */
@@ -23,11 +24,9 @@ static struct str release_target(struct deploy *d, int64_t number, const char *b
 	                      arena_printf(d->a, "/releases/%lld%s", (long long)number, below).p);
 }
 
-/* Has "inputs", and "specs" by name. Release 0 has no services. */
-static struct json *release_read(struct deploy *d, int64_t number, struct err *e)
+/* Adds "specs" by name to the data center's answer, which may be NULL. */
+static struct json *release_index(struct deploy *d, struct json *release)
 {
-	struct json *release = number ? deploy_get(d, d->a, release_target(d, number, ""), e)
-	                              : json_make(d->a, "{}");
 	struct json *specs =
 		release ? json_set(d->a, release, "specs", json_make(d->a, "{}")) : NULL;
 
@@ -37,6 +36,21 @@ static struct json *release_read(struct deploy *d, int64_t number, struct err *e
 	if (specs)
 		untouched_hide(d, d->a, specs);
 	return release;
+}
+
+/* Has "inputs" and "specs". Release 0 has no services. */
+static struct json *release_read(struct deploy *d, int64_t number, struct err *e)
+{
+	return release_index(d, number ? deploy_get(d, d->a, release_target(d, number, ""), e)
+	                               : json_make(d->a, "{}"));
+}
+
+static int former_read(struct deploy *d, struct json *history, struct err *e)
+{
+	struct json *former = deploy_get(d, d->a, project_target(d, "/releases/former"), e);
+
+	json_set(d->a, history, "former", json_at(release_index(d, former), "specs"));
+	return former ? 0 : -1;
 }
 
 static bool is_under_way(const struct json *history)
@@ -59,7 +73,8 @@ struct json *history_read(struct deploy *d, struct err *e)
 	d->has_record = json_has(history, "supported") && !d->uses_configs;
 	if (!d->has_record)
 		return config_history_read(d, e);
-	if (!(current = release_read(d, json_int(history, "record/current"), e)))
+	if (!(current = release_read(d, json_int(history, "record/current"), e)) ||
+	    (json_has(history, "record/has_former_release") && former_read(d, history, e)))
 		return NULL;
 	json_set(d->a, history, "inputs",
 	         json_at(history, "deploying/inputs") ?: json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));

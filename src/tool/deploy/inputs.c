@@ -234,10 +234,9 @@ static struct strs variables_lost(struct deploy *d, struct strs defined)
 	const char *written;
 	struct str name;
 
-	JSON_EACH (service, d->stack.services)
-		JSON_EACH (setting, json_at(service, "Spec/" CONTAINER "Env"))
-			if (would_empty(d, json_at(service, "Spec"), setting->text, &name) &&
-			    !environment_has(name.p))
+	JSON_EACH (spec, stack_last_specs(d->a, &d->stack))
+		JSON_EACH (setting, json_at(spec, CONTAINER "Env"))
+			if (would_empty(d, spec, setting->text, &name) && !environment_has(name.p))
 				strs_add(d->a, last_inputs(d) ? &emptied : &doubtful, name);
 	JSON_EACH (it, known)
 		if (!environment_has(it->text) && !strs_has(&defined, str_of(it->text)))
@@ -295,8 +294,7 @@ static void env_files_check(struct deploy *d)
 	const struct json *written = NULL;
 	struct err unreadable;
 
-	JSON_EACH (service, d->prune ? NULL : d->stack.services) {
-		const struct json *spec = json_at(service, "Spec");
+	JSON_EACH (spec, d->prune ? NULL : stack_last_specs(d->a, &d->stack)) {
 		struct strs lost = { 0 };
 		const char *file;
 		struct str name;
@@ -337,13 +335,26 @@ static void emptied_note(struct deploy *d, const struct json *spec)
 
 /* --- services --- */
 
+static bool has_left_data(const struct stack *s)
+{
+	JSON_EACH (spec, s->released)
+		JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
+			if (mount_holds_data(mount) &&
+			    json_find(s->volumes, "Name", volume_behind(s, mount)))
+				return true;
+	return false;
+}
+
+/* The name of a project with neither services nor data is free for another application. */
 static int services_check(struct deploy *d, struct err *e)
 {
+	const struct json *specs = has_left_data(&d->stack) ? stack_last_specs(d->a, &d->stack)
+	                                                    : release_of_stack(d->a, &d->stack);
 	const struct json *all = NULL;
 	struct strs leaving = { 0 };
 
-	JSON_EACH (service, d->stack.services) {
-		const char *key = json_text(service, "Spec/" SPEC_KEY);
+	JSON_EACH (spec, specs) {
+		const char *key = json_text(spec, SPEC_KEY);
 
 		if (!*key || json_member(json_at(d->project.compose, "services"), key))
 			continue;
@@ -353,10 +364,12 @@ static int services_check(struct deploy *d, struct err *e)
 			strs_add(d->a, &leaving, str_of(key));
 			continue;
 		}
-		strs_add(d->a, &d->untouched, str_of(service->name));
+		if (!json_member(d->stack.services, spec->name))
+			continue;
+		strs_add(d->a, &d->untouched, str_of(spec->name));
 		note(&d->findings, "%s stays as it is, since its profile is not named", key);
 	}
-	if (leaving.n && leaving.n == json_count(d->stack.services) && !d->prune)
+	if (leaving.n && leaving.n == json_count(specs) && !d->prune)
 		refuse(&d->findings,
 		       "this folder has none of the services that %s has (%s); if it is another "
 		       "application, name it with -p, and otherwise add --prune",
@@ -372,8 +385,9 @@ static void other_env_file_note(struct deploy *d)
 	const char *now = words_join(d->a, words_of(d->a, json_at(d->inputs, "env-file")));
 
 	was = json_at(last_inputs(d), "env-file") ? was : ".env";
-	if (json_has(last_inputs(d), "variables") && json_first(d->stack.services) && *was &&
-	    *now && strcmp(was, now) != 0)
+	if (json_has(last_inputs(d), "variables") &&
+	    (json_first(d->stack.services) || json_first(d->stack.released)) && *was && *now &&
+	    strcmp(was, now) != 0)
 		note(&d->findings,
 		     "%s gets its variables from %s, and no longer from %s; for another project, "
 		     "add -p",
@@ -397,8 +411,8 @@ int inputs_check(struct deploy *d, struct err *e)
 	variables_check(d);
 	env_files_check(d);
 	other_env_file_note(d);
-	JSON_EACH (service, d->stack.services)
-		emptied_note(d, json_at(service, "Spec"));
+	JSON_EACH (spec, stack_last_specs(d->a, &d->stack))
+		emptied_note(d, spec);
 	return services_check(d, e);
 }
 

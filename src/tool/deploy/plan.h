@@ -32,9 +32,8 @@ struct stack {
 	/* By name. Networks in "Spec" have their names. Two members are added: "Progress"
 	 * (model/service_progress.h), and "Tasks" with those of the present spec. */
 	struct json *services;
-	const struct json *released;     /* the specs of the current release, or NULL */
-	const struct json *former_hosts; /* as in the project's record */
-	struct json *containers;         /* of `docker compose up` */
+	const struct json *released; /* the specs of the last release, or NULL */
+	struct json *containers;     /* of `docker compose up` */
 	struct json *networks, *volumes, *secrets, *configs;
 	const char *bound_volume; /* of the project, if it has one or is about to */
 	const char *folder;       /* likewise, the path that leads to its files there */
@@ -110,6 +109,10 @@ struct json *copy_volumes_match(const struct project *p, const struct json *rele
 
 struct json *release_make(const struct project *p, const struct stack *s, struct findings *f);
 struct json *release_of_stack(struct arena *a, const struct stack *s);
+/* The same, and the released spec of each service that was removed by hand or by an interrupted
+ * deploy. The guards compare with these, so that they hold after `docker stack rm`. */
+struct json *stack_last_specs(struct arena *a, const struct stack *s);
+const struct json *stack_last_spec(const struct stack *s, const char *key); /* or NULL */
 
 const char *short_hash(struct arena *a, struct str bytes);
 const char *spec_key(const struct json *spec);

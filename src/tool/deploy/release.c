@@ -259,3 +259,19 @@ struct json *release_of_stack(struct arena *a, const struct stack *s)
 		json_set(a, release, service->name, json_at(service, "Spec"));
 	return release;
 }
+
+struct json *stack_last_specs(struct arena *a, const struct stack *s)
+{
+	struct json *all = release_of_stack(a, s);
+
+	JSON_EACH (spec, s->released)
+		if (!json_member(all, spec->name))
+			json_set(a, all, spec->name, spec);
+	return all;
+}
+
+const struct json *stack_last_spec(const struct stack *s, const char *key)
+{
+	return json_at(json_find(s->services, "Spec/" SPEC_KEY, key), "Spec")
+	               ?: json_find(s->released, SPEC_KEY, key);
+}

@@ -50,8 +50,8 @@ static void route_compare(struct deploy *d, const struct plan *plan,
 
 void opened_routes_note(struct deploy *d, const struct plan *plan)
 {
-	JSON_EACH (service, d->stack.services) {
-		struct route_requests all = spec_routes(d->a, json_at(service, "Spec"));
+	JSON_EACH (spec, stack_last_specs(d->a, &d->stack)) {
+		struct route_requests all = spec_routes(d->a, spec);
 
 		for (size_t i = 0; i < all.n; i++)
 			if (all.v[i].options.users.n || all.v[i].options.allow.n)

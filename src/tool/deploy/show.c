@@ -64,11 +64,16 @@ void show_notes(struct deploy *d, size_t shown)
 
 /* --- the plan --- */
 
+static bool gets_new_tasks(const struct step *step)
+{
+	return step->replaces_tasks || step->action == ACTION_RESTART;
+}
+
 static bool stops_all_tasks_first(const struct step *step)
 {
 	const struct json *spec = step->spec;
 
-	return step->replaces_tasks && !spec_is_job(spec) &&
+	return gets_new_tasks(step) && !spec_is_job(spec) &&
 	       !json_is(spec, "UpdateConfig/Order", "start-first") &&
 	       json_int(spec, "Mode/Replicated/Replicas") <=
 	               (json_int(spec, "UpdateConfig/Parallelism") ?: INT64_MAX);
@@ -79,16 +84,18 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 	const struct json *spec = step->spec;
 
 	if (step->action == ACTION_REMOVE)
-		return "its volumes stay";
+		return step->in_the_way
+		               ? "its volumes stay; connections fail until its successor is ready"
+		               : "its volumes stay";
 	if (!step->present &&
 	    json_find(d->stack.containers, "Labels/" COMPOSE_SERVICE, spec_key(spec)))
 		return "takes over from `docker compose`, with a pause";
-	if (step->action != ACTION_UPDATE || spec_is_job(spec))
+	if ((step->action != ACTION_UPDATE && step->action != ACTION_RESTART) || spec_is_job(spec))
 		return "";
 	if (step->in_the_way)
 		return "pauses, since it is created anew";
 	if (!stops_all_tasks_first(step))
-		return step->replaces_tasks && spec_has_rule(spec, RULE_FREE_ORDER)
+		return gets_new_tasks(step) && spec_has_rule(spec, RULE_FREE_ORDER)
 		               ? "no pause if it listens on a port"
 		               : "no pause";
 	return spec_writes(spec)
@@ -213,8 +220,7 @@ static void guards_note(struct deploy *d, const struct plan *plan)
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];
 
-		if (!(step->replaces_tasks || step->in_the_way || step->action == ACTION_RESTART) ||
-		    step->action == ACTION_REMOVE ||
+		if (!(gets_new_tasks(step) || step->in_the_way) || step->action == ACTION_REMOVE ||
 		    json_has(step->spec, CONTAINER "Labels/" LABEL_FIREWALL))
 			continue;
 		JSON_EACH (task, json_at(step->present, "Tasks"))
@@ -416,8 +422,9 @@ void show_failed_check(struct deploy *d, const char *key, const struct json *tas
 void show_snapshots(struct deploy *d, const struct plan *plan)
 {
 	struct strs paths = shared_paths(d, plan);
-	bool is_listed = d->snapshot &&
-	                 json_find(json_at(d->history, "record/snapshots"), "label", d->snapshot);
+	bool is_listed = d->snapshot && json_int(json_find(json_at(d->history, "record/snapshots"),
+	                                                   "label", d->snapshot),
+	                                         "release");
 	struct str volume, name;
 
 	if (d->first_snapshot) {

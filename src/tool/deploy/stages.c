@@ -46,8 +46,7 @@ int deploy_project_read(struct deploy *d, struct err *e)
 	d->project.is_copy = d->copy.from || json_has(d->history, "record/copy_of/project");
 	if (!d->copy.from)
 		d->project.online = json_has(d->history, "record/copy_of/online");
-	d->stack.released = json_at(d->history, "current");
-	d->stack.former_hosts = json_at(d->history, "record/former_hosts");
+	d->stack.released = json_at(d->history, "former") ?: json_at(d->history, "current");
 	if (json_has(d->history, "record/has_volume"))
 		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
 	if (json_has(d->history, "record/folder"))

@@ -156,11 +156,12 @@ static const char *inherited_volume(const struct translation *t, const char *tar
 {
 	const struct json *former =
 		json_find(t->stack->containers, "Labels/" COMPOSE_SERVICE, t->key);
+	const struct json *last = t->present ?: stack_last_spec(t->stack, t->key);
 	const char *name =
-		t->present ? json_text(json_find(json_at(t->present, MOUNTS), "Target", target),
-	                               "Source")
-			   : json_text(json_find(json_at(former, "Mounts"), "Destination", target),
-	                               "Name");
+		t->present || !former
+			? json_text(json_find(json_at(last, MOUNTS), "Target", target), "Source")
+			: json_text(json_find(json_at(former, "Mounts"), "Destination", target),
+	                            "Name");
 
 	return str_is_hex(str_of(name), 64) ? name : NULL;
 }

@@ -133,10 +133,6 @@ struct json *hosts_resolve(const struct project *p, const struct stack *s, struc
 {
 	struct json *hosts = json_make(f->a, "{}");
 
-	JSON_EACH (label, s->former_hosts)
-		if (!json_find(s->services, "Spec/" SPEC_KEY, label->name) &&
-		    json_member(json_at(p->compose, "services"), label->name))
-			hosts_recall(f->a, hosts, label->name, label->text);
 	JSON_EACH (spec, s->released)
 		if (!json_member(s->services, spec->name) &&
 		    json_member(json_at(p->compose, "services"), spec_key(spec)))
