@@ -195,6 +195,7 @@ static int64_t time_of(const struct search *s, const struct volume_snapshot *it)
 
 static int snapshot_find(struct search *s, struct err *e)
 {
+	const struct files_origin origin = { s->last.origin, { s->since_ns } };
 	const struct volume_snapshot *confirmed;
 	struct snapshot_plan plan = { 0 };
 	struct volume_snapshots all;
@@ -213,11 +214,7 @@ static int snapshot_find(struct search *s, struct err *e)
 	if (!found && (s->since_ns == s->v->past.returned.ns || s->last.had_until.ns))
 		return past_find(s, &all, e);
 	if (found <= 0)
-		return found
-		               ?: origin_find(
-					  s,
-					  (struct files_origin){ s->last.origin, { s->since_ns } },
-					  e);
+		return found ?: origin_find(s, origin, e);
 	if (plan.turn.current.ns > MAX(s->best.time_ns, s->since_ns))
 		found = snapshot_offer(s, confirmed, plan.turn.current.ns, e);
 	return found < 0 ? -1 : 0;

@@ -221,8 +221,7 @@ int find_object_problems(struct problem_search *s, struct err *e)
 		problem_reportf(
 			s, p,
 			"%lld short of copies, %lld unavailable, %lld lost; repair runs by itself, "
-			"on nodes "
-			"that are up and have room (`triton storage check --all`)%s",
+			"on nodes that are up and have room (`triton storage check --all`)%s",
 			(long long)h->degraded, (long long)h->unavailable, (long long)h->lost,
 			h->lost ? "; `triton storage prune` gives up lost snapshots and logs" : "");
 	return 0;

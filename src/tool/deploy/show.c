@@ -422,9 +422,9 @@ void show_failed_check(struct deploy *d, const char *key, const struct json *tas
 void show_snapshots(struct deploy *d, const struct plan *plan)
 {
 	struct strs paths = shared_paths(d, plan);
-	bool is_listed = d->snapshot && json_int(json_find(json_at(d->history, "record/snapshots"),
-	                                                   "label", d->snapshot),
-	                                         "release");
+	const struct json *entry =
+		json_find(json_at(d->history, "record/snapshots"), "label", d->snapshot ?: "");
+	bool has_release = json_int(entry, "release");
 	struct str volume, name;
 
 	if (d->first_snapshot) {
@@ -437,11 +437,11 @@ void show_snapshots(struct deploy *d, const struct plan *plan)
 	else if (d->snapshots.n)
 		deploy_say(d, "Data is not rolled back. To get it as it was before this deploy, "
 		              "without later writes:");
-	if (is_listed)
+	if (has_release)
 		deploy_say(d, "  triton project restore %s %s", d->project.name, d->snapshot);
 	for (size_t i = 0; i < d->snapshots.n; i++) {
 		str_cut(d->snapshots.v[i], '@', &volume, &name);
-		if (!str_is(volume, BIND_TREE) && !is_listed)
+		if (!str_is(volume, BIND_TREE) && !has_release)
 			deploy_say(d, "  triton volume restore %s %s", shell_quote(d->a, volume).p,
 			           name.p);
 		for (size_t k = 0; k < paths.n && str_is(volume, BIND_TREE); k++)
