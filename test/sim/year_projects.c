@@ -192,6 +192,20 @@ static void restore(struct deployed *s, struct str volume)
 		year_fail("code and data of %s do not go back together", s->app.name.p);
 }
 
+/* The former release may stay, as long as it holds on to nothing. */
+static bool keeps_a_release(const struct deployed *s)
+{
+	LIST_OF(struct release_record) all = { 0 };
+
+	READ_ALL(KEY_RELEASE, release_record, all);
+	EACH_IN (r, all) {
+		if (str_eq(r->project, s->app.name) &&
+		    (r->number != RELEASE_FORMER || r->images.n || r->secrets.n || r->networks.n))
+			return true;
+	}
+	return false;
+}
+
 static void remove_with(const struct deployed *s, struct str volume)
 {
 	if (AS_OWNER(NULL, CMD_PROJECT_REMOVE, project_remove,
@@ -200,8 +214,7 @@ static void remove_with(const struct deployed *s, struct str volume)
 	must(AS_OWNER(NULL, CMD_PROJECT_REMOVE, project_remove,
 	              { s->app.name, s->holder, .volumes = { &volume, 1 } }),
 	     "a removal");
-	if (volume_named(volume).name.n ||
-	    year_scan(key_prefix(&year.tick, KEY_RELEASE, STR(OWNER), s->app.name)).n)
+	if (volume_named(volume).name.n || keeps_a_release(s))
 		year_fail("%s has left its data or its releases", s->app.name.p);
 }
 
