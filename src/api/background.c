@@ -15,7 +15,7 @@
 struct thread {
 	struct thread *next;
 	atomic_bool ended;
-	bool lasting;
+	bool lasting, without_quorum;
 	background_fn *fn;
 	struct str id;
 	struct arena names;
@@ -32,7 +32,7 @@ static void *thread_main(void *arg)
 	struct thread *t = arg;
 	struct err e;
 
-	if (api_fresh(t->listener.ctx, &t->req.arena, &e) == 0)
+	if (t->without_quorum || api_fresh(t->listener.ctx, &t->req.arena, &e) == 0)
 		t->fn(&t->req, t->id);
 	else
 		clock_sleep_ms(1000);
@@ -42,7 +42,8 @@ static void *thread_main(void *arg)
 
 void background_run(struct api *api, background_fn *fn, struct str account, struct str id)
 {
-	const struct background_limits limits = { THREADS_MAX, THREADS_PER_ACCOUNT, false };
+	const struct background_limits limits = { THREADS_MAX, THREADS_PER_ACCOUNT,
+		                                  .lasting = false };
 
 	background_run_within(api, fn, account, id, limits);
 }
@@ -68,6 +69,7 @@ void background_run_within(struct api *api, background_fn *fn, struct str accoun
 	t->id = arena_str(&t->names, id);
 	t->caller.login = arena_str(&t->names, account);
 	t->lasting = limits.lasting;
+	t->without_quorum = limits.without_quorum;
 	threads = t;
 	if (proc_thread(thread_main, t))
 		t->ended = true;

@@ -18,6 +18,7 @@ void background_run(struct api *api, background_fn *fn, struct str account, stru
 struct background_limits {
 	size_t all, per_account; /* threads that run the same function */
 	bool lasting;            /* nothing waits for these to end, so scans need not hurry */
+	bool without_quorum;     /* it also starts on a state that may be old */
 };
 void background_run_within(struct api *api, background_fn *fn, struct str account, struct str id,
                            struct background_limits limits);

@@ -142,6 +142,7 @@ test_the_last_manager_tells_the_operators_that_the_quorum_is_lost() {
 	operator alert add "$HOOK/boss" --after 5s
 	laptop ann alert add "$HOOK/ann" --after 5s
 	link_down 2 && link_down 3
+	kill -KILL "$(role_pid 1 api)" # Its successor has never had a quorum.
 	until_is 60 firing quorum_told boss
 	link clear
 	until_is 60 "firing resolved" quorum_told boss

@@ -12,10 +12,11 @@
 #define WORKERS_PER_ACCOUNT 32
 #define SWEEP_MS            30000 /* between searches for containers that have outlived their job */
 
-static const struct background_limits limits = { WORKERS_MAX, WORKERS_PER_ACCOUNT, false };
+static const struct background_limits limits = { WORKERS_MAX, WORKERS_PER_ACCOUNT,
+	                                         .lasting = false };
 /* Higher, since all other workers may be waiting for the room that a leftover container takes. */
 static const struct background_limits cleanup_limits = { WORKERS_MAX + JOBS_PER_ACCOUNT,
-	                                                 JOBS_PER_ACCOUNT, false };
+	                                                 JOBS_PER_ACCOUNT, .lasting = false };
 
 /* The next live manager in the ring of ids stands in for a node that is lost, removed or a worker.
  */

@@ -364,7 +364,8 @@ static void watch(struct req *r, struct str id)
 
 void alerts_scan(struct api *api, struct view_txn *t)
 {
-	const struct background_limits each = { SIZE_MAX, SIZE_MAX, .lasting = true };
+	const struct background_limits each = { SIZE_MAX, SIZE_MAX, .lasting = true,
+		                                .without_quorum = true };
 	auto_records all =
 		view_records(t, STR(KEY_ALERT_RECEIVER "/"), alert_receiver_fields, NULL);
 	struct alert_receiver to;

@@ -84,7 +84,7 @@ static void take_turn(struct req *r, struct str name)
 static bool turns_start(struct api *api, struct view_txn *t, struct arena *a)
 {
 	auto_records all = view_records(t, STR(KEY_VOLUME "/"), volume_fields, NULL);
-	const struct background_limits limits = { THREADS, THREADS - 1, false };
+	const struct background_limits limits = { THREADS, THREADS - 1, .lasting = false };
 	auto_lasting lasting = { .state = object_tree_of(t, a) };
 	LIST_OF(struct due_volume) due = { 0 };
 	struct volume v;
