@@ -119,6 +119,8 @@ static int event_publish(struct feed *f, struct view_txn *t, struct str record, 
 		return 0;
 	if (machine_load(t, &a, key_make(&a, KEY_CONTAINER, ev.account, *id), &m, e))
 		return -1;
+	if (!machine_is_visible(f->r, t, &m))
+		return 0;
 	json_printf(&message,
 	            "{'changedResourceId':'%.*s','published':'%lld','resourceState':'%s',"
 	            "'changeKind':{'resource':'vm','subResources':['%.*s']}",

@@ -95,7 +95,7 @@ int cloud_fwrule_machines(struct req *r, struct err *e)
 		if (machine_load(&t, &a, key_make(&a, KEY_CONTAINER, who(r)->login, all.v[i].id),
 		                 &m, e))
 			return -1;
-		if (m.c.id.n) /* or it was removed meanwhile */
+		if (m.c.id.n && machine_is_visible(r, &t, &m)) /* it may be removed by now */
 			machine_encode(json_array_next(b), &a, &m, false);
 	}
 	view_end(&t);

@@ -1,6 +1,7 @@
 /* Finding a machine, and the object that describes it. */
 #include "cloud/machine.h"
 
+#include "api/project/projects.h"
 #include "base/clock.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
@@ -307,6 +308,11 @@ void machine_encode(struct buf *b, struct arena *a, const struct machine *m, boo
 			strs_add(a, &v.ips, ep->ip6);
 	}
 	json_encode(b, machine_view_fields, &v);
+}
+
+bool machine_is_visible(struct req *r, struct view_txn *t, const struct machine *m)
+{
+	return project_is_visible(r, t, labels_project(&m->c.config.labels));
 }
 
 int machine_reply(struct req *r, int status, const struct machine *m, struct err *e)

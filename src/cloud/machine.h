@@ -23,6 +23,8 @@ struct machine {
 /* The machine with this key (c/... or L/...), into `a`. */
 int machine_load(struct view_txn *t, struct arena *a, struct str key, struct machine *m,
                  struct err *e);
+/* Whether a list may show it: its tags may have a project's variables in them. */
+bool machine_is_visible(struct req *r, struct view_txn *t, const struct machine *m);
 /* By UUID, name or Docker id. For a deleted one it answers 410 itself and fails. */
 int machine_find(struct req *r, struct str ref, struct machine *m, struct err *e);
 int machine_of(struct req *r, struct machine *m, struct err *e); /* the {id} of the path */

@@ -1,6 +1,7 @@
 /* GET /:account/machines: filters and pages, oldest first. */
 #include "cloud/machine.h"
 
+#include "api/project/projects.h"
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
 #include "model/vm.h"
@@ -121,24 +122,27 @@ int cloud_machine_list(struct req *r, struct err *e)
 	struct entries all = { 0 };
 	struct query q;
 	int64_t count = 0;
+	bool sees_all;
 
 	if (query_read(r, &q, e) || api_view(r, &t, e) ||
 	    entries_add(r, &t, KEY_CONTAINER, &all, e) ||
 	    (q.tombstone && entries_add(r, &t, KEY_TOMBSTONE, &all, e)))
 		return -1;
+	sees_all = projects_are_all_visible(r, &t);
 	if (all.n)
 		qsort(all.v, all.n, sizeof *all.v, by_age);
 	for (size_t i = 0; i < all.n && count < q.limit && buf_ok(b); i++) {
 		struct machine m;
 
-		if (q.offset > 0 && surely_matches(&q, all.v[i].record)) {
+		if (q.offset > 0 && sees_all && surely_matches(&q, all.v[i].record)) {
 			q.offset--;
 			continue;
 		}
 		arena_reset(&scratch, 1 << 20);
 		if (machine_load(&t, &scratch, all.v[i].key, &m, e))
 			return -1;
-		if (!matches(&scratch, &q, &m) || q.offset-- > 0)
+		if (!matches(&scratch, &q, &m) || !(sees_all || machine_is_visible(r, &t, &m)) ||
+		    q.offset-- > 0)
 			continue;
 		count++;
 		machine_encode(json_array_next(b), &scratch, &m, q.credentials);

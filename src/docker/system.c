@@ -379,7 +379,7 @@ static void event_render(struct buf *b, const struct event *ev)
 	buf_char(b, '\n');
 }
 
-struct event_query { struct filters f; int64_t since_ns, until_ns; };
+struct event_query { struct filters f; int64_t since_ns, until_ns, asked_ns; };
 
 #define PASS_BYTES (4 << 20)                          /* memory that one pass may take; there may be a gigabyte of events */
 
@@ -410,7 +410,7 @@ static int events_pass(struct req *r, const struct event_query *q, struct str *a
 		else if (a.total + b.n > PASS_BYTES)
 			then = MORE;
 		if (then != UNTIL_MET && str_eq(ev.account, who(r)->login) && ev.time.ns >= q->since_ns && event_wanted(&q->f, &ev) &&
-		    project_is_visible(r, &t, labels_project(&ev.attributes)))
+		    project_is_visible(r, &t, labels_project(&ev.attributes)) && (ev.time.ns >= q->asked_ns || past_event_is_visible(r, &t, &ev)))
 			event_render(&b, &ev);
 	}
 	view_scan_end(&s);
@@ -434,7 +434,7 @@ static int events_of_us(struct req *r, struct event_query *q, struct err *e)
 
 int sys_events(struct req *r, struct err *e)
 {
-	struct event_query q = { 0 };
+	struct event_query q = { .asked_ns = agreed_request_ns() };
 	struct str since = req_query(r, "since"), until = req_query(r, "until");
 	char at_bytes[64];
 	struct str at;

@@ -148,6 +148,29 @@ test_a_limited_key_chooses_no_code_for_the_others() {
 	owner "$build . && deploy --dry-run"
 }
 
+# limit test_a_limited_key_reads_no_label_of_another_project 120
+test_a_limited_key_reads_no_label_of_another_project() {
+	local past='docker events --until 0s'
+	folder_begin hidden
+	compose_file <<<'services: {app: {<<: *idle, labels: {token: sesame}}}'
+	deploy
+	cd "$ROOT" || return
+	users_begin
+	trap 'docker stack rm hidden; docker rm -f open; users_end' EXIT
+	colleague job --role deploy --host stage.example.test
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f "$TMP/signer"
+	user add signer --role deploy --host stage.example.test --key "$TMP/signer.pub"
+	docker create --name open -l token=public busybox true
+	listed() { signed_request GET "$1" '{}' | jq -r '.[].tags[]'; }
+	has "$(listed /machines)" sesame
+	is "$(SIGNER=signer listed /machines | grep -xE 'sesame|public')" public
+
+	"$TRITON" project remove hidden --yes --as me
+	wait_for 30 sh -c '! docker ps -aqf name=^hidden_ | grep .'
+	has "$($past)" token=sesame
+	is "$(typed_by job "$past" | grep -o 'token=[a-z]*' | sort -u)" token=public
+}
+
 # limit test_a_deploy_that_lacks_a_right_changes_nothing 120
 test_a_deploy_that_lacks_a_right_changes_nothing() {
 	local job="cd ../live; DOCKER_CONFIG=$TMP/docker V=2 triton deploy --yes"

@@ -67,6 +67,21 @@ bool project_is_visible(struct req *r, struct view_txn *t, struct str name)
 	return judge_project_within(&j, &q, name, &refused) == 0;
 }
 
+bool past_event_is_visible(struct req *r, struct view_txn *t, const struct event *ev)
+{
+	struct str service = pairs_value(&ev->attributes, LABEL_SERVICE_ID), record;
+	auto_arena a = ARENA_INIT;
+	struct err unreadable;
+
+	if (!str_is(ev->type, "container") || !pairs_value(&ev->attributes, LABEL_STACK).n ||
+	    projects_are_all_visible(r, t))
+		return true;
+	return view_get_raw(t, &a,
+	                    service.n ? service_key(&a, ev->account, service)
+	                              : key_make(&a, KEY_CONTAINER, ev->account, ev->id),
+	                    &record, &unreadable) > 0;
+}
+
 int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,
                             struct err *e)
 {

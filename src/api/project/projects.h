@@ -3,6 +3,7 @@
 #define API_PROJECT_PROJECTS_H
 
 #include "api/api.h"
+#include "store/event.h"
 #include "store/gate/judge.h"
 #include "store/project/read.h"
 
@@ -15,6 +16,8 @@ int project_authorize(struct req *r, struct view_txn *t, struct str name, struct
  * them. */
 bool project_is_visible(struct req *r, struct view_txn *t, struct str name);
 bool projects_are_all_visible(struct req *r, struct view_txn *t);
+/* Nothing tells whose a removed service was, so its past is only for those who see all projects. */
+bool past_event_is_visible(struct req *r, struct view_txn *t, const struct event *ev);
 /* An image that holds a project's files needs the right to those. */
 int project_image_authorize(struct req *r, struct view_txn *t, const struct image *image,
                             struct err *e);
