@@ -126,6 +126,7 @@ static int refused(struct admin *c, int status, struct err *e)
 	struct str body;
 	struct err ignored;
 
+	c->refusal = status;
 	if (http_body(&c->http, &c->arena, 1 << 20, &body, &ignored) == 0 &&
 	    json_decode(&c->arena, body, api_error_fields, &said, &ignored) == 0 && said.message.n)
 		return err_set(e, status == 503 ? EAGAIN : EIO, "%.*s%s", STR_ARG(str_head(said.message, 400)),

@@ -34,6 +34,7 @@ struct admin {                                        /* zeroed */
 	const char *tail;                             /* of `door log` */
 	bool        follow;                           /* likewise */
 	struct { const char *name, *after, *every; bool heartbeat; } alert;
+	int         refusal;                          /* the status of the last request that was refused */
 	struct str  answer;                           /* of the last request of tool/request.h */
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;

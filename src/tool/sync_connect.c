@@ -105,12 +105,13 @@ int sync_absolute(struct arena *a, const char *typed, struct str *path, struct e
 	return 0;
 }
 
-/* An older data center has none. */
+/* An older data center has none, and a user may sync without the right to list them. */
 int sync_project_folders(struct admin *c, struct pairs *out, struct err *e)
 {
 	*out = (struct pairs){ 0 };
+	c->refusal = 0;
 	if (admin_do(c, "GET", STR("/triton/v1/projects"), e))
-		return e->code == EIO ? 0 : -1;
+		return c->refusal / 100 == 4 ? 0 : -1;
 	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
 		if (json_has(project, "folder"))
 			pairs_add(&c->arena, out, str_of(json_text(project, "name")),

@@ -191,14 +191,16 @@ test_the_guards_hold_after_the_stack_is_removed() {
 	deploy
 	docker stack rm down
 	wait_for 30 sh -c '! docker ps -aqf name=^down_ | grep .'
-	slip() { rm -rf ../slip && cp -r . ../slip && (cd ../slip && eval "$1" && deploy -p down --dry-run); } # SCRIPT
+	slip() { rm -rf ../slip && cp -r . ../slip && (cd ../slip && eval "$1" && deploy -p down --dry-run "${@:2}"); } # SCRIPT FLAG...
 	refused "key.txt is empty here" slip ': >key.txt'
 	refused "api.env is missing or empty here" slip ': >api.env'
 	refused "site is not on this machine" slip 'rm -r site'
 	refused "site is empty on this machine" slip 'rm site/page'
 	refused "none of the services that down has (web)" slip 'sed -i s/web/other/ compose.yaml'
 	has "$(slip 'sed -i s,./data:,./date:, compose.yaml')" "web will no longer see the data that it has in /data"
+	has "$(slip 'sed -i "s/web/other/; s,./data:,./date:," compose.yaml' --prune)" "no service will see the data that web has in /data"
 	docker image prune -af --filter label=deploy.triton.files-of=down | grep -i deleted
+	has "$(slip 'rm site/page')" "site is empty on this machine, and what the last deploy had"
 	deploy
 	is "$(in_service web 'cat /site/page')" word
 }

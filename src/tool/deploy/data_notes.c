@@ -1,6 +1,8 @@
 /* What a plan says about data that it hides or puts at risk. */
 #include "tool/deploy/deploy.h"
 
+#include "base/find.h"
+
 #define MOUNTS       CONTAINER "Mounts"
 #define KIND_DELETED 2 /* in the answer of `docker diff` */
 
@@ -111,8 +113,26 @@ void removed_data_note(struct deploy *d, const struct plan *plan)
 	}
 }
 
+/* A service that is gone already, as after `docker stack rm`, has no step that removes it. */
+static void former_services_note(struct deploy *d, const struct plan *plan)
+{
+	JSON_EACH (spec, d->stack.released) {
+		struct step gone = { .name = str_of(spec->name),
+			             .action = ACTION_REMOVE,
+			             .spec = spec };
+
+		if (FIND_BY(&plan->steps, name, gone.name) || strs_has(&d->untouched, gone.name))
+			continue;
+		JSON_EACH (had, json_at(spec, MOUNTS))
+			if (mount_holds_data(had) &&
+			    json_find(d->stack.volumes, "Name", volume_behind(&d->stack, had)))
+				left_data_note(d, plan, &gone, json_text(had, "Target"));
+	}
+}
+
 void mount_changes_note(struct deploy *d, const struct plan *plan)
 {
+	former_services_note(d, plan);
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
 	     step++) {
 		const struct json *was = spec_before(d, step);

@@ -226,6 +226,7 @@ int folder_compare(struct deploy *d, struct source_file *s, struct err *e)
 	f->rules = (struct merge_rules){ .writable = f->live,
 		                         .prune = d->prune,
 		                         .folder = d->folder_id };
+	f->had_version = f->present;
 	stored_read(d, f);
 	if (digests_take(f, e) || (f->live && live_read(d, f, e)))
 		return -1;
@@ -312,6 +313,11 @@ static void deletions_report(struct deploy *d, const struct folder *f)
 {
 	struct strs paths = files_with(d->a, f, FILE_DELETED);
 
+	if (f->had_version && !f->present && !f->live && is_as_good_as_empty(f))
+		note(&d->findings,
+		     "%s is empty on this machine, and what the last deploy had there is no longer "
+		     "stored",
+		     f->shown);
 	if (!paths.n)
 		return;
 	if (f->path && !d->prune && is_as_good_as_empty(f))

@@ -21,6 +21,7 @@ struct folder {
 	struct merge_rules rules;
 	/* These only seed a path that nothing has written to. */
 	LIST_OF(struct sync_message) databases;
+	bool had_version;  /* also if that has been pruned since */
 	bool is_new;       /* its version has yet to be stored */
 	bool ledger_stale; /* it must be written, even if no file changes */
 	bool has_data;     /* files that no deploy manages are there */
