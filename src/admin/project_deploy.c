@@ -13,6 +13,7 @@
 #include "model/rbac.h"
 #include "model/volume_restore.h"
 #include "store/project/tree_paths.h"
+#include "store/restored.h"
 
 #include <errno.h>
 
@@ -114,6 +115,26 @@ static int former_check(struct req *r, struct str name, struct err *e)
 	return 0;
 }
 
+/* The services whose image, or an image that they mount, has no content. */
+static struct strs services_lost(struct req *r, struct view_txn *t,
+                                 const struct release_record *release)
+{
+	struct strs names = { 0 };
+
+	for (size_t i = 0; i < release->images.n; i++) {
+		struct str id = release->images.v[i];
+
+		if (!restored_image_node(t, &r->arena, who(r)->login, id).n)
+			continue;
+		for (const struct release_service *s = release->services.v;
+		     s < release->services.v + release->services.n; s++)
+			if ((str_eq(s->image_id, id) || str_find_str(s->spec.json.json, id) >= 0) &&
+			    !strs_has(&names, s->name))
+				strs_add(&r->arena, &names, s->name);
+	}
+	return names;
+}
+
 int admin_release_show(struct req *r, struct err *e)
 {
 	auto_buf b = BUF_INIT(8 * RELEASE_SPECS_MAX);
@@ -128,8 +149,9 @@ int admin_release_show(struct req *r, struct err *e)
 	    api_view(r, &t, e) ||
 	    release_get(object_tree_of(&t, &r->arena), who(r)->login, name, number, &release, e))
 		return -1;
+	json_printf(&b, "{'lost':%s,'inputs':",
+	            json_strings(&r->arena, services_lost(r, &t, &release)).p);
 	view_end(&t);
-	json_printf(&b, "{'inputs':");
 	buf_str(&b, release.inputs.json.n ? release.inputs.json : STR("null"));
 	json_printf(&b, ",'services':[");
 	for (const struct release_service *s = release.services.v;

@@ -53,14 +53,14 @@ static int tracing_allowed(struct req *r, const struct host_config *h, struct er
 }
 
 /* What the references of --mount type=image mean now. They are not pulled: only the container's own image is. */
-static int image_mounts(struct req *r, struct view_txn *t, struct mount_points *m, struct err *e)
+static int image_mounts(struct req *r, struct view_txn *t, struct mount_points *m, bool never_runs, struct err *e)
 {
 	for (size_t i = 0; i < m->n; i++) {
 		struct image image = { 0 };
 
 		if (!str_is(m->v[i].type, "image") || m->v[i].image_id.n)
 			continue;
-		if (image_find(r, t, m->v[i].source, &image, e) || restored_image_check(t, image.account, image.id, m->v[i].source, e))
+		if (image_find(r, t, m->v[i].source, &image, e) || (!never_runs && restored_image_check(t, image.account, image.id, m->v[i].source, e)))
 			return err_wrap(e, "mount %.*s", STR_ARG(m->v[i].destination));
 		m->v[i].image_id = image.id;
 		m->v[i].layers = image.layers;
@@ -230,7 +230,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if ((platform.n && image_take_alternate(r, &t, platform, &image, e)) || image_check_platform(&r->arena, platform, q->config.image, &image, e))
 		return -1;
 	in.c.keeps_image = platform.n || str_is(q->host.runtime, VM_RUNTIME);
-	if (image.restored_on.n && restored_image_check(&t, image.account, image.id, q->config.image, e))
+	if (image.restored_on.n && !q->never_runs && restored_image_check(&t, image.account, image.id, q->config.image, e))
 		return -1;
 	if (q->no_traffic)
 		image.config.labels = labels_without_traffic(&r->arena, &image.config.labels);
@@ -240,7 +240,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
 	    bind_volumes_resolve(r, &t, &in.c.mounts, e) || compose_run_mounts(r, &t, &in.c, e) ||
-	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
+	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, q->never_runs, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c, &in.c.host.ipc_mode, e))
 		return not_the_image(e);

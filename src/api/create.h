@@ -29,7 +29,7 @@ struct create_request {
 	const struct account *account;                /* for its grants; NULL has none */
 	bool        nesting;                          /* see uses_nesting() */
 	bool        privileges_withheld;              /* its user may not nest, so --privileged gives nothing */
-	bool        never_runs;                       /* so the sources of its binds may be missing, or on a lost node */
+	bool        never_runs;                       /* so the files of its binds and images may be missing, or on a lost node */
 	bool        without_image;                    /* it is only checked, as if its image were empty */
 	struct str  author;                           /* model/author.h; empty: the caller */
 	bool        no_traffic;                       /* its image's labels give it no routes, DNS names or pool addresses */

@@ -150,7 +150,7 @@ test_a_limited_key_chooses_no_code_for_the_others() {
 
 # limit test_a_limited_key_reads_no_label_of_another_project 120
 test_a_limited_key_reads_no_label_of_another_project() {
-	local past='docker events --until 0s'
+	local past
 	folder_begin hidden
 	compose_file <<<'services: {app: {<<: *idle, labels: {token: sesame}}}'
 	deploy
@@ -167,6 +167,7 @@ test_a_limited_key_reads_no_label_of_another_project() {
 
 	"$TRITON" project remove hidden --yes --as me
 	wait_for 30 sh -c '! docker ps -aqf name=^hidden_ | grep .'
+	past="docker events --until $((EPOCHSECONDS + 1))"
 	has "$($past)" token=sesame
 	is "$(typed_by job "$past" | grep -o 'token=[a-z]*' | sort -u)" token=public
 }

@@ -100,15 +100,16 @@ static struct json *release_of_folder(struct deploy *d, struct err *e)
 
 static const struct json *release_before(struct deploy *d, struct err *e)
 {
-	const struct json *release = history_release_before(d, e);
+	const struct json *release;
 
+	d->findings = (struct findings){ .a = d->a };
+	release = history_release_before(d, e);
 	d->returning = true;
 	if (!release)
 		return NULL;
 	if (!json_first(release))
 		return err_set_null(e, ENOENT, "%s has no earlier deploy to return to",
 		                    d->project.name);
-	d->findings = (struct findings){ .a = d->a };
 	note(&d->findings, "no migration runs, and what containers have written stays as it is; "
 	                   "`triton project restore` takes the data back too");
 	JSON_EACH (spec, release) {

@@ -166,6 +166,23 @@ static int release_check_kept(struct deploy *d, struct err *e)
 	               kept.n ? words_join(d->a, kept) : "none");
 }
 
+/* A service that is left as it is needs no image. A restore starts all but the migrations. */
+static void lost_images_refuse(struct deploy *d, const struct json *release)
+{
+	JSON_EACH (name, json_at(release, "lost")) {
+		const struct json *spec = json_member(json_at(release, "specs"), name->text);
+		const struct json *now =
+			json_at(json_member(d->stack.services, name->text), "Spec");
+
+		if (!now || specs_differ(d->a, now, spec) || (d->restores && !spec_runs_once(spec)))
+			refuse(&d->findings,
+			       "%s: an image of release %lld was not in the backup, or went with a "
+			       "removed node; choose another release of `triton project show %s` "
+			       "with --to N, or deploy the folder first",
+			       spec_key(spec), (long long)d->release, d->project.name);
+	}
+}
+
 /* In the middle of a deploy, the one before is that with which it began. */
 const struct json *history_release_before(struct deploy *d, struct err *e)
 {
@@ -183,6 +200,7 @@ const struct json *history_release_before(struct deploy *d, struct err *e)
 		d->release = json_int(d->history, is_under_way(d->history) ? "record/current"
 		                                                           : "record/previous");
 	release = release_read(d, d->release, e);
+	lost_images_refuse(d, release);
 	d->folder_id = (uint32_t)json_int(release, "inputs/folder");
 	return json_at(release, "specs");
 }
