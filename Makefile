@@ -10,12 +10,12 @@ MAKEFLAGS += --no-builtin-rules
 
 HOST     := $(shell uname -m)
 ARCH     := $(HOST)
-VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.7.0)
+VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.8.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null || grep -Eo '^[0-9a-f]{12}' packaging/revision)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
-RECORDS  ?= 13
+RECORDS  ?= 14
 PREFIX   ?= /usr/local
-SIZE_MAX := 8200000
+SIZE_MAX := 8500000
 
 # B has what depends on the architecture. CROSS is the prefix of the tools.
 ifeq ($(ARCH),$(HOST))
