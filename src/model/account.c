@@ -16,6 +16,8 @@ const struct field account_fields[] = {
 	FIELD(1, account, login,     "login",    FIELD_REQUIRED),
 	FIELD(2, account, operator_, "operator", 0),
 	FIELD(3, account, disabled,  "disabled", 0),
+	FIELD(150, account, suspended, "suspended", FIELD_OMIT_EMPTY),
+	FIELD(151, account, usage_by_id, "usage_by_id", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
 	FIELD(219, account, net_admin, "net_admin", FIELD_OMIT_EMPTY),
 	FIELD(268, account, nesting, "nesting", FIELD_OMIT_EMPTY),
 	FIELD(75, account, overcommit, "overcommit", FIELD_OMIT_EMPTY),
@@ -59,4 +61,14 @@ int account_login_check(struct str login, struct err *e)
 bad:
 	return err_set(e, EINVAL, "login \"%.*s\" must be 2 to 32 characters of a-z, 0-9, '.', '_', '-' and start with a letter",
 		       STR_ARG(str_head(login, 64)));
+}
+
+bool account_is_id(struct str text)
+{
+	static const char shape[] = "00000000-0000-0000-0000-000000000000";
+
+	for (size_t i = 0; i < text.n && i < sizeof shape; i++)
+		if (shape[i] == '-' ? text.p[i] != '-' : !str_is_hex(str_make(text.p + i, 1), 1))
+			return false;
+	return text.n == sizeof shape - 1;
 }

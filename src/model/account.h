@@ -14,6 +14,8 @@ struct account {
 	struct str login;
 	bool       operator_;                         /* may use host-level powers (design.md section 5) */
 	bool       disabled;                          /* keys are refused, containers keep running */
+	bool       suspended;                         /* keys are refused, and nothing runs (model/suspension.h) */
+	bool       usage_by_id;                       /* all its containers carry its id, so usage without an id is a former account's */
 	bool       net_admin, nesting, overcommit;    /* grants (model/grant.h) */
 	struct field_time created;
 	struct field_time updated;                    /* of the next two; 0: never */
@@ -25,6 +27,12 @@ struct account {
 	struct str unknown;
 };
 extern const struct field account_fields[];
+
+/* Whether its keys work, and its public objects are served. */
+static inline bool account_is_open(const struct account *a)
+{
+	return !a->disabled && !a->suspended;
+}
 
 struct account_key {
 	struct str account;                           /* login */
@@ -43,5 +51,6 @@ extern const struct field account_key_fields[];
 
 /* Lower-case letters, digits, '.', '_', '-', starting with a letter, 2 to 32 bytes. Errors: EINVAL. */
 int account_login_check(struct str login, struct err *e);
+bool account_is_id(struct str text);                  /* a UUID, which is too long for a login */
 
 #endif

@@ -255,6 +255,7 @@ const char *container_status_name(int64_t status);    /* Docker's words: "create
 struct container {
 	struct str id, name;                          /* 64 hex digits; name without '/' */
 	struct str account, node;                     /* login; node id */
+	struct str account_id;                        /* for its usage; empty if it was created before RECORDS_SUSPENSION */
 	struct field_time created;
 	struct container_config config;               /* merged with the image's */
 	struct host_config      host;
@@ -302,6 +303,8 @@ struct container {
 	bool        commit_pause;                     /* only while its files are read for a commit: the node ends it if nobody else does */
 	bool        remove_volumes, remove_force;     /* of the remove command */
 	bool        stopped_by_user;                  /* a stop or kill came after the last start */
+	bool        suspended;                        /* its account's suspension has stopped it, and the resumption starts it */
+	bool        suspended_auto_remove;            /* host.auto_remove is set aside until then */
 	bool        move;                             /* its node is drained: stop it there, its exit starts it elsewhere */
 	bool        held;                             /* a migration copies the last changes: it must not start */
 	int64_t     held_gen;                         /* start_gen of the start that follows such a hold */

@@ -17,6 +17,8 @@
 #define JOB_ID_LENGTH    36
 #define JOB_NAME_HEADER  "m-job-name" /* of its directory */
 
+#define LABEL_JOB "com.triton.job" /* of the container of a queue */
+
 #define JOBS_PER_ACCOUNT 100
 #define JOB_PHASES_MAX   16
 #define JOB_ASSETS_MAX   64

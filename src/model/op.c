@@ -8,6 +8,7 @@ const struct field command_call_fields[] = {
 	FIELD(5, command_call, payload,    "payload",    0),
 	FIELD(6, command_call, silent,     "silent",     0),
 	FIELD(7, command_call, silent_ms,  "silent_ms",  0),
+	FIELD(8, command_call, actor,      "actor",      0),
 	FIELD_END
 };
 

@@ -118,7 +118,8 @@ enum op {
 };
 
 /* silent_ms: from the scheduler. Run here or not at all, and only if this node has led, and heard nothing of `silent`, for so long. */
-struct command_call { uint32_t cmd; struct str account; bool operator_; struct str request_id; struct str payload; int64_t silent, silent_ms; };
+struct command_call { uint32_t cmd; struct str account; bool operator_; struct str request_id; struct str payload; int64_t silent, silent_ms;
+		      struct str actor; };
 extern const struct field command_call_fields[];
 struct command_done { int64_t revision; struct str payload; };
 extern const struct field command_done_fields[];

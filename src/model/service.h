@@ -23,7 +23,8 @@
  * task. That has stopped and given back its room, but for its volumes and its node it counts as if
  * it ran (container_is_wanted()). Where a running task would be replaced, or if the slot has none,
  * it gets a reservation: a dormant task whose container is created but never started. A dormant
- * task is released once a newer one in its slot has a container.
+ * task is released once a newer one in its slot has a container. The tasks that a suspension of
+ * the account stops are dormant too.
  *
  * Rotation. A task gets new connections exactly while `serving` is set, in its record and in its
  * container's. That already accounts for health, pauses and lost nodes. Each change comes with the

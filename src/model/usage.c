@@ -37,6 +37,7 @@ const struct field usage_facts_fields[] = {
 	FIELD(9,  usage_facts, created,      "created",      0),
 	FIELD(10, usage_facts, started,      "started",      0),
 	FIELD(11, usage_facts, finished,     "finished",     0),
+	FIELD(12, usage_facts, account_id,   "account_id",   0),
 	FIELD_END
 };
 
@@ -60,6 +61,7 @@ const struct field usage_row_fields[] = {
 	FIELD(1, usage_row, hour,    "hour",    0),
 	FIELD(2, usage_row, account, "account", 0),
 	FIELD_OBJ(3, usage_row, part, "part",   0, usage_part_fields),
+	FIELD(4, usage_row, account_id, "account_id", 0),
 	FIELD_END
 };
 
@@ -85,6 +87,7 @@ const struct field usage_line_fields[] = {
 	FIELD(5, usage_line, cpu_seconds,        "cpu_seconds",        0),
 	FIELD(6, usage_line, received_bytes,     "received_bytes",     0),
 	FIELD(7, usage_line, sent_bytes,         "sent_bytes",         0),
+	FIELD(8, usage_line, account_id,         "account_id",         0),
 	FIELD_END
 };
 

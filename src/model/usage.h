@@ -21,7 +21,7 @@ extern const struct field run_figures_fields[];
 
 /* What a record says of the container itself. */
 struct usage_facts {
-	struct str id, name, account, package, image, image_id, status;
+	struct str id, name, account, account_id, package, image, image_id, status;
 	int64_t    memory_limit;                      /* bytes; 0 none */
 	struct field_time created, started, finished;
 };
@@ -47,7 +47,7 @@ void usage_part_add(struct usage_part *to, const struct usage_part *more);   /* 
 void usage_parts_add(struct arena *a, struct usage_parts *to, const struct usage_part *more);
 
 /* One account's hour: of a roll-up. */
-struct usage_row { struct str hour, account; struct usage_part part; };
+struct usage_row { struct str hour, account; struct usage_part part; struct str account_id; }; /* the id: as the containers have it */
 struct usage_rows { struct usage_row *v; size_t n; };
 extern const struct field usage_row_fields[];
 
@@ -70,7 +70,8 @@ struct str usage_hour(struct arena *a, int64_t wall_ns);
 bool usage_period_is(struct str text, size_t length); /* is it such a text? */
 
 /* The answer of GET /triton/v1/usage, for the tool. */
-struct usage_line { struct str account, package; int64_t container_seconds, memory_mib_seconds, cpu_seconds, received_bytes, sent_bytes; };
+struct usage_line { struct str account, package; int64_t container_seconds, memory_mib_seconds, cpu_seconds, received_bytes, sent_bytes;
+		    struct str account_id; };          /* empty: a removed account from before totals had ids */
 struct usage_lines { struct usage_line *v; size_t n; };
 struct usage_answer { struct field_time from, to; struct usage_lines totals; };
 extern const struct field usage_answer_fields[], usage_line_fields[];

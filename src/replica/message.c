@@ -24,6 +24,7 @@ static const struct field message_fields[] = {
 	FIELD(17, message, eager,     "eager",    0),
 	FIELD(18, message, wall_ns,   "wall_ns",  0),
 	FIELD(19, message, agreed_ns, "agreed_ns", 0),
+	FIELD(20, message, actor,     "actor",    0),
 	FIELD_END
 };
 

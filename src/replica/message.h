@@ -11,7 +11,7 @@ enum message_type {
 	MSG_RAFT = 1,
 	MSG_CHUNK,                                    /* term, index, offset, payload, last, server that leads: a piece of the snapshot of `index` */
 	MSG_CHUNK_ACK,                                /* index, offset: so much is there; last: it is installed, or not needed */
-	MSG_FORWARD,                                  /* to the leader: epoch, number, cmd, account, operator_, from_node, payload */
+	MSG_FORWARD,                                  /* to the leader: epoch, number, cmd, account, actor, operator_, from_node, payload */
 	MSG_ANSWER,                                   /* epoch, number; revision and payload, or code and error; again: it was not run */
 	MSG_FRESH,                                    /* to the leader: epoch, number */
 	MSG_FRESH_ANSWER,                             /* epoch, number; index that must be applied, or again: not the leader */
@@ -30,7 +30,7 @@ struct message {
 	int64_t    epoch, number;                     /* of the asking process, and of its question */
 	int64_t    term, index, offset, revision, cmd, code, server, wall_ns, agreed_ns;
 	bool       last, again, operator_, from_node, eager;
-	struct str account, payload, error;           /* borrowed from what was decoded */
+	struct str account, actor, payload, error;    /* borrowed from what was decoded */
 };
 
 void message_encode(struct buf *b, const struct message *m);

@@ -133,7 +133,7 @@ static void forward_all(struct replica *r, uint64_t leader)
 		p->traced = replica_records(r, NULL) >= RECORDS_DONE;
 		net_send(r, leader, &(struct message){ .type = MSG_FORWARD, .epoch = r->net.epoch, .number = p->number,
 		         .term = (int64_t)p->term, .cmd = p->call.cmd, .account = p->call.account, .operator_ = p->call.operator_, .from_node = p->call.from_node,
-		         .payload = p->call.payload });
+		         .actor = p->call.actor, .payload = p->call.payload });
 		queue_add(&r->away, p);
 	}
 }
@@ -141,7 +141,7 @@ static void forward_all(struct replica *r, uint64_t leader)
 static void on_forward(struct replica *r, uint64_t from, const struct message *m)
 {
 	struct replica_call call = { .cmd = (int)m->cmd, .account = m->account, .payload = m->payload, .operator_ = m->operator_,
-		.from_node = m->from_node };
+		.actor = m->actor, .from_node = m->from_node };
 	const struct members_node *n = members_node(r, from);
 	struct pending *p;
 	struct err e;

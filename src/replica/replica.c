@@ -69,6 +69,7 @@ struct pending *pending_new(struct replica *r, const struct replica_call *c)
 
 	p->call = *c;
 	p->call.account = arena_str(&a, c->account);
+	p->call.actor = arena_str(&a, c->actor);
 	p->call.payload = arena_str(&a, c->payload);
 	p->call.node = c->node.n ? arena_str(&a, c->node) : r->cfg.node;
 	p->until = r->hooks.mono_ms(r->hooks.ctx) + LEADERLESS_MS;
@@ -376,7 +377,7 @@ static int64_t cpu_now(struct replica *r)
 
 static void run_one(struct replica *r, struct pending *p, int64_t now, int64_t *event_n)
 {
-	struct command_env env = { .t = &r->txn, .a = &r->work, .account = p->call.account, .operator_ = p->call.operator_,
+	struct command_env env = { .t = &r->txn, .a = &r->work, .account = p->call.account, .actor = p->call.actor, .operator_ = p->call.operator_,
 		.from_node = p->call.from_node, .from_worker = p->call.from_worker, .node = p->call.node,
 		.server = str_eq(p->call.node, r->cfg.node) ? (int64_t)logfile_server(r->log) : 0, .revision = (int64_t)engine_last(r->engine) + 1,
 		.now_ns = now, .event_n = event_n, .random = r->hooks.random, .random_ctx = r->hooks.ctx };

@@ -54,7 +54,7 @@ int replica_close(struct replica *r, bool clean, struct err *e);
 struct replica_call {
 	uint64_t   ticket;                            /* the caller's own; comes back in reply */
 	int        cmd;
-	struct str account, payload;                  /* copied */
+	struct str account, actor, payload;           /* copied */
 	struct str node;                              /* whose role asks; "": this node's */
 	bool       operator_, from_node, from_worker;
 	uint64_t   silent;                            /* with silent_ms: run by this replica or not at all (EAGAIN), and only if it has led */

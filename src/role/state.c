@@ -208,7 +208,7 @@ static int on_command(struct ipc_req *r, void *in, struct err *e)
 	t->token = ipc_defer(r);
 	map_count_set(&s->waiting, c->account, waiting + 1);
 	replica_command(s->replica, &(struct replica_call){ .ticket = (uint64_t)(uintptr_t)t, .cmd = (int)c->cmd,
-	                .account = c->account, .payload = c->payload, .operator_ = c->operator_,
+	                .account = c->account, .actor = c->actor, .payload = c->payload, .operator_ = c->operator_,
 	                .from_node = (r->role & (ROLE_NODE | ROLE_SERVE | ROLE_PEER | ROLE_SCHEDULER)) != 0,
 	                .silent = (uint64_t)c->silent, .silent_ms = c->silent_ms });
 	loop_after(&s->loop, &s->run, 0);             /* after what else has come: one batch */

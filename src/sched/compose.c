@@ -247,7 +247,7 @@ void compose_lead(struct plan *p)
 		return;
 	for (const struct task *t = first; t < end; t++)
 		served |= t->serving;
-	p->r->holds = paused = !served && pauses(p);
+	p->r->holds = paused = !served && pauses(p) && !p->r->suspended;
 	for (struct task *t = first; t < end; t++) {
 		int64_t patience_ns = t->health == HEALTH_UNCHECKED ? OTHER_PORTS_NS : SET_UP_NS;
 

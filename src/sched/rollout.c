@@ -144,7 +144,7 @@ static void slot_settle(struct plan *p, struct slot *slot)
 		dismiss(p, slot->tasks[i], closing_goal(p, slot));
 		slot->tasks[i]->dormant = false;
 	}
-	if (service_sleeps(p->s))
+	if (service_sleeps(p->s) || p->r->suspended)
 		slot_rest(p, slot);
 	if (wanted(slot, 1))
 		hand_over(p, wanted(slot, 0), wanted(slot, 1));
@@ -209,7 +209,7 @@ static void restart(struct plan *p, struct slot *slot)
 static bool is_vacant(const struct plan *p, const struct slot *slot)
 {
 	return slot->needed && !wanted(slot, 0) && !is_lost(p, slot->node) &&
-	       !job_is_between_runs(p->s) && !service_sleeps(p->s);
+	       !job_is_between_runs(p->s) && !service_sleeps(p->s) && !p->r->suspended;
 }
 
 /* Restarts come first: in a job they keep their place among those that may run at once. */
@@ -346,11 +346,13 @@ void rollout_plan(struct arena *a, struct rollout *r)
 		slot_reserve(&p, &p.slots[i]);
 	vacancies_fill(&p);
 	replacements_begin(&p);
-	update_finish(&p);
-	run_time_out(&p);
+	if (!r->suspended) {
+		update_finish(&p);
+		run_time_out(&p);
+	}
 	compose_lead(&p);
 	for (size_t i = 0; i < p.slot_count; i++)
 		slot_steps(&p, &p.slots[i]);
-	if (is_job(&p) && !p.s->removed)
+	if (is_job(&p) && !p.s->removed && !r->suspended)
 		runs_plan(&p);
 }

@@ -62,6 +62,7 @@ struct rollout {
 	size_t node_count;
 	int64_t now_ns;
 	bool keeps_logs, keeps_dormant; /* all nodes know how */
+	bool suspended;                 /* its account is: no task runs, and no time counts */
 
 	struct rollout_step *steps;
 	size_t step_count;

@@ -28,10 +28,12 @@ struct str slot_next_template(const struct plan *p, const struct slot *slot)
 void slot_rest(struct plan *p, struct slot *slot)
 {
 	bool kept = slot_dormant(slot) != NULL;
+	/* A suspension interrupts a run, whose finished slots must not run again. */
+	bool run_has_ended = is_job(p) && !p->r->suspended;
 
 	for (size_t i = 0; slot->needed && i < slot->count; i++) {
 		struct task *t = slot->tasks[i];
-		bool is_last = is_job(p) ? i == 0 && t->goal != GOAL_REMOVE : is_wanted(t);
+		bool is_last = run_has_ended ? i == 0 && t->goal != GOAL_REMOVE : is_wanted(t);
 
 		if (is_last && t->container.n && !kept)
 			kept = t->dormant = true;
@@ -44,7 +46,7 @@ static bool needs_reservation(const struct plan *p, const struct slot *slot)
 {
 	const struct task *t = slot_dormant(slot);
 
-	if (!is_resting(p) || !slot->needed || is_lost(p, slot->node))
+	if (!(is_resting(p) || (p->r->suspended && t)) || !slot->needed || is_lost(p, slot->node))
 		return false;
 	return !t || !str_eq(t->template, slot_next_template(p, slot)) || is_misplaced(p, t);
 }

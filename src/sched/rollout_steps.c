@@ -35,6 +35,8 @@ static void step_launch(struct plan *p, const struct slot *slot, const struct ta
 
 static bool is_released(struct plan *p, const struct task *t)
 {
+	if (p->r->suspended) /* its open requests are not waited for */
+		return true;
 	for (size_t i = 0; i < p->r->node_count && t->ready.ns && !is_job(p); i++)
 		if (!p->r->nodes[i].lost && !strs_has(&t->released_by, p->r->nodes[i].id))
 			return has_come(p,

@@ -11,9 +11,10 @@ struct command_env {
 	struct txn   *t;
 	struct arena *a;                              /* lives until the reply was sent */
 	struct str    account;                        /* the caller's login */
-	bool          operator_;                      /* ... is an operator */
+	struct str    actor;                          /* login of the operator who acts as `account`; else empty */
+	bool          operator_;                      /* the caller is an operator; never with an actor */
 	bool          from_node;                      /* sent by this machine's node or serve role, not for a client */
-	bool          from_worker;                    /* the link's node is one; `account` and the flags above are only its claims */
+	bool          from_worker;                    /* the link's node is one; `account`, `actor` and the flags above are only its claims */
 	struct str    node;                           /* id of the node whose role or client asks */
 	int64_t       server;                         /* that node is the leader: its id in the log; else 0 */
 	int64_t       revision;                       /* the index this batch will have */

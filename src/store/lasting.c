@@ -26,7 +26,7 @@ bool container_has_dependencies(const struct container *c)
 
 static bool keeps_anonymous_volumes(const struct container *c)
 {
-	return container_is_permanent(c) ||
+	return container_is_permanent(c) || (c->suspended && !c->suspended_auto_remove) ||
 	       (c->want == WANT_RUNNING && !c->host.auto_remove && !container_runs_once(c));
 }
 

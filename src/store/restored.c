@@ -64,6 +64,16 @@ static bool follows_volume(const struct container *c)
 	return has_volume && reach_on(c, NULL, REACH_ELSEWHERE).cost <= REACH_MOVE;
 }
 
+/* As from any lost node. One of a suspended account is, once that is resumed. */
+static bool is_rescheduled(struct container c)
+{
+	if (c.suspended) {
+		c.want = WANT_RUNNING;
+		c.stopped_by_user = false;
+	}
+	return container_moves(&c);
+}
+
 static int mark_container(struct arena *a, struct str *val, int64_t made_ns, bool with_data,
                           struct err *e)
 {
@@ -71,10 +81,9 @@ static int mark_container(struct arena *a, struct str *val, int64_t made_ns, boo
 
 	if (rec_decode(a, *val, container_fields, &c, e))
 		return -1;
-	if (container_moves(&c)) /* it is rescheduled, as from any lost node */
+	if (is_rescheduled(c) || (with_data && follows_volume(&c)))
 		return 0;
-	if (with_data && follows_volume(&c))
-		return 0;
+	c.suspended &= with_data && container_has_disk(&c);
 	if (container_is_running(&c) || c.status == STATUS_RESTARTING) {
 		c.status = STATUS_EXITED;
 		c.exit_code = 255;

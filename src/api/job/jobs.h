@@ -6,8 +6,7 @@
 #include "api/object/objects.h"
 #include "model/job.h"
 
-#define JOB_CONTAINER_PREFIX "mjob-" /* then "<job id>-<queue>" */
-#define LABEL_JOB            "com.triton.job"
+#define JOB_CONTAINER_PREFIX "mjob-"         /* then "<job id>-<queue>" */
 #define JOB_SCRATCH          "/var/tmp/mjob" /* in the container */
 #define JOB_SIZE_DIGITS      18
 #define JOB_HEARTBEAT_MS     15000

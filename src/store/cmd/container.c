@@ -238,7 +238,13 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 /* What only commands and reports may say. */
 static void reset_fields(struct command_env *c, struct container *ct)
 {
+	struct account owner = { 0 };
+
+	if (records_known(c, RECORDS_SUSPENSION))
+		account_get(c, c->account, &owner, &(struct err){ 0 });
 	ct->account = c->account;
+	ct->account_id = owner.id;
+	ct->suspended = ct->suspended_auto_remove = false;
 	ct->node = STR_NONE;
 	ct->created.ns = c->now_ns;
 	ct->want = WANT_STOPPED;

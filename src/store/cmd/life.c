@@ -8,6 +8,7 @@
 #include "store/failover.h"
 #include "store/pool.h"
 #include "store/sites.h"
+#include "store/suspension.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -42,14 +43,15 @@ COMMAND(cmd_container_event)
 
 /* --- start, stop, restart --- */
 
-static int begin_start(struct command_env *c, struct container *ct, struct err *e)
+/* Every start that no restart policy or failover makes passes here. `waits`: it may wait for the failover of a volume. */
+static int begin_start(struct command_env *c, struct container *ct, bool waits, struct err *e)
 {
 	bool keeps = container_is_running(ct) && has_ports(c, ct); /* else it was stopped before it ran, and has not ended yet */
 	struct reach reach;
 
-	if (grant_check(c, ct, e) || reach_read(command_state(c), ct, ct->node, &reach, e))
+	if (suspension_refuse(c, "nothing can start", e) || grant_check(c, ct, e) || reach_read(command_state(c), ct, ct->node, &reach, e))
 		return -1;
-	if (reach.home_is_down)
+	if (reach.home_is_down && !waits)
 		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
 	if (booking_start(c, ct, e) || addresses_inherit(c, ct, e))
 		return -1;
@@ -57,7 +59,8 @@ static int begin_start(struct command_env *c, struct container *ct, struct err *
 		return -1;
 	ct->want = WANT_RUNNING;
 	ct->start_gen++;
-	ct->stopped_by_user = ct->want_paused = false;
+	ct->host.auto_remove |= ct->suspended_auto_remove;
+	ct->stopped_by_user = ct->want_paused = ct->suspended = ct->suspended_auto_remove = false;
 	ct->restart_count = ct->backoff_ms = 0;
 	ct->crashes = (struct crashes){ 0 };
 	ct->next_start.ns = 0;
@@ -81,9 +84,14 @@ COMMAND(cmd_container_start)
 		return -1;
 	if (ct.want == WANT_RUNNING && (is_up(&ct) || ct.gen != ct.start_gen))
 		return err_set(e, EALREADY, "container %.*s is running already", STR_ARG(ct.id));
-	if (((ct.start_gen || ct.task.retired) && task_refuse(&ct, "started again", e)) || begin_start(c, &ct, e))
+	if (((ct.start_gen || ct.task.retired) && task_refuse(&ct, "started again", e)) || begin_start(c, &ct, false, e))
 		return -1;
 	return container_save(c, &ct, e);
+}
+
+int container_wish_start(struct command_env *c, struct container *ct, struct err *e)
+{
+	return begin_start(c, ct, place_lost(c, ct->node), e) ?: container_save(c, ct, e);
 }
 
 COMMAND(cmd_start_refused)
@@ -103,7 +111,7 @@ COMMAND(cmd_start_refused)
 }
 
 /* The signal by number, as in the kill event that dockerd sends for a stop. */
-static int stop_parameters(struct container *ct, const struct container_stop *q, int *signal, struct err *e)
+static int stop_parameters(struct command_env *c, struct container *ct, const struct container_stop *q, int *signal, struct err *e)
 {
 	struct str name = q->signal.n ? q->signal : ct->config.stop_signal;
 
@@ -114,6 +122,8 @@ static int stop_parameters(struct container *ct, const struct container_stop *q,
 		*signal = 15;
 	ct->stop_signal = q->signal;
 	ct->stop_timeout_s = q->has_timeout ? q->timeout_s : container_stop_timeout(ct);
+	if ((uint64_t)ct->stop_timeout_s > SUSPENSION_GRACE_S && account_is_suspended(c, ct->account))
+		ct->stop_timeout_s = SUSPENSION_GRACE_S;
 	return 0;
 }
 
@@ -142,25 +152,40 @@ static int start_no_more(struct command_env *c, struct container *ct, struct err
 	return free_ports(c, ct, e) || save_event(c, ct, ct->status == STATUS_EXITED ? "stop" : NULL, e) ? -1 : 0;
 }
 
+static int begin_stop(struct command_env *c, struct container *ct, const struct container_stop *q, struct err *e)
+{
+	int signal;
+
+	if (stop_parameters(c, ct, q, &signal, e))
+		return -1;
+	if (!container_is_running(ct))
+		return start_no_more(c, ct, e);
+	ct->want = WANT_STOPPED;
+	ct->stopped_by_user = true;
+	ct->want_paused = false;                      /* or it would not hear of it */
+	return kill_event(c, ct, signal, e) || container_save(c, ct, e) ? -1 : 0;
+}
+
+int container_wish_stop(struct command_env *c, struct container *ct, struct err *e)
+{
+	return begin_stop(c, ct, &(struct container_stop){ 0 }, e);
+}
+
 COMMAND(cmd_container_stop)
 {
 	struct container_stop *q = in;
 	struct container ct = { 0 };
-	int signal;
 
 	(void)result;
 	if (container_load(c, q->id, &ct, e))
 		return -1;
+	if (ct.suspended && c->actor.n) {             /* the operator keeps it from starting with the others */
+		ct.suspended = false;
+		return container_save(c, &ct, e);
+	}
 	if (ct.want == WANT_REMOVED || (!is_up(&ct) && ct.want != WANT_RUNNING))
 		return err_set(e, EALREADY, "container %.*s is not running", STR_ARG(ct.id));
-	if (place_reachable(c, &ct, e) || stop_parameters(&ct, q, &signal, e))
-		return -1;
-	if (!container_is_running(&ct))
-		return start_no_more(c, &ct, e);
-	ct.want = WANT_STOPPED;
-	ct.stopped_by_user = true;
-	ct.want_paused = false;                       /* or it would not hear of it */
-	return kill_event(c, &ct, signal, e) || container_save(c, &ct, e) ? -1 : 0;
+	return place_reachable(c, &ct, e) ?: begin_stop(c, &ct, q, e);
 }
 
 COMMAND(cmd_container_restart)
@@ -170,8 +195,8 @@ COMMAND(cmd_container_restart)
 	int signal;
 
 	(void)result;
-	if (container_load(c, q->id, &ct, e) || not_removed(&ct, e) || place_reachable(c, &ct, e) || stop_parameters(&ct, q, &signal, e) ||
-	    task_restart_admit(c, &ct, e) || begin_start(c, &ct, e))
+	if (container_load(c, q->id, &ct, e) || not_removed(&ct, e) || place_reachable(c, &ct, e) || stop_parameters(c, &ct, q, &signal, e) ||
+	    task_restart_admit(c, &ct, e) || begin_start(c, &ct, false, e))
 		return -1;
 	ct.restart_gen = ct.start_gen;
 	if (container_is_running(&ct) && kill_event(c, &ct, signal, e))

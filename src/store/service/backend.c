@@ -165,12 +165,14 @@ static struct strs templates_wanted(struct arena *a, const struct rollout *r)
 }
 
 /* Writes `b` if it is new, or if the service has changed what it says. */
-static int template_backend_save(struct command_env *c, const struct service *s, struct str key,
+static int template_backend_save(struct command_env *c, const struct rollout *r, struct str key,
                                  struct door_backend b, struct err *e)
 {
-	struct str scaled = s->spec.scale.max ? s->id : STR_NONE;
-	bool holds = s->spec.mode == MODE_GLOBAL ||
-	             (s->spec.mode == MODE_REPLICATED && (s->spec.replicas || scaled.n));
+	const struct service *s = r->service;
+	struct str scaled = s->spec.scale.max && !r->suspended ? s->id : STR_NONE;
+	bool has_tasks = s->spec.mode == MODE_GLOBAL ||
+	                 (s->spec.mode == MODE_REPLICATED && (s->spec.replicas || scaled.n));
+	bool holds = has_tasks && !r->suspended;
 
 	if (b.holds == holds && str_eq(b.scaled, scaled) && txn_has(c->t, key))
 		return 0;
@@ -180,9 +182,10 @@ static int template_backend_save(struct command_env *c, const struct service *s,
 }
 
 /* The template is read only while it has no backends. */
-static int template_follow(struct command_env *c, const struct service *s, struct str hash,
+static int template_follow(struct command_env *c, const struct rollout *r, struct str hash,
                            struct err *e)
 {
+	const struct service *s = r->service;
 	struct str owner = arena_printf(c->a, "%.*s/%.*s", STR_ARG(s->id), STR_ARG(hash));
 	struct route_requests routes;
 	struct task_template t = { 0 };
@@ -194,7 +197,7 @@ static int template_follow(struct command_env *c, const struct service *s, struc
 		struct door_backend b = { 0 };
 
 		if (txn_get(c->t, c->a, keys.v[i], door_backend_fields, &b, e) < 0 ||
-		    template_backend_save(c, s, keys.v[i], b, e))
+		    template_backend_save(c, r, keys.v[i], b, e))
 			return -1;
 	}
 	if (keys.n)
@@ -205,7 +208,7 @@ static int template_follow(struct command_env *c, const struct service *s, struc
 	for (size_t i = 0; i < routes.n; i++) {
 		struct door_backend b = { .account = s->account, .route = routes.v[i] };
 
-		if (template_backend_save(c, s, door_backend_key(c->a, owner, b.route.id), b, e))
+		if (template_backend_save(c, r, door_backend_key(c->a, owner, b.route.id), b, e))
 			return -1;
 	}
 	return 0;
@@ -230,7 +233,7 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
 			return -1;
 	}
 	for (size_t i = 0; i < wanted.n; i++)
-		if (template_follow(c, r->service, wanted.v[i], e))
+		if (template_follow(c, r, wanted.v[i], e))
 			return -1;
 	return 0;
 }

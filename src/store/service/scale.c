@@ -37,7 +37,7 @@ int service_scale(struct command_env *c, struct rollout *r, struct err *e)
 	auto_map tasks = { 0 };
 	int64_t serving = 0;
 
-	if (!s->spec.scale.max || s->removed)
+	if (!s->spec.scale.max || s->removed || r->suspended)
 		return txn_del(c->t, by_cpu, e);
 	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
 		serving += t->serving;

@@ -12,6 +12,7 @@
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
 #include "store/sites.h"
+#include "store/suspension.h"
 
 #include <errno.h>
 
@@ -373,6 +374,7 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	before = arena_new_n(c->a, struct task, r.tasks.n);
 	for (size_t i = 0; i < r.tasks.n; i++)
 		before[i] = r.tasks.v[i];
+	r.suspended = account_is_suspended(c, s->account);
 	if (anchors_read(c, &r, e) || service_scale(c, &r, e))
 		return -1;
 	r.keeps_dormant = records_known(c, RECORDS_DORMANT);
