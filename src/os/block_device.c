@@ -58,8 +58,10 @@ int block_device_open(struct block_device *d, dev_t device, struct err *e)
 	d->first = strtoll(attribute(&a, dir, "start"), NULL, 10);
 	d->sectors = strtoll(attribute(&a, dir, "size"), NULL, 10);
 	d->setting = *attribute(&a, disk, "queue/iostats");
-	d->stat = openat(dir, "stat", O_RDONLY | O_CLOEXEC);
-	d->inflight = openat(dir, "inflight", O_RDONLY | O_CLOEXEC);
+	/* Such a disk has no request queues. They belong to its paths. */
+	d->multipath = str_is(kind, "nvme") && faccessat(disk, "mq", F_OK, 0) != 0;
+	d->stat = openat(d->multipath ? disk : dir, "stat", O_RDONLY | O_CLOEXEC);
+	d->inflight = openat(d->multipath ? disk : dir, "inflight", O_RDONLY | O_CLOEXEC);
 	d->iostats = openat(disk, "queue/iostats", O_RDONLY | O_CLOEXEC);
 	if (d->stat < 0 || d->inflight < 0 || d->iostats < 0)
 		return err_sys(e, "open the statistics of %s", path);

@@ -8,6 +8,7 @@
 #include "os/path.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/perf_event.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -18,6 +19,7 @@
 #include <sys/sysmacros.h>
 
 #define CPUS_MAX     1024
+#define SHARERS_MAX  8 /* processors among which the room for events is divided */
 #define RECORD_MAX   256
 #define RAW_AT       (sizeof(struct perf_event_header) + sizeof(uint32_t))
 #define PAGE_SECTORS (PAGE_BYTES / 512)
@@ -75,14 +77,16 @@ static int format_read(struct block_trace *t, struct perf_event_attr *attr, stru
 }
 
 /* A request to a partition has the number and the sectors of the whole disk. One that writes zeros
- * is "N", not "W". Discards concern only free space, and are not in the device's count. */
+ * is "N", not "W". Discards concern only free space, and are not in the device's count. The events
+ * must cover all that is in that count. */
 static const char *filter_of(struct arena *a, const struct block_device *d)
 {
 	return arena_printf(a,
 	                    "dev == %u && sector >= %lld && sector < %lld && nr_sector > 0 && "
 	                    "!(rwbs ~ \"R*\") && !(rwbs ~ \"D*\")",
-	                    major(d->disk) << 20 | minor(d->disk), (long long)d->first,
-	                    (long long)d->first + d->sectors)
+	                    major(d->disk) << 20 | minor(d->disk),
+	                    d->multipath ? 0 : (long long)d->first,
+	                    d->multipath ? LLONG_MAX : (long long)d->first + d->sectors)
 	        .p;
 }
 
@@ -102,16 +106,24 @@ static int events_open(struct block_trace *t, struct perf_event_attr *attr, stru
 	return err_sys(e, "subscribe to the tracepoint block_bio_queue");
 }
 
+/* An event goes to the ring of the processor that submits it, and a single thread writes a file
+ * back. So a ring must hold a burst however many others there are. */
+size_t block_trace_ring_bytes(size_t total, size_t processors)
+{
+	size_t bytes = (size_t)getpagesize();
+
+	while (2 * bytes * MIN(processors, SHARERS_MAX) <= total)
+		bytes *= 2;
+	return bytes;
+}
+
 /* By default, a ring wakes its reader when it is half full. */
 static int rings_start(struct block_trace *t, size_t total, struct err *e)
 {
-	const size_t page = (size_t)getpagesize();
+	const size_t page = (size_t)getpagesize(), bytes = block_trace_ring_bytes(total, t->count);
 	struct epoll_event readable = { .events = EPOLLIN };
 	auto_arena a = ARENA_INIT;
-	size_t bytes = page;
 
-	while (2 * bytes * t->count <= total)
-		bytes *= 2;
 	t->epoll = epoll_create1(EPOLL_CLOEXEC);
 	for (struct ring *r = t->rings; r < t->rings + t->count; r++) {
 		r->head = mmap(NULL, page + bytes, PROT_READ | PROT_WRITE, MAP_SHARED, r->fd, 0);
@@ -177,8 +189,9 @@ static bool ring_drain(struct block_trace *t, struct ring *r, struct page_set *w
 		ring_copy(r, at + t->sector_at, &sector, sizeof sector);
 		ring_copy(r, at + t->length_at, &length, sizeof length);
 		sector -= t->device.first;
-		page_set_add(written, sector / PAGE_SECTORS,
-		             howmany(sector + length, PAGE_SECTORS));
+		if (sector + length > 0 && sector < t->device.sectors)
+			page_set_add(written, MAX(sector, 0) / PAGE_SECTORS,
+			             howmany(sector + length, PAGE_SECTORS));
 		t->expected += length;
 	}
 	__atomic_store_n(&r->head->data_tail, end, __ATOMIC_RELEASE);

@@ -12,8 +12,10 @@
 struct block_trace;
 
 /* Needs CAP_SYS_ADMIN; the others need nothing. It lasts as long as the process, and so does what a
- * failure has opened. `bytes` is the room for events, of all processors together. */
+ * failure has opened. `bytes` is the room for events, which the processors share. */
 struct block_trace *block_trace_open(const struct block_device *d, size_t bytes, struct err *e);
+/* What each gets of that: a power of two, and as much with many processors as with eight. */
+size_t block_trace_ring_bytes(size_t total, size_t processors);
 
 /* An epoll set, to which the caller may add. An event without data says that it is time to collect.
  */
