@@ -79,7 +79,7 @@ struct migration_begin {
 extern const struct field migration_begin_fields[];
 
 /* CMD_MIGRATION_ACTION, from the user: sync, switch, pause, abort, finalize.
- * CMD_MIGRATION_STEP, from the driver: attempt, progress, next, hold, commit, fail. */
+ * CMD_MIGRATION_STEP, from the driver: attempt, progress, next, hold, commit, check, fail. */
 struct migration_step {
 	struct str id, action, error;
 	int64_t attempt;

@@ -2,6 +2,13 @@
 
 #include <stddef.h>
 
+static const char no_barrier[] =
+	"its node's disk refuses the call EXT4_IOC_MOVE_EXT; an operator can put the data "
+	"directory on another file system, ext4 or XFS";
+static const char no_multipath[] =
+	"its node's NVMe disk has multipath and counts no writes; an operator can install "
+	"Linux 6.2 or later, or boot with nvme_core.multipath=N";
+
 const char *tracking_reason(uint32_t tracking)
 {
 	static const char *const reasons[] = {
@@ -21,6 +28,8 @@ const char *tracking_reason(uint32_t tracking)
 			"its files are too many, too large or too fragmented to track",
 		[TRACKING_DISTRUSTED] = "an audit found a change that its node had not tracked",
 		[TRACKING_UNCONFIRMED] = "its disk was too busy to confirm the tracked writes",
+		[TRACKING_NO_BARRIER] = no_barrier,
+		[TRACKING_NO_MULTIPATH] = no_multipath,
 	};
 
 	return tracking < sizeof reasons / sizeof *reasons ? reasons[tracking] : NULL;

@@ -29,6 +29,8 @@ enum tracking {
 	TRACKING_TOO_LARGE = 13,
 	TRACKING_DISTRUSTED = 14,
 	TRACKING_UNCONFIRMED = 15,
+	TRACKING_NO_BARRIER = 16,
+	TRACKING_NO_MULTIPATH = 17,
 };
 
 /* Why whole files were read, to follow "because". NULL if there is nothing to say. */

@@ -92,13 +92,30 @@ static int reopen_for_writing(struct write_barrier *b, int fd)
 /* Asks ext4 to defragment `scratch` with blocks of the file. As `scratch` is one hole, there is
  * nothing to exchange. The kernel finds that out after it has waited, and older ones then say
  * ENODATA (fs/ext4/move_extent.c). */
+static bool exchange(int donor, int scratch)
+{
+	struct move_extent request = { .donor_fd = (uint32_t)donor, .length = 1 };
+
+	return ftruncate(scratch, 1) == 0 &&
+	       (ioctl(scratch, (int)EXT4_IOC_MOVE_EXT, &request) == 0 || errno == ENODATA);
+}
+
 static bool wait_by_exchange(struct write_barrier *b, int fd, int scratch)
 {
 	auto_fd donor = reopen_for_writing(b, fd);
-	struct move_extent request = { .donor_fd = (uint32_t)donor, .length = 1 };
 
-	return donor >= 0 && ftruncate(scratch, 1) == 0 &&
-	       (ioctl(scratch, (int)EXT4_IOC_MOVE_EXT, &request) == 0 || errno == ENODATA);
+	return donor >= 0 && exchange(donor, scratch);
+}
+
+bool write_barrier_is_refused(int dir)
+{
+	auto_fd donor = openat(dir, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	auto_fd scratch = openat(dir, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	struct statfs fs;
+
+	return scratch >= 0 && fstatfs(dir, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC &&
+	       ftruncate(donor, 1) == 0 && !exchange(donor, scratch) &&
+	       (errno == EPERM || errno == EACCES);
 }
 
 /* See generic_remap_file_range_prep() in fs/remap_range.c. */

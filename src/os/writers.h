@@ -33,6 +33,8 @@ int write_barrier_init(struct write_barrier *b, int tree, struct err *e);
 /* Returns true once all writes that had begun have ended; new ones wait meanwhile. Needs
  * CAP_SYS_ADMIN, CAP_DAC_OVERRIDE and CAP_DAC_READ_SEARCH. */
 bool write_barrier_wait(struct write_barrier *b, int fd);
+/* Whether `dir` is on an ext4 that permits no barrier even for a plain file. */
+bool write_barrier_is_refused(int dir);
 /* Whether `fd` was opened by a barrier, which does not write. */
 bool write_barrier_has_opened(int fd);
 

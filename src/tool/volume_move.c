@@ -10,7 +10,7 @@ static struct str activity_of(struct arena *a, const struct migration *m)
 	if (!str_is(m->state, "running"))
 		return m->state;
 	if (m->switched)
-		return STR("starting the containers");
+		return m->downtime_ms ? STR("checking the copy") : STR("starting the containers");
 	if (m->held)
 		return STR("stopping the containers and copying the rest");
 	if (m->waiting.n)

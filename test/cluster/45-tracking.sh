@@ -1,6 +1,7 @@
-# shellcheck shell=bash disable=SC2016
+# shellcheck shell=bash disable=SC1091,SC2016
 # nodes 0
 # Snapshots, backups and moves of large, busy volumes, which read only the pages that were written.
+. test/cluster/lib/tracking.sh
 
 judge() { # WANTED_STATUS FILE_SYSTEM ROUNDS [EVENT...]
 	local status=0
@@ -9,15 +10,18 @@ judge() { # WANTED_STATUS FILE_SYSTEM ROUNDS [EVENT...]
 	is $status "$1" "the judge's exit status"
 }
 
-needs_tracepoints() { # FILE_SYSTEM
-	[ -e /dev/loop-control ] && command -v "mkfs.$1" >/dev/null || skip "needs loop devices and mkfs.$1"
-	unshare -m sh -c 'mount -t tracefs none /mnt && test -d /mnt/events/block' || skip "needs the kernel's tracepoints"
-}
-
 test_the_judge_on_ext4() { judge 0 ext4 0; }
 test_the_judge_on_xfs() { judge 0 xfs 0; }
 test_the_judge_fails_without_the_barrier() { JUDGE_WITHOUT=barrier judge 1 ext4 20 throttle; }
 test_the_judge_fails_without_the_devices_count() { JUDGE_WITHOUT=count judge 1 ext4 20 hide; }
+
+test_a_partition_of_a_disk_with_multipath_is_tracked() { JUDGE_MULTIPATH=6.2 judge 0 ext4 0 plain hide move-hide; }
+
+test_the_note_names_what_rules_tracking_out_and_the_remedy() {
+	needs_tracepoints ext4
+	JUDGE_MULTIPATH=6.1 refused "or boot with nvme_core.multipath=N" test/tracking/run ext4 1 1 plain
+	JUDGE_WITHOUT=exchange refused "refuses the call EXT4_IOC_MOVE_EXT; an operator can" test/tracking/run ext4 1 1 plain
+}
 
 # limit test_the_judge_at_length 1800
 test_the_judge_at_length() {
@@ -33,8 +37,6 @@ WRITER='cd /d; trap exit TERM; n=$(busybox wc -l <log)
 		echo >>log; n=$((n + 1)); sleep 0.1
 	done'
 
-operator() { timeout 300 "$TRITON" "$@" --run-dir "$RUN/1"; }
-files() { echo "$C/$1/data/fs/volumes/operator/$2/_data"; } # NODE VOLUME
 listed() { operator volume list --json | jq -r ".[] | select(.name == \"db\") | $1"; } # FILTER
 writes() { wc -l <"$(files 1 db)/log"; }
 tracker() { pgrep -P "$(role_pid 1 node)" -x triton-tracker; }
@@ -61,13 +63,8 @@ snapshot() { # NAME
 }
 
 database_start() {
-	needs_tracepoints ext4
-	mkdir -p "$C/1/data"
-	truncate -s 64G "$C/disk"
-	mkfs.ext4 -q -J size=16 "$C/disk"
-	mount -o loop,noinit_itable "$C/disk" "$C/1/data"
-	rm "$C/disk"
-	trap 'cluster_destroy; rm -rf "$RUN"/[12]' EXIT # it also unmounts
+	tracked_disk 1
+	trap nodes_remove EXIT
 	NODES=2 cluster_create
 	operator datacenter set default-snapshot off
 	docker_at 1 volume create -o snapshot=24h -o failover=snapshot db
@@ -124,6 +121,38 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	operator volume move db n2
 	docker_at 1 stop writer
 	is_of_one_instant "$(files 2 db)"
+}
+
+throttle() { # BYTES_PER_SECOND|off
+	if [ -e "$slow/io.max" ]; then
+		echo "$(lsblk -dnro MAJ:MIN "$BELOW") wbps=${1/off/max}" >"$slow/io.max"
+	else
+		echo "$(lsblk -dnro MAJ:MIN "$BELOW") ${1/off/0}" >"$slow/blkio.throttle.write_bps_device"
+	fi
+}
+
+# A neighbour's write is in flight all the time. Each copy waits 30 s for a moment without one.
+test_a_disk_at_its_limit_still_gets_snapshots_and_backups() {
+	local backup
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	database_start
+	snapshot first
+	slow=/sys/fs/cgroup/triton-cl$$-slow
+	[ ! -d /sys/fs/cgroup/blkio ] || slow=/sys/fs/cgroup/blkio/triton-cl$$-slow
+	mkdir "$slow"
+	dd if=/dev/zero of="$C/1/data/neighbour" bs=1M count=1 conv=fsync
+	throttle 1024 || skip "this kernel cannot throttle writes"
+	trap 'throttle off; nodes_remove' EXIT
+	sh -c 'echo $$ >"$0/cgroup.procs" && exec dd if=/dev/zero of="$1" bs=1M count=1 oflag=direct conv=notrunc' \
+		"$slow" "$C/1/data/neighbour" &
+	echo secret >"$C/key"
+	operator backup --key "$C/key" --data "$C/busy" &
+	backup=$!
+	snapshot busy
+	is "$(listed .whole_files)" "its disk was too busy to confirm the tracked writes"
+	wait $backup
+	operator restore --key "$C/key" --data "$C/busy" --volume operator/db --to saved
+	is_of_one_instant "$(compgen -G "$(files '?' saved)")"
 }
 
 # limit test_the_longest_chain_is_restored_and_ends_in_an_audit 1200

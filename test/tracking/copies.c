@@ -16,6 +16,7 @@ static struct map store; /* id -> struct stored_pack */
 static int tracker = -1;
 pid_t tracker_pid;
 uint32_t confirm_ms;
+struct str tree_name;
 
 /* --- the node --- */
 
@@ -55,7 +56,7 @@ static pid_t reader_start(int stream, int control)
 		          .archive = control < 0,
 		          .tracking = { .from_bytes = 1, .confirm_ms = confirm_ms } },
 		.dir = disk,
-		.paths = { &STR("tree"), 1 },
+		.paths = { &tree_name, 1 },
 		.control = control,
 		.packs = control < 0,
 		.scratch.boot_id = STR("boot"),
@@ -156,7 +157,8 @@ static void pack_receive(struct packer *p, uint64_t id, int64_t size)
 
 void packer_order(struct packer *p, enum pack_order order, int limit_ms)
 {
-	struct copy_frame f = { COPY_PASS, .count = order, .size = limit_ms };
+	struct copy_frame f = { COPY_PASS, .count = order, .size = limit_ms,
+		                .patched = p->may_repeat };
 	struct snapshot *s = p->result;
 	struct pack pack;
 
@@ -243,15 +245,20 @@ void snapshot_restore(const struct snapshot *s, const struct snapshot *base, con
 
 /* --- moves --- */
 
-static int64_t await_finished(const struct mover *m)
+static struct copy_status await_finished(const struct mover *m)
 {
 	struct copy_status status = { 0 };
 
 	while (!status.finished)
 		MUST(read(m->control, &status, sizeof status) == sizeof status);
 	why = status.err;
-	MUST(!why.code);
-	return status.progress.sent;
+	return status;
+}
+
+static struct copy_status mover_order(const struct mover *m, enum copy_order order)
+{
+	MUST(write(m->control, &(char){ (char)order }, 1) == 1);
+	return await_finished(m);
 }
 
 struct mover mover_start(const char *name)
@@ -262,14 +269,21 @@ struct mover mover_start(const char *name)
 	MUST(fd_socket_pair(SOCK_SEQPACKET, &m.control, &theirs, &why) == 0);
 	m.sender = reader_start(stream, theirs);
 	fd_close(&theirs);
-	await_finished(&m);
+	MUST(!await_finished(&m).err.code);
 	return m;
 }
 
 int64_t mover_pass(struct mover *m, enum copy_order order)
 {
-	MUST(write(m->control, &(char){ (char)order }, 1) == 1);
-	return await_finished(m);
+	const struct copy_status status = mover_order(m, order);
+
+	MUST(!why.code);
+	return status.progress.sent;
+}
+
+bool mover_check(struct mover *m)
+{
+	return !mover_order(m, COPY_ORDER_CHECK).err.code;
 }
 
 void mover_end(struct mover *m)

@@ -1,6 +1,7 @@
 /* The judge of write tracking. While files are changed in every way, it takes snapshots and makes
  * moves, each with a fault at some moment. It compares every byte of each restored snapshot, of a
- * standby and of each moved copy with the frozen files, which it reads without any tracking.
+ * standby and of each moved copy with the frozen files, which it reads without any tracking. Two
+ * events leave nothing to chance, and force each order of a write and a pass (orders.c).
  *
  * Usage: judge DISK SCRATCH SEED ROUNDS [EVENT...]
  *
@@ -9,6 +10,7 @@
  * for a wrong byte, and 3 if nothing was wrong but no snapshot went by pages.
  *
  *   JUDGE_WITHOUT=barrier|count   takes that safeguard out, so that it must find a wrong byte
+ *   JUDGE_WITHOUT=exchange        ext4 refuses the barrier's call
  *   JUDGE_EMULATED=1              smaller files and fewer writes, for a slow machine */
 #include "tracking/judge.h"
 
@@ -74,6 +76,17 @@ pid_t spawn(void)
 __typeof__(write_barrier_wait) __real_write_barrier_wait, __wrap_write_barrier_wait;
 __typeof__(block_device_count) __real_block_device_count, __wrap_block_device_count;
 __typeof__(errand_begin) __wrap_errand_begin;
+int __real_ioctl(int fd, int request, void *arg), __wrap_ioctl(int fd, int request, void *arg);
+
+int __wrap_ioctl(int fd, int request, void *arg)
+{
+	const bool is_exchange = _IOC_TYPE(request) == 'f' && _IOC_NR(request) == 15;
+
+	if (!is_exchange || !str_is(without, "exchange"))
+		return __real_ioctl(fd, request, arg);
+	errno = EPERM;
+	return -1;
+}
 
 bool __wrap_write_barrier_wait(struct write_barrier *b, int fd)
 {
@@ -282,12 +295,39 @@ static void chain_remove(size_t i)
 		chain[i] = chain[i + 1];
 }
 
+static void instant_take(struct packer *p, enum pack_order order)
+{
+	writers_freeze();
+	packer_order(p, order, 0);
+	writers_await();
+	p->result->truth = files_read(&p->result->arena, tree);
+	writers_thaw(draw(2));
+}
+
+/* As src/api/transfer/packing.c does; that of release 0.7.0 makes no second round. */
+static void finish(struct packer *p)
+{
+	const bool repeats = shown->busy || draw(4);
+	const int64_t began_ms = clock_mono_ms();
+
+	p->may_repeat = repeats;
+	packer_order(p, PACK_FINISH, 0);
+	p->may_repeat = false;
+	if (p->result->manifest.n)
+		return;
+	MUST(shown->busy || clock_mono_ms() - began_ms < confirm_ms); /* this device gives proof */
+	MUST(p->failed || repeats);
+	packer_order(p, PACK_LIVE, 0);
+	instant_take(p, PACK_FROZEN);
+	packer_order(p, PACK_FINISH, 0);
+	MUST(!shown->busy || !p->failed);
+}
+
 /* A first pause of `limit_ms` is tried if that is not 0. Returns NULL if the snapshot has failed.
  */
 static struct snapshot *take(struct snapshot previous, bool audits, int limit_ms)
 {
 	struct snapshot *s;
-	int64_t thawed_ms;
 	struct packer p;
 
 	reach(BEFORE);
@@ -300,20 +340,14 @@ static struct snapshot *take(struct snapshot previous, bool audits, int limit_ms
 	for (int64_t more = draw(3); more; more--)
 		packer_order(&p, PACK_LIVE, 0);
 	reach(FREEZING);
-	writers_freeze();
-	packer_order(&p, limit_ms && draw(2) ? PACK_FROZEN : PACK_FROZEN_TRACKED, 0);
-	writers_await();
-	s->truth = files_read(&s->arena, tree);
-	writers_thaw(draw(2));
+	instant_take(&p, limit_ms && draw(2) ? PACK_FROZEN : PACK_FROZEN_TRACKED);
 	reach(THAWED);
-	thawed_ms = clock_mono_ms();
-	packer_order(&p, PACK_FINISH, 0);
+	finish(&p);
 	packer_end(&p);
 	unlinkat(disk, "filler", 0);
 	if (!p.failed)
 		return s;
 	MUST(event->may_fail || why.code == EAGAIN);
-	MUST(shown->busy || clock_mono_ms() - thawed_ms < confirm_ms); /* this device gives proof */
 	tally.failed++;
 	snapshot_free(s);
 	return NULL;
@@ -415,6 +449,7 @@ static void move(void)
 	tally.moves_by_pages += mover_pass(&m, COPY_ORDER_LAST) < 2 * COPY_BLOCK;
 	writers_await();
 	compare(files_read(&a, tree), "moved");
+	MUST(mover_check(&m));
 	writers_thaw(true);
 	mover_end(&m);
 	tally.moves++;
@@ -437,10 +472,96 @@ static void move_renamed(void)
 	write_directly("renamed", 0, 1);
 	MUST(mover_pass(&m, COPY_ORDER_LAST) < COPY_BLOCK / 4);
 	compare(files_read(&a, tree), "moved");
+	MUST(mover_check(&m));
 	mover_end(&m);
 	MUST(renameat(tree, "renamed", tree, "replaced") == 0);
 	writers_thaw(true);
 	tally.moves++;
+}
+
+/* Both witnesses fail. The check after the move must find that, and must end the tracking. */
+static void move_deceived(void)
+{
+	struct mover m;
+
+	writers_freeze();
+	writers_await();
+	syncfs(disk);
+	tracker_end(false);
+	m = mover_start("moved");
+	mover_pass(&m, COPY_ORDER_PASS);
+	write_unseen(false);
+	mover_pass(&m, COPY_ORDER_LAST);
+	MUST(!mover_check(&m) && why.code == EILSEQ && strstr(why.msg, "./" QUIET_FILE " is"));
+	MUST(tracker_has_resigned());
+	tally.resignations++;
+	mover_end(&m);
+	tracker_end(false);
+	shown->uncounted = 0;
+	writers_thaw(true);
+}
+
+static void pack_live(void *packer)
+{
+	packer_order(packer, PACK_LIVE, 0);
+}
+
+static void move_live(void *mover)
+{
+	mover_pass(mover, COPY_ORDER_PASS);
+}
+
+/* The forced pass reads whole files if it is the first, and otherwise their changes. */
+static void snapshot_ordered(int dir, bool first)
+{
+	struct packer p = packer_start(&(struct snapshot){ 0 }, false);
+
+	if (!first)
+		pack_live(&p);
+	orders_force(pack_live, &p);
+	packer_order(&p, PACK_FROZEN_TRACKED, 0);
+	packer_order(&p, PACK_FINISH, 0);
+	packer_end(&p);
+	MUST(!p.failed && p.result->tracking == TRACKING_WORKS);
+	p.result->truth = files_read(&p.result->arena, dir);
+	verify(p.result);
+	snapshot_free(p.result);
+	tally.snapshots++;
+}
+
+static void move_ordered(int dir, bool first)
+{
+	struct mover m = mover_start("moved");
+	auto_arena a = ARENA_INIT;
+
+	if (!first)
+		move_live(&m);
+	orders_force(move_live, &m);
+	mover_pass(&m, COPY_ORDER_LAST);
+	compare(files_read(&a, dir), "moved");
+	MUST(mover_check(&m));
+	mover_end(&m);
+	tally.moves++;
+}
+
+static void in_each_order(void (*copy)(int dir, bool first))
+{
+	writers_freeze();
+	writers_await();
+	tree_name = STR(ORDERS_TREE);
+	copy(orders_begin(), false);
+	copy(orders_begin(), true);
+	writers_thaw(true);
+}
+
+static void snapshot_in_each_order(void)
+{
+	in_each_order(snapshot_ordered);
+}
+
+static void move_in_each_order(void)
+{
+	in_each_order(move_ordered);
 }
 
 static struct event events[] = {
@@ -461,12 +582,15 @@ static struct event events[] = {
 	{ "fail", fail_snapshot, NULL, false },
 	{ "remove", remove_snapshot, NULL, false },
 	{ "lose-pack", lose_pack, NULL, false },
+	{ "orders", snapshot_in_each_order, NULL, false },
+	{ "move-orders", move_in_each_order, NULL, false },
 	{ "move-throttle", move, write_throttled, false },
 	{ "move-hide", move, hide_events, false },
 	{ "move-hide-late", move, hide_behind_writes, false },
 	{ "move-kill", move, kill_tracker, false },
 	{ "move-swap", move, swap_names, false },
 	{ "move-rename", move_renamed, NULL, false },
+	{ "move-deceive", move_deceived, NULL, false },
 	{ "move-rest", move, rest, false },
 };
 
@@ -475,6 +599,7 @@ static void play(const struct event *next)
 	event = next;
 	moment = without.n ? FREEZING : (enum moment)draw(MOMENTS);
 	confirm_ms = event->fault == hide_behind_writes ? 100 : TRACKED_CONFIRM_MS;
+	tree_name = STR("tree");
 	event->round();
 	shown->busy = false;
 	if (tracker_has_resigned())

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 
 #define NOBODY     65534
+#define SECTOR     INT64_C(512)
 #define FILE_BYTES ((emulated ? 2 : 5) * COPY_BLOCK)
 #define RING_BYTES (emulated ? 32u << 10 : 512u << 10)
 #define QUIET_FILE "again" /* its writer stays in the first block */
@@ -44,6 +45,13 @@ void write_throttled(void);  /* returns while the writes are held up */
 void write_scattered(int64_t requests);
 void write_directly(const char *name, int64_t from, int times);
 
+/* --- orders.c --- */
+
+#define ORDERS_TREE "orders"
+
+int orders_begin(void); /* makes those files anew, and returns their directory */
+void orders_force(void (*pass)(void *ctx), void *ctx); /* changes each of them during that pass */
+
 /* --- copies.c --- */
 
 struct snapshot {
@@ -60,10 +68,13 @@ struct packer {
 	struct copy_stream stream;
 	struct snapshot *result;
 	bool failed, given_up; /* the former with `why`; it then ignores orders */
+	bool may_repeat;       /* set by the caller: PACK_FINISH may leave it without a manifest */
 };
 
 extern pid_t tracker_pid;
-extern uint32_t confirm_ms; /* of the copies that start from now on */
+/* These two are of the copies that start from now on. */
+extern uint32_t confirm_ms;
+extern struct str tree_name;
 void tracker_end(bool kill);
 bool tracker_has_resigned(void);
 
@@ -82,6 +93,7 @@ struct mover {
 
 struct mover mover_start(const char *name);
 int64_t mover_pass(struct mover *m, enum copy_order order); /* returns the bytes sent */
+bool mover_check(struct mover *m);                          /* false with `why` */
 void mover_end(struct mover *m);
 
 #endif

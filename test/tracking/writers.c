@@ -10,6 +10,7 @@
 #include <linux/io_uring.h>
 #include <setjmp.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/sendfile.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -59,6 +60,15 @@ static long by_append(int fd)
 
 	return size > FILE_BYTES + 2 * COPY_BLOCK ? ftruncate(fd, FILE_BYTES)
 	                                          : pwrite(fd, fresh(), 3000, size);
+}
+
+/* It ends within a page. */
+static long by_direct_append(int fd)
+{
+	off_t size = roundup(lseek(fd, 0, SEEK_END), SECTOR);
+
+	return size > FILE_BYTES + 2 * COPY_BLOCK ? ftruncate(fd, FILE_BYTES)
+	                                          : pwrite(fd, fresh(), 5 * SECTOR, size);
 }
 
 /* The mapping outlives the writeback of its pages. */
@@ -183,6 +193,8 @@ static struct way {
 	{ "write", .change = by_write },
 	{ QUIET_FILE, .change = to_dirty_page },
 	{ "append", .change = by_append },
+	{ "append-synced", by_append, .flags = O_DSYNC },
+	{ "append-direct", by_direct_append, .flags = O_DIRECT },
 	{ "mmap", .change = by_mapping },
 	{ "direct", by_write, .flags = O_DIRECT },
 	{ "direct0", at_start, .flags = O_DIRECT },

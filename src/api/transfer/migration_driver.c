@@ -3,6 +3,7 @@
 #include "api/transfer/migrations.h"
 
 #include "api/background.h"
+#include "api/handler.h"
 #include "api/transfer/transfer.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -32,6 +33,7 @@ struct driver {
 	struct str id;
 	int64_t sent;                /* bytes, since the last step */
 	struct served_mounts served; /* for the next step */
+	bool checks;                 /* the sender outlives the switch, for check_patched() */
 };
 
 static void adopt(struct driver *d, const struct migration *m)
@@ -211,6 +213,35 @@ static int switch_over(struct driver *d, struct err *e)
 	return transfer_install(t, d->m.target, e) ? -1 : step(d, "commit", NULL, e);
 }
 
+/* Such a node needs its time for other moves. */
+static bool is_shutting_down(struct driver *d)
+{
+	struct node self = { 0 };
+	struct err ignored;
+
+	api_get(d->r, key_make(&d->r->arena, KEY_NODE, d->m.source), node_fields, &self, &ignored);
+	return self.shutdown;
+}
+
+/* Fails only if the new copy is wrong. An older leader refuses the step, and then counts the check
+ * as a part of the pause. */
+static int check_patched(struct driver *d, struct err *e)
+{
+	struct err why;
+
+	step(d, "check", NULL, &why);
+	if (transfer_pass(&d->transfer, COPY_ORDER_CHECK, &why) == 0)
+		return 0;
+	log_failed("the check of a move failed", &why, L("account", d->m.account),
+	           L("name", d->m.name));
+	if (why.code != EILSEQ)
+		return 0;
+	return err_set(e, EILSEQ,
+	               "after the move, %.100s; find the old copy with `triton volume list "
+	               "--removed`, and save it now with `triton volume undelete ID --to NEW`",
+	               why.msg);
+}
+
 static int finish(struct driver *d, struct err *e)
 {
 	int64_t until_ms = clock_mono_ms() + START_MS;
@@ -223,8 +254,10 @@ static int finish(struct driver *d, struct err *e)
 		rc = transfer_await_start(d->r, stops.v[i].key,
 		                          i < d->m.containers.n ? "has moved" : "was stopped",
 		                          until_ms, &why);
+	if (d->checks && check_patched(d, &why))
+		rc = -1;
 	log_info("data moved to another node", L("account", d->m.account), L("name", d->m.name),
-	         L("node", d->m.target_name));
+	         L("node", d->m.target_name), L("checked", d->checks));
 	return step(d, "next", rc ? why.msg : NULL, e);
 }
 
@@ -271,14 +304,19 @@ static int attempt(struct driver *d, int wait_ms, struct err *e)
 	if (!d->m.switched) {
 		clock_sleep_ms(wait_ms);
 		rc = copy(d, e);
-		transfer_close(&d->transfer);
+		d->checks = d->m.switched && d->transfer.status.needs_check && !is_shutting_down(d);
+		(d->checks ? transfer_close_stream : transfer_close)(&d->transfer);
 	}
-	return rc == 0 && d->m.switched ? finish(d, e) : rc;
+	if (rc == 0 && d->m.switched)
+		rc = finish(d, e);
+	transfer_close(&d->transfer);
+	d->checks = false;
+	return rc;
 }
 
 static void drive(struct req *r, struct str id)
 {
-	struct driver d = { .r = r, .id = id };
+	struct driver d = { transfer_of(r, (struct transfer_call){ 0 }), r, .id = id };
 	struct err why, e;
 
 	for (int n = 0; attempt(&d, n ? RETRY_FIRST_MS << (n - 1) : 0, &why) && why.code != ESTALE;

@@ -21,6 +21,7 @@ struct run {
 	int64_t pause_ms; /* the most that a pass has spent on what a frozen one would do too */
 	bool tracks;      /* a pass reads only the pages that have changed since the one before */
 	int64_t bound_ms; /* of this pause, if another may follow; or 0 */
+	bool may_repeat;  /* the packer may answer PACK_FINISH by asking for more passes */
 };
 
 static ssize_t stream_read(void *transfer, void *p, size_t n, struct err *e)
@@ -108,7 +109,7 @@ static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
 /* Returns whether anything may have changed, or -1. */
 static int order(struct run *run, enum pack_order order, struct err *e)
 {
-	struct copy_frame f = { .type = COPY_PASS, .count = order };
+	struct copy_frame f = { .type = COPY_PASS, .count = order, .patched = run->may_repeat };
 	struct freezer *freezer = &run->p->freezer;
 
 	if (freezer->count) /* after the thaw it would read for nothing */
@@ -120,9 +121,9 @@ static int order(struct run *run, enum pack_order order, struct err *e)
 	do
 		if (copy_stream_get(&run->stream, &f, e) || on_frame(run, &f, e))
 			return -1;
-	while (order == PACK_FINISH ? f.type != COPY_PACK || f.rdev : f.type != COPY_VERIFIED);
+	while (f.type != COPY_VERIFIED && (order != PACK_FINISH || f.type != COPY_PACK || f.rdev));
 	if (order == PACK_FINISH)
-		return 0;
+		return f.type != COPY_VERIFIED ? 0 : run->may_repeat ? 1 : confused(e);
 	run->pause_ms = MAX(run->pause_ms, f.size);
 	run->tracks = f.rdev && f.mode <= TRACKING_LOST;
 	run->p->tracking = f.mode;
@@ -240,6 +241,31 @@ static int freeze_briefly(struct run *run, struct err *e)
 	return 1;
 }
 
+/* `changed` is as from converge(). Returns 0 once the packer's manifest is of one instant. */
+static int reach_instant(struct run *run, int changed, struct err *e)
+{
+	if (changed > 0)
+		changed = freeze_briefly(run, e);
+	if (changed > 0)
+		changed = rehearse(run, e);
+	return changed > 0 ? freeze(run, 0, e) : changed;
+}
+
+/* If the packer cannot confirm its tracking, as on a disk that is never idle, it reads whole files
+ * in a second round. */
+static int finish(struct run *run, struct err *e)
+{
+	int rc;
+
+	run->may_repeat = true;
+	rc = order(run, PACK_FINISH, e);
+	run->may_repeat = false;
+	if (rc <= 0)
+		return rc;
+	run->pause_ms = 0;
+	return reach_instant(run, converge(run, e), e) ?: order(run, PACK_FINISH, e);
+}
+
 int packing_run(struct packing *p, struct err *e)
 {
 	struct transfer *t = &p->transfer;
@@ -253,17 +279,12 @@ int packing_run(struct packing *p, struct err *e)
 	p->archive_size = p->frozen_ms = 0;
 	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1
 	                                                                     : converge(&run, e);
-	if (rc > 0)
-		rc = freeze_briefly(&run, e);
-	if (rc > 0)
-		rc = rehearse(&run, e);
-	if (rc > 0)
-		rc = freeze(&run, 0, e);
+	rc = reach_instant(&run, rc, e);
 	if (rc == 0 && p->unchanged && p->skip_unchanged)
 		rc = check_still_there(t, e);
 	else if (rc == 0)
-		rc = order(&run, PACK_FINISH, e);
-	else if (p->freezer.exceeded && p->wants_draft)
+		rc = finish(&run, e);
+	if (rc < 0 && p->freezer.exceeded && p->wants_draft)
 		p->has_draft = order(&run, PACK_FINISH, &(struct err){ 0 }) == 0;
 	copy_stream_release(&run.stream);
 	transfer_close(t);

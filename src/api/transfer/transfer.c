@@ -26,11 +26,16 @@ struct transfer transfer_of(struct req *r, struct transfer_call call)
 		                  .ticked_ms = clock_mono_ms() };
 }
 
-void transfer_close(struct transfer *t)
+void transfer_close_stream(struct transfer *t)
 {
 	if (t->stream >= 0)
 		shutdown(t->stream, SHUT_RDWR); /* the sender may be blocked on its copy of it */
 	fd_close(&t->stream);
+}
+
+void transfer_close(struct transfer *t)
+{
+	transfer_close_stream(t);
 	fd_close(&t->control);
 }
 

@@ -22,7 +22,8 @@ struct transfer {
 };
 
 struct transfer transfer_of(struct req *r, struct transfer_call call);
-void transfer_close(struct transfer *t); /* ends the workers */
+void transfer_close_stream(struct transfer *t); /* ends the receiver */
+void transfer_close(struct transfer *t);        /* ends the workers */
 #define auto_transfer __attribute__((cleanup(transfer_close))) struct transfer
 
 int transfer_start_receiver(struct transfer *t, struct str node,

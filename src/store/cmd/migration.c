@@ -233,13 +233,18 @@ static int step_attempt(struct command_env *c, struct migration *m, struct err *
 	return 0;
 }
 
+static void pause_end(struct command_env *c, struct migration *m)
+{
+	m->downtime_ms = m->downtime_ms ?: (c->now_ns - m->stopped.ns) / 1000000;
+}
+
 static int step_next(struct command_env *c, struct migration *m, struct err *e)
 {
 	if (!m->switched && str_is(m->phase, "switch"))
 		return err_set(e, EINVAL, "the migration has not switched");
 	phase_end(c, m, "success", m->switched ? "successful" : "paused");
 	if (m->switched)
-		m->downtime_ms = (c->now_ns - m->stopped.ns) / 1000000;
+		pause_end(c, m);
 	else if (m->automatic)
 		phase_begin(c, m, str_is(m->phase, "begin") ? STR("sync") : STR("switch"));
 	return 0;
@@ -272,6 +277,10 @@ static int step(struct command_env *c, struct migration *m, const struct migrati
 		return step_hold(c, m, &q->served, e);
 	if (str_is(action, "commit") && m->held)
 		return check_members(c, m, e) ? -1 : group_switch(c, m, e);
+	if (str_is(action, "check") && m->switched) { /* the containers run again */
+		pause_end(c, m);
+		return 0;
+	}
 	if (str_is(action, "fail") && !m->switched) {
 		phase_end(c, m, "failed", "failed");
 		return group_hold(c, m, false, e);

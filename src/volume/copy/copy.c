@@ -75,7 +75,8 @@ static int exchange(struct copy *c, struct copy_frame *f, struct err *e)
 
 int copy_send_begin(struct copy *c, struct err *e)
 {
-	struct copy_frame f = { .type = COPY_BEGIN };
+	struct copy_frame f = { .type = COPY_BEGIN,
+		                .version = c->archive ? 0 : COPY_SENDER_VERSION };
 
 	if (copy_measure(c, &f, e) || exchange(c, &f, e))
 		return -1;
@@ -104,11 +105,14 @@ static int send_pass(struct copy *c, bool last, struct err *e)
 	return 0;
 }
 
+/* A disk that is too busy to confirm anything is found out before the writers are stopped. */
 int copy_send_pass(struct copy *c, bool last, struct err *e)
 {
 	uint32_t doubts;
 
 	c->progress.sent = 0;
+	if (!last)
+		tracking_confirm(&c->tracking);
 	do {
 		doubts = c->tracking.doubts;
 		if (send_pass(c, last, e))

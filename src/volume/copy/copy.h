@@ -55,6 +55,11 @@ struct copy {
 int copy_send_begin(struct copy *c, struct err *e); /* ENOSPC: the receiver has no room */
 /* `last`: it does nothing to make a further pass faster. EILSEQ: the receiver's trees differ. */
 int copy_send_pass(struct copy *c, bool last, struct err *e);
+/* After the last pass, while nobody writes to the trees: compares the files that were patched with
+ * what was sent of them. It does not use the stream. EILSEQ: one differs; that ends the tracking.
+ */
+int copy_check(struct copy *c, struct err *e);
+bool copy_needs_check(const struct copy *c); /* there are such files */
 /* Until the stream or the archive ends. The stream is not trusted. An error is also sent to the
  * sender. */
 int copy_receive(struct copy *c, struct err *e);

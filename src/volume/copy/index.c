@@ -1,5 +1,7 @@
 #include "volume/copy/index.h"
 
+#include "volume/copy/page_sums.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -13,6 +15,7 @@ void copy_node_clear(struct copy_node *n)
 		copy_node_release(&n->children[i]);
 	free(n->children);
 	free(n->blocks);
+	page_sums_free(n->sums);
 	*n = (struct copy_node){ .name = n->name };
 }
 

@@ -26,8 +26,9 @@ struct copy_node {
 	bool verified; /* the receiver has read it back, and has not written to it or below it since
 	                */
 	bool patched;  /* as in struct copy_frame; it stays so */
-	uint32_t doubts; /* these two are the sender's, from when it last read the file */
+	uint32_t doubts; /* these three are the sender's, from when it last read the file */
 	uint64_t version;
+	struct page_sums *sums; /* NULL unless it is tracked */
 	unsigned char attrs[COPY_HASH];
 	int64_t size;
 	struct copy_stamp stamp;

@@ -334,25 +334,39 @@ static void tracking_begin(struct packer *p)
 	             p->head.mtime_s <= clock_boot_ms() / 1000 - AUDIT_S;
 }
 
+/* Whether the newest manifest rests on no answer that is in doubt. A draft may. */
+static bool is_confirmed(struct packer *p)
+{
+	tracking_confirm(&p->copy->tracking);
+	return p->copy->tracking.doubts == p->doubts || !p->any_patched || p->was_given_up;
+}
+
+/* Replaces PACK_FINISH with its refusal. Further passes read the files in doubt whole. */
+static int finish_refuse(struct packer *p, struct copy_frame *f, struct err *e)
+{
+	if (!f->patched)
+		return err_set(e, EAGAIN, "%s",
+		               p->copy->tracking.refusal == TRACKING_UNCONFIRMED
+		                       ? "the node's disk was too busy to confirm the tracked "
+		                         "writes; try again, or have an operator run `triton "
+		                         "datacenter set track-writes off`"
+		                       : "the node lost track of writes during the snapshot");
+	*f = (struct copy_frame){ .type = COPY_VERIFIED,
+		                  .count = 1,
+		                  .data = str_make(p->copy->digest, COPY_DIGEST) };
+	return 0;
+}
+
 /* Fills in the manifest's COPY_BEGIN. */
-static int tracking_end(struct packer *p, struct copy_frame *begin, struct err *e)
+static void tracking_end(struct packer *p, struct copy_frame *begin)
 {
 	struct copy_tracking *t = &p->copy->tracking;
-	const uint32_t doubts = t->doubts;
 
-	tracking_confirm(t);
-	if (t->doubts != doubts && p->any_patched && !p->was_given_up)
-		return err_set(e, EAGAIN, "%s",
-		               t->refusal == TRACKING_UNCONFIRMED
-		                       ? "the node's disk was too busy to confirm the tracked "
-		                         "writes; try again when less is written to it"
-		                       : "the node lost track of writes during the snapshot");
 	if (t->doubts != p->doubts || !t->begun) /* without a mark, the next one reads all again */
-		return 0;
+		return;
 	begin->rdev = tracking_keep(t);
 	begin->mtime_s = p->audits ? clock_boot_ms() / 1000 : p->head.mtime_s;
 	begin->offset = p->audits ? 1 : p->head.offset + 1;
-	return 0;
 }
 
 static int previous_load(struct packer *p, struct err *e)
@@ -414,8 +428,8 @@ static int finish(struct packer *p, struct err *e)
 	struct copy_stream *s = &p->copy->stream;
 	struct pack_use *use;
 
-	if (tracking_end(p, &begin, e) ||
-	    ((p->holds_clones || p->was_given_up || p->shelf.runs.n) &&
+	tracking_end(p, &begin);
+	if (((p->holds_clones || p->was_given_up || p->shelf.runs.n) &&
 	     pass(p, packer_rewrite, e)) ||
 	    pack_send(p, e))
 		return -1;
@@ -488,8 +502,9 @@ static int obey(struct packer *p, struct err *e)
 
 	if (previous_receive(p, &f, e) || previous_load(p, e))
 		return -1;
-	for (; f.count != PACK_FINISH; p->passes++)
-		if (walk(p, &f, e) || copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
+	for (; f.count != PACK_FINISH || !is_confirmed(p); p->passes++)
+		if ((f.count == PACK_FINISH ? finish_refuse : walk)(p, &f, e) ||
+		    copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
 			return -1;
 	p->order = PACK_FINISH;
 	return finish(p, e);

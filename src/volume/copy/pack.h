@@ -19,7 +19,9 @@
  *                  rdev: 1 if files are tracked, so that a further pass reads only their changes
  *
  * PACK_FINISH is answered with the last packs, COPY_BLOCKS with the packs in use, COPY_END (size:
- * of the archive; count: 0 if the manifest is the previous one), and the manifest as pack 0. */
+ * of the archive; count: 0 if the manifest is the previous one), and the manifest as pack 0. If
+ * the tracked writes cannot be confirmed, it fails. With `patched`, it is then answered with a
+ * COPY_VERIFIED instead, and the caller must make its passes and its freeze again. */
 #ifndef VOLUME_COPY_PACK_H
 #define VOLUME_COPY_PACK_H
 

@@ -92,11 +92,10 @@ static void plan(struct tracked_file *t, struct page_set *in_blocks, struct page
 	const struct page_set *placed = &t->changes->placed;
 	uint64_t changed;
 
-	if (size != old_size)
-		store_anew(t, MIN(size, old_size));
 	for (int64_t word = 0; (changed = page_set_next_word(&t->changes->changed, &word));
 	     word++) {
-		if (word >= word_of(size) || changed & ~page_set_word(placed, word) ||
+		if (word >= word_of(size) || word == word_of(old_size) ||
+		    changed & ~page_set_word(placed, word) ||
 		    __builtin_popcountll(changed) > PATCH_PAGES_MAX)
 			store_anew(t, word * COPY_BLOCK);
 		else if (!page_set_word(&t->anew, word))

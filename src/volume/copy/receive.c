@@ -28,6 +28,8 @@ struct receiver {
 	bool file_by_blocks; /* only the blocks that are written to it are read back */
 	bool file_patched;
 	int64_t patched_bytes;
+	bool checks_ends;   /* the sender is older than COPY_SENDER_VERSION */
+	int64_t former_end; /* of `file`, until that place has been written; or 0 */
 	struct map touched;
 	size_t touched_inodes;
 	size_t unchecked;
@@ -79,6 +81,8 @@ static void touch_range(struct receiver *r, int64_t offset, int64_t length)
 {
 	struct copy_block_key key = { r->file_inode, offset - offset % COPY_BLOCK };
 
+	if (offset >= 0 && offset <= r->former_end && r->former_end - offset < length)
+		r->former_end = 0;
 	if (offset < 0 || length > COPY_BLOCK - offset % COPY_BLOCK || r->touched.n >= TOUCHED_MAX)
 		r->file_by_blocks = false;
 	touch_file(r);
@@ -182,6 +186,8 @@ static int on_file(struct receiver *r, const struct copy_frame *f, struct err *e
 		touch(r, st.st_ino, COPY_TOUCHED_PATCHED);
 	if (st.st_size == f->size)
 		return 0;
+	if (r->checks_ends && f->patched && st.st_size < f->size && st.st_size % PAGE_BYTES)
+		r->former_end = st.st_size;
 	/* A file that shrinks may grow again before the scan, which then cannot see that. */
 	r->file_by_blocks &= st.st_size < f->size;
 	touch_file(r);
@@ -222,6 +228,11 @@ static int on_attrs(struct receiver *r, const struct copy_frame *f, struct err *
 {
 	struct stat st;
 
+	if (r->former_end) /* the next attempt begins by comparing whole files */
+		return err_set(
+			e, EAGAIN,
+			"the old node runs release 0.7.0, which has left out bytes that were "
+			"appended; upgrade it, or run `triton datacenter set track-writes off`");
 	if ((r->file < 0 && open_inode(r, f->path, O_RDONLY, &st, e)) ||
 	    copy_attrs_write(r->a, (struct copy_inode){ r->file, "" }, f, e))
 		return -1;
@@ -278,6 +289,7 @@ static int on_begin(struct receiver *r, const struct copy_frame *f, struct err *
 	struct copy_frame have = { 0 };
 	struct copy *c = r->copy;
 
+	r->checks_ends = !c->archive && f->version < COPY_SENDER_VERSION;
 	if (c->has_note && note_begin(r, f, e))
 		return -1;
 	if (r->patching)

@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "os/path.h"
 #include "volume/copy/manifest.h"
+#include "volume/copy/page_sums.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -178,6 +179,8 @@ static int blocks_scan(struct scan *s, struct contents *c, struct copy_node *n, 
 
 		if (!s->options.touched && block_send(s, c, b, e))
 			return -1;
+		if (n->sums)
+			page_sums_write(n->sums, b->offset, str_make(b->data, (size_t)b->length));
 		memcpy(indexed.hash, b->hash, COPY_HASH);
 		copy_node_add_block(n, &indexed);
 		s->copy->progress.done += file_block_bytes(b);
@@ -204,6 +207,8 @@ static int scan_contents(struct scan *s, struct copy_node *n, int fd, const stru
 		range.known_hash = untouched_hash;
 	if (!s->options.touched && !s->copy->archive && !pages)
 		range.file = st;
+	page_sums_free(n->sums);
+	n->sums = pages ? page_sums_new() : NULL;
 	n->size = st->st_size;
 	n->blocks = NULL;
 	n->nblocks = 0;
@@ -243,18 +248,20 @@ static void blocks_invalidate(struct copy_node *n, const struct page_set *change
 
 struct page_sender {
 	struct scan *scan;
-	int64_t size;
+	struct copy_node *node;
 };
 
 static int pages_send(void *ctx, int64_t offset, uint64_t pages, char *block, struct err *e)
 {
 	const struct manifest_block b = { .offset = offset, .pages = pages };
 	const struct page_sender *to = ctx;
+	const int64_t size = to->node->size;
 
-	for (int64_t start = 0, end; manifest_block_run(&b, to->size, &start, &end); start = end) {
+	for (int64_t start = 0, end; manifest_block_run(&b, size, &start, &end); start = end) {
 		struct copy_frame f = { .type = COPY_DATA, .offset = offset + start };
 
 		f.data = str_make(block + start, (size_t)(end - start));
+		page_sums_write(to->node->sums, f.offset, f.data);
 		if (emit(to->scan, f, e))
 			return -1;
 	}
@@ -269,6 +276,7 @@ static int changes_send(struct scan *s, struct copy_node *n, int fd, const struc
 
 	n->patched = true;
 	n->size = c->size;
+	page_sums_punch(n->sums, n->size, INT64_MAX);
 	blocks_invalidate(n, &c->changed);
 	for (int64_t word = 0; (pages = page_set_next_word(&c->changed, &word)); word++) {
 		page_set_add_word(&data, word, pages & page_set_word(&c->placed, word));
@@ -281,10 +289,11 @@ static int changes_send(struct scan *s, struct copy_node *n, int fd, const struc
 			                      .offset = from * PAGE_BYTES,
 			                      .size = (to - from) * PAGE_BYTES };
 
+		page_sums_punch(n->sums, f.offset, f.offset + f.size);
 		if (f.offset < n->size && emit(s, f, e))
 			return -1;
 	}
-	return pages_read(fd, &data, s->block, pages_send, &(struct page_sender){ s, n->size }, e);
+	return pages_read(fd, &data, s->block, pages_send, &(struct page_sender){ s, n }, e);
 }
 
 /* --- either kind --- */

@@ -11,6 +11,10 @@
 #define COPY_BLOCK     (INT64_C(256) << 10)
 #define COPY_DIGEST    32
 
+/* The `version` of a move's COPY_BEGIN. Release 0.7.0 has none, and may leave out the page in which
+ * a patched file has ended before it grew. */
+#define COPY_SENDER_VERSION 1
+
 enum copy_frame_type {
 	/* from the sender */
 	COPY_BEGIN = 1,   /* size, count: the disk space and inodes needed */

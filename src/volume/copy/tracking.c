@@ -130,21 +130,27 @@ static void block_request(int fd, const struct page_set *pages, int64_t word)
 		posix_fadvise(fd, from * PAGE_BYTES, (to - from) * PAGE_BYTES, POSIX_FADV_WILLNEED);
 }
 
+int file_read_padded(int fd, int64_t offset, char *to, size_t length, struct err *e)
+{
+	size_t done = 0;
+
+	for (ssize_t n = 1; n && done < length; done += (size_t)n) {
+		n = pread(fd, to + done, length - done, offset + (off_t)done);
+		if (n < 0)
+			return err_sys(e, "read");
+	}
+	memset(to + done, 0, length - done);
+	return 0;
+}
+
 static int block_fill(int fd, const struct page_set *pages, int64_t word, char *block,
                       struct err *e)
 {
 	for (int64_t from = word * 64, to; page_set_next_run(pages, word * 64 + 64, &from, &to);
-	     from = to) {
-		size_t length = (size_t)(to - from) * PAGE_BYTES, done = 0;
-		char *run = block + from % 64 * PAGE_BYTES;
-
-		for (ssize_t n = 1; n && done < length; done += (size_t)n) {
-			n = pread(fd, run + done, length - done, from * PAGE_BYTES + (off_t)done);
-			if (n < 0)
-				return err_sys(e, "read");
-		}
-		memset(run + done, 0, length - done);
-	}
+	     from = to)
+		if (file_read_padded(fd, from * PAGE_BYTES, block + from % 64 * PAGE_BYTES,
+		                     (size_t)(to - from) * PAGE_BYTES, e))
+			return -1;
 	return 0;
 }
 

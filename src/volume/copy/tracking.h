@@ -29,9 +29,9 @@ struct copy_tracking {
 struct file_changes {
 	int64_t size;
 	uint64_t version;
-	struct page_set placed; /* the others must be taken for holes */
-	bool known;             /* otherwise every page may have changed */
-	struct page_set changed;
+	struct page_set placed;  /* the others must be taken for holes */
+	bool known;              /* otherwise every page may have changed */
+	struct page_set changed; /* all that must be read, whatever has become of the size */
 };
 
 void file_changes_release(struct file_changes *f);
@@ -53,6 +53,8 @@ void tracking_confirm(struct copy_tracking *t);
 uint64_t tracking_keep(struct copy_tracking *t); /* then: a mark, or 0 */
 void tracking_distrust(struct copy_tracking *t); /* an answer was wrong */
 
+/* What lies beyond the file's end reads as zeros. */
+int file_read_padded(int fd, int64_t offset, char *to, size_t length, struct err *e);
 /* Reads scattered pages, with many requests in flight. `fn` gets each block's pages, at their
  * places in `block`. What the file has lost meanwhile reads as zeros. */
 typedef int pages_fn(void *ctx, int64_t offset, uint64_t pages, char *block, struct err *e);

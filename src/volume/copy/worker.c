@@ -116,6 +116,7 @@ static void report_finished(const struct copy_worker *w, const struct err *failu
 {
 	struct copy_status status = { .finished = true, .progress = w->copy.progress };
 
+	status.needs_check = w->copy.tracking.begun && copy_needs_check(&w->copy);
 	memcpy(status.digest, w->copy.digest, COPY_DIGEST);
 	if (failure)
 		err_set(&status.err, failure->code, "%s", failure->msg);
@@ -136,7 +137,9 @@ static void run_sender(struct copy_worker *w)
 	}
 	report_finished(w, rc ? &e : NULL);
 	while (!rc && read(w->control, &order, 1) == 1) {
-		rc = copy_send_pass(&w->copy, order == COPY_ORDER_LAST, &e);
+		rc = order == COPY_ORDER_CHECK
+		             ? copy_check(&w->copy, &e)
+		             : copy_send_pass(&w->copy, order == COPY_ORDER_LAST, &e);
 		report_finished(w, rc ? &e : NULL);
 	}
 }

@@ -9,10 +9,11 @@
 /* A sender's control socket (SOCK_SEQPACKET, within one node) carries orders of one byte, and
  * statuses back. The first `finished` status is that of copy_send_begin(), or of the whole archive.
  */
-enum copy_order { COPY_ORDER_PASS = 'p', COPY_ORDER_LAST = 'l' };
+enum copy_order { COPY_ORDER_PASS = 'p', COPY_ORDER_LAST = 'l', COPY_ORDER_CHECK = 'c' };
 
+/* It may be relayed to a node of another release, so its layout is permanent. */
 struct copy_status {
-	bool finished;
+	bool finished, needs_check;
 	struct copy_progress progress;
 	unsigned char digest[COPY_DIGEST];
 	struct err err;

@@ -175,6 +175,22 @@ static enum tracking begin(struct changes *c, uint64_t mark)
 
 /* --- one file --- */
 
+/* Adds the pages that a snapshot or a move must read, now that the file has `map` and `size`.
+ *
+ * The page of the former end counts even if nobody has written it since. An append to it may have
+ * been reported after that size was read, so the caller has used up the report and copied only a
+ * part of the page. A direct append is always reported before the size grows. */
+static void changed_pages_add(const struct watched *w, const struct extents *map, int64_t size,
+                              struct page_set *out)
+{
+	page_set_add_all(out, &w->written);
+	extents_compare(&w->map, map, out);
+	if (size == w->head.size)
+		return;
+	page_set_add(out, w->head.size / PAGE_BYTES, w->head.size / PAGE_BYTES + 1);
+	page_set_add(out, size / PAGE_BYTES, size / PAGE_BYTES + 1);
+}
+
 /* Takes `map`. Afterwards w->told has the changes since `version`, if that is known. */
 static bool watched_update(struct watched *w, uint64_t version, struct extents *map, int64_t size)
 {
@@ -182,12 +198,8 @@ static bool watched_update(struct watched *w, uint64_t version, struct extents *
 
 	if (!known || version == w->head.version)
 		page_set_release(&w->told);
-	if (known) {
-		page_set_add_all(&w->told, &w->written);
-		extents_compare(&w->map, map, &w->told);
-	}
-	if (known && size != w->head.size)
-		page_set_add(&w->told, size / PAGE_BYTES, size / PAGE_BYTES + 1);
+	if (known)
+		changed_pages_add(w, map, size, &w->told);
 	w->head.former = known ? version : 0;
 	w->head.version = known && !w->told.count ? version : rand_u64() | 1;
 	w->head.size = size;
@@ -217,7 +229,7 @@ static enum tracking describe(struct changes *c, const struct watched *w, int *s
 
 /* The order matters. A throttled direct write has not been reported yet, hence the first barrier. A
  * write is reported before it lands, hence the second. Whatever comes after take() is in the next
- * answer, as a write to a place of this map or as a difference between the maps. */
+ * answer, as a write to a place of this map, or as a difference between the maps or the sizes. */
 static enum tracking examine(struct changes *c, struct changes_request q, int fd,
                              struct write_barrier *barrier, struct changes_answer *a, int *sets)
 {

@@ -3,7 +3,8 @@
  *
  * The rule: a page is unchanged if it has the same place on the disk as at the last answer, and the
  * tracker has seen no write to that place since. A page without a place counts as zeros, whatever
- * the page cache holds: it could vanish from there without a trace.
+ * the page cache holds: it could vanish from there without a trace. If the size differs, the pages
+ * of the former end and of the new one have changed too.
  *
  * Each answer names a version, which stands for what the caller holds once it has read the changed
  * pages. Changes are told only since the last version or the one before. So a caller may ignore an

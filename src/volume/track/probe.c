@@ -53,7 +53,7 @@ static int try_write(struct block_trace *trace, const struct block_device *devic
 	if (!changed.count)
 		return err_set(e, ENOTSUP, "a write was not reported");
 	if (!block_device_count(device, &after) || after.written == before.written)
-		return err_set(e, ENOTSUP,
+		return err_set(e, ENODATA,
 		               "the disk did not count a write; is its queue/iostats off?");
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "ipc/sandbox.h"
 #include "os/extents.h"
 #include "os/fd.h"
+#include "os/writers.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -247,11 +248,14 @@ static enum tracking trace_start(struct tracker *t, struct err *e)
 		return TRACKING_NO_FILE_SYSTEM;
 	if (block_device_open(&device, st.st_dev, e) || !was_tried(&device))
 		return TRACKING_NO_DEVICE;
+	if (write_barrier_is_refused(dir))
+		return TRACKING_NO_BARRIER;
 	trace = block_trace_open(&device, t->config.ring_bytes, e);
 	if (!trace)
 		return TRACKING_NO_KERNEL;
 	if (tracker_probe(trace, &device, dir, e))
-		return TRACKING_NO_PROBE;
+		return e->code == ENODATA && device.multipath ? TRACKING_NO_MULTIPATH
+		                                              : TRACKING_NO_PROBE;
 	t->trace = trace;
 	t->facts.device = st.st_dev;
 	t->facts.pages = device.sectors * 512 / PAGE_BYTES;

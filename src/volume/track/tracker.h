@@ -11,7 +11,7 @@
 #include "model/write_tracking.h"
 #include "os/block_trace.h"
 
-#define TRACKER_RING_BYTES (4 << 20) /* about 50,000 requests */
+#define TRACKER_RING_BYTES (4 << 20) /* about 50,000 requests, and 6,000 or more a processor */
 
 enum tracker_op {
 	/* Puts the client at a mark that was kept for its owner. The answer has that one's file. */
@@ -48,7 +48,8 @@ void tracker_run(struct tracker_config config);
 /* For the parent: gives it a client's SOCK_SEQPACKET. `owner` stands for the client's files. */
 int tracker_introduce(int tracker, int client, uint64_t owner, struct err *e);
 
-/* probe.c: whether a buffered, a mapped and a direct write to a file in `dir` are all reported. */
+/* probe.c: whether a buffered, a mapped and a direct write to a file in `dir` are all reported.
+ * ENODATA: they are, but the device does not count them. */
 int tracker_probe(struct block_trace *trace, const struct block_device *device, int dir,
                   struct err *e);
 

@@ -236,6 +236,45 @@ TEST(no_path_leaves_the_tree)
 	}
 }
 
+/* Sends a patched file of 5,000 bytes that grows, and of the growth only what begins at `offset`.
+ */
+static int grow_as_sender(uint64_t version, int64_t offset)
+{
+	static const char bytes[2 * PAGE_BYTES];
+	struct copy_frame frames[] = {
+		{ COPY_BEGIN, .version = version },
+		{ COPY_FILE, STR("./log"), .size = 5000, .patched = true },
+		{ COPY_FILE, STR("./log"), .size = 9000, .patched = true },
+		{ COPY_DATA, .offset = offset, .data = str_make(bytes, (size_t)(9000 - offset)) },
+		{ COPY_ATTRS, STR("./log"), .mode = S_IFREG | 0600, .uid = getuid(),
+		  .gid = getgid() },
+	};
+	struct copy_tree target = { .read_fd = directory("to"), .write_fd = directory("to") };
+	struct copy c = { &target, 1, .disk_fd = -1, .temporary = true };
+	struct copy_stream stream;
+	int pair[2], rc;
+
+	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+	stream = copy_stream_of(pair[0]);
+	frames[3].checksum = copy_frame_checksum(&frames[3]);
+	for (size_t i = 0; i < sizeof frames / sizeof *frames; i++)
+		REQUIRE_OK(copy_stream_send(&stream, &frames[i], &e), e);
+	shutdown(pair[0], SHUT_WR);
+	c.stream = copy_stream_of(pair[1]);
+	rc = copy_receive(&c, &e);
+	copy_release(&c);
+	copy_stream_release(&stream);
+	return rc;
+}
+
+TEST(a_move_from_release_0_7_0_is_refused_if_it_leaves_out_a_former_end)
+{
+	CHECK_INT(grow_as_sender(0, PAGE_BYTES), 0);
+	CHECK_INT(grow_as_sender(COPY_SENDER_VERSION, 8192), 0);
+	CHECK_INT(grow_as_sender(0, 8192), -1);
+	CHECK(e.code == EAGAIN && strstr(e.msg, "track-writes off"));
+}
+
 static int restore(struct str archive)
 {
 	struct copy_tree target = { 0 };
