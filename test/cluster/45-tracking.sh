@@ -74,6 +74,28 @@ database_start() {
 	docker_at 1 run -d --name writer -v db:/d bb:1 sh -c "$WRITER"
 }
 
+is_stopping() { operator volume moves | grep -q stopping; }
+
+# The change goes to the device below the disk, and to the page that the writer reaches last.
+a_move_finds_an_untracked_change() {
+	local page=$((4095 * 67 % 4096)) move place
+	fallocate -l 256M "$(files 1 db)/ballast"
+	docker_at 1 run -d --stop-timeout 60 -v db:/d bb:1 \
+		sh -c 'trap "until [ -e /d/go ]; do sleep 0.1; done; exit" TERM; while :; do sleep 0.1; done'
+	refused "after the move, ./table is wrong near byte $((page * 4096)); find the old copy" operator volume move db n2 &
+	move=$!
+	until_ok 60 is_stopping
+	place=$(filefrag -e "$(files 1 db)/table" |
+		awk -F '[ .:]+' -v page=$page '$2 ~ /^[0-9]+$/ && $3 <= page && page <= $4 { print $5 + page - $3 }')
+	dd if=/dev/urandom of="$BELOW" bs=4096 seek="$place" count=1 oflag=direct
+	sync "$(files 1 db)/table"
+	dd if="$(files 1 db)/table" iflag=nocache count=0
+	touch "$(files 1 db)/go"
+	wait $move
+	until_ok 20 test -e "$C/1/data/tracking-failed"
+	has "$(operator volume list --removed)" moved
+}
+
 test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	local before
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
@@ -118,7 +140,7 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	operator volume get db@third table | tar -xO | cmp - "$(files 1 copy-third)/table"
 	rm "$C/1/data/tracking-failed"
 
-	operator volume move db n2
+	a_move_finds_an_untracked_change
 	docker_at 1 stop writer
 	is_of_one_instant "$(files 2 db)"
 }
