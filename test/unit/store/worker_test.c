@@ -332,10 +332,12 @@ TEST(it_cannot_change_what_it_is_or_bill_a_stranger)
 	struct usage_row rows[] = {
 		{ usage_hour(&f.a, 1700000000000000000),
 		  STR("alice"),
-		  { .package = STR("p"), .ms = 1 } },
+		  { .package = STR("p"), .ms = 1 },
+		  STR_NONE },
 		{ usage_hour(&f.a, 1700000000000000000),
 		  STR("operator"),
-		  { .package = STR("p"), .ms = 1 } },
+		  { .package = STR("p"), .ms = 1 },
+		  STR_NONE },
 	};
 	struct node n = { 0 };
 
