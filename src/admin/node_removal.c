@@ -3,6 +3,7 @@
  * loses no write. The answer says what has become of each. */
 #include "admin/node_removal_plan.h"
 
+#include "admin/node_retirement.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/transfer/migrations.h"
@@ -19,6 +20,7 @@
 #define LEAVE_MS   10000
 #define ASK_MS     2000
 #define SILENCE_MS 60000 /* for which a node that does not answer may stay without a verdict */
+#define STALL_MS   30000 /* for which the copying of objects may make no progress */
 #define REMIND_MS  10000 /* after which the same progress is sent again, lest the client give up */
 
 struct progress {
@@ -296,6 +298,31 @@ static int volumes_save(struct removal_plan *p, struct progress *progress, struc
 	return waiting;
 }
 
+/* A drained node's objects would be short of a copy until the repair has caught up. If that gets no
+ * further, the leader still refuses to give up a last copy. */
+static int objects_await(struct removal_plan *p, struct progress *progress, struct err *e)
+{
+	int64_t fewest = INT64_MAX, until_ms = 0, seen = 0;
+
+	while (!p->force && !p->gives_up_objects && node_is_leaving(&p->node) &&
+	       !node_is_lost(&p->node)) {
+		int64_t due = retirement_copies_due(p, e);
+		auto_arena a = ARENA_INIT;
+
+		if (due < fewest) {
+			fewest = due;
+			until_ms = clock_mono_ms() + STALL_MS;
+		}
+		if (due <= 0 || clock_mono_ms() > until_ms)
+			return due < 0 ? -1 : 0;
+		if (progress_send(progress,
+		                  arena_printf(&a, "copying %lld objects", (long long)due), e) ||
+		    waiting_count(p, &seen, e) < 0 || api_wait(p->r, seen, e))
+			return -1;
+	}
+	return 0;
+}
+
 /* They start before the volumes' containers, which may depend on them. */
 static int containers_rescue(struct removal_plan *p, struct err *e)
 {
@@ -403,6 +430,7 @@ static void fate_add(struct removal_plan *p, struct view_txn *t, const struct re
 		copy = volume_copy_of_restore(&last);
 		fate_set_copy(a, &f, &copy);
 		f.error = last.error;
+		f.warning = it->warning;
 	}
 	ARENA_APPEND(a, &out->saved, f);
 }
@@ -433,7 +461,8 @@ static int remove_node(struct removal_plan *p, struct progress *progress, struct
 	struct node_update q;
 
 	if (plan_settle(p, progress, e) || removal_plan_check(p, e) || containers_rescue(p, e) ||
-	    volumes_save(p, progress, e) || removal_plan_check(p, e))
+	    volumes_save(p, progress, e) || objects_await(p, progress, e) ||
+	    removal_plan_check(p, e))
 		return -1;
 	q = removal_plan_command(p);
 	if (api_command_steps(p->r, CMD_NODE_REMOVE, node_update_fields, &q, e) ||

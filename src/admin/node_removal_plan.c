@@ -1,5 +1,6 @@
 #include "admin/node_removal_plan.h"
 
+#include "admin/node_retirement.h"
 #include "api/object/blobs.h"
 #include "api/problems.h"
 #include "api/removed_volumes.h"
@@ -11,6 +12,7 @@
 #include "model/volume_restore.h"
 #include "store/forecast.h"
 #include "store/lasting.h"
+#include "store/loss.h"
 #include "store/node_rescue.h"
 #include "store/view_records.h"
 #include "store/volume_copy.h"
@@ -135,6 +137,7 @@ static int residents_read(struct removal_plan *p, struct view_txn *t, struct err
 		if (volume_newest_copy(lasting.state, &v, (struct copy_query){ 0 }, &it.copy, e))
 			return -1;
 		resident_judge(p, t, trial, &it);
+		it.warning = loss_release_warning(lasting.state, &v, it.promised.time_ns);
 		ARENA_APPEND(a, &p->residents, it);
 	}
 	return !trial || all.failed ? -1 : 0;
@@ -412,14 +415,17 @@ int admin_node_removal_plan(struct req *r, struct err *e)
 	out.only_for_objects = out.refusal.n && passes_without_objects(p);
 	for (size_t i = 0; i < p.residents.n; i++) {
 		const struct resident *it = &p.residents.v[i];
-		struct volume_fate f = { it->volume.account, it->volume.name, .error = it->error };
+		struct volume_fate f = { it->volume.account, it->volume.name, .error = it->error,
+			                 .warning = it->warning };
 		struct volume_fates *list = it->to_delete ? &out.deleted : &out.saved;
 
 		if (!it->to_delete && node_is_lost(&p.node))
 			fate_set_copy(a, &f, &it->promised);
 		ARENA_APPEND(a, list, f);
 	}
-	if (deleted_containers_list(&p, &out.deleted_containers, e))
+	if (deleted_containers_list(&p, &out.deleted_containers, e) ||
+	    retirement_list_last_copies(&p, &out, e) ||
+	    (!p.force && retirement_check_room(&p, &out, e)))
 		return -1;
 	out.removed_volumes = p.removed_volumes;
 	return reply(r, 200, node_removed_fields, &out, e);

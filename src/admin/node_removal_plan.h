@@ -11,6 +11,7 @@ struct resident {
 	struct volume volume;
 	struct volume_copy copy;
 	struct volume_copy promised; /* of a restore: no older copy comes back */
+	struct str warning;          /* as in struct volume_fate */
 	bool lasting;                /* store/lasting.h */
 	bool to_save;                /* it is to be restored or moved, and is still on the node */
 	bool to_delete; /* a refusal names it, so --force may; with `to_save` only if that fails

@@ -1,11 +1,12 @@
 /* GET /triton/v1/status: the replicated state's view of the data center, checked against what each
  * node reports now. With ?local=1 no other node is asked, so a dead one causes no delay.
- * GET /triton/v1/problems has only the problems, and is for every account. */
+ * GET /triton/v1/problems has only the problems and the losses, and is for every account. */
 #include "admin/admin.h"
 
 #include "api/drbd_volumes.h"
 #include "api/handler.h"
 #include "api/problem/list.h"
+#include "api/problem/losses.h"
 #include "api/problems.h"
 #include "base/clock.h"
 #include "model/failover.h"
@@ -59,9 +60,12 @@ int admin_problems(struct req *r, struct err *e)
 	struct problem_list out = { .datacenter = api_of(r)->datacenter,
 		                    .account = who(r)->login,
 		                    .operator_ = who(r)->operator_ };
+	const struct loss_query q = { .own = req_query_bool(r, "own") };
 
-	if (req_query_bool(r, "own") ? problems_read_own(r, &out.problems, e)
-	                             : problems_read(r, NULL, &out.problems, e))
+	if (q.own ? problems_read_own(r, &out.problems, e)
+	          : problems_read(r, NULL, &out.problems, e))
+		return -1;
+	if (losses_read(r, q, &out.losses, e))
 		return -1;
 	return reply(r, 200, problem_list_fields, &out, e);
 }
@@ -82,7 +86,8 @@ int admin_status(struct req *r, struct err *e)
 	struct err problem = { 0 };
 
 	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
-	    problems_read(r, &s, &s.problems, e) || api_view(r, &t, e) ||
+	    problems_read(r, &s, &s.problems, e) ||
+	    losses_read(r, (struct loss_query){ 0 }, &s.losses, e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), counted_fields, sizeof *all.v, &all,
 	              e))
 		return -1;

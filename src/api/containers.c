@@ -92,7 +92,7 @@ static bool is_lost(struct view_txn *t, struct arena *a, const struct container 
 	if (view_get(t, a, key_make(a, "d", c->node, STR_NONE, STR_NONE), node_fields, n, &ignored) != 1 || !node_is_lost(n))
 		return false;
 	view_get(t, a, STR("m/cluster"), cluster_fields, &dc, &ignored);
-	return !container_moves(c) || c->error.n || (container_is_running(c) && !container_is_fenced(c, &dc));
+	return !container_moves(c) || c->error.n || (n->shutdown && !c->task.id.n) || (container_is_running(c) && !container_is_fenced(c, &dc));
 }
 
 /* What became of a start: the record says, or, when --rm has taken it away already, the events. */

@@ -11,6 +11,7 @@
 #include "model/backup.h"
 #include "model/door.h"
 #include "model/failover.h"
+#include "model/migration.h"
 #include "model/share.h"
 #include "model/volume_restore.h"
 #include "sched/compose.h"
@@ -456,6 +457,19 @@ static bool is_global_task(struct view_txn *t, struct arena *a, const struct con
 	return mode_is_global(s.spec.mode);
 }
 
+/* Why the last move that a drain has begun for the container has failed; or "". */
+static struct str move_failure(struct view_txn *t, struct arena *a, const struct container *c)
+{
+	auto_records all =
+		view_records(t, key_prefix(a, KEY_MIGRATION, c->account), migration_fields, NULL);
+	struct migration m;
+
+	while (RECORDS_NEXT(&all, &m))
+		if (m.vacates && str_is(m.state, "failed") && pairs_get(&m.containers, c->id))
+			return arena_printf(a, "its move has failed: %.*s", STR_ARG(m.error));
+	return STR("");
+}
+
 static int survey_container(struct survey *s, struct arena *a, struct str record, struct err *e)
 {
 	struct container c = { 0 };
@@ -484,6 +498,8 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 		                        STR_ARG(p.text));
 	if (!p.text.n && !c.task.id.n && !container_moves(&c) && c.want != WANT_REMOVED)
 		p.text = STR("it is not reschedulable; drain with --move-data");
+	if (!p.text.n && !c.task.id.n)
+		p.text = move_failure(s->t, a, &c);
 	problem_add(s->a, p.text.n ? &s->d->staying : &s->d->leaving, p);
 	return 0;
 }

@@ -29,7 +29,8 @@ int64_t removed_count_on(struct view_txn *t, struct str node)
 	int64_t count = 0;
 
 	while (RECORDS_NEXT(&all, &it))
-		count += str_eq(it.node, node) && !str_is(it.reason, REASON_MOVED);
+		count += str_eq(it.node, node) && !str_is(it.reason, REASON_MOVED) &&
+		         (!it.container.n || it.set_aside.ns);
 	return count;
 }
 

@@ -136,6 +136,7 @@ const struct field status_fields[] = {
 	FIELD(102, status, rotating, "rotating", FIELD_OMIT_EMPTY),
 	FIELD_LIST(32, status, services, "service_problems", FIELD_OMIT_EMPTY, problem_fields, struct problem),
 	FIELD_LIST(175, status, problems, "problems", 0, problem_fields, struct problem),
+	FIELD_LIST(176, status, losses, "losses", 0, loss_fields, struct loss),
 	FIELD(33, status, services_down, "services_down", FIELD_OMIT_EMPTY),
 	FIELD(34, status, services_lack_images, "services_lack_images", FIELD_OMIT_EMPTY),
 	FIELD(7, status, problem,    "problem",    FIELD_OMIT_EMPTY),

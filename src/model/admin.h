@@ -10,7 +10,7 @@
 #include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/op.h"
-#include "model/problem.h"
+#include "model/loss.h"
 #include "model/room.h"
 
 struct accounts { struct account *v; size_t n; };
@@ -76,6 +76,7 @@ struct status {
 	struct backup_status backup;
 	struct str problem;
 	struct problems problems, services;           /* services: those of the type "service" */
+	struct losses losses;
 	struct strs services_down;                    /* ACCOUNT/NAME of those that should have a running task, and have none */
 	bool services_lack_images;                    /* the image of one of those has no content */
 	bool rotating;                                /* a rotation of the CA is unfinished */

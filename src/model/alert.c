@@ -24,6 +24,7 @@ const struct field alert_report_fields[] = {
 	FIELD_LIST(5, alert_report, open, "open", 0, problem_fields, struct problem),
 	FIELD(6, alert_report, sent, "sent", 0),
 	FIELD(7, alert_report, error, "error", 0),
+	FIELD(8, alert_report, losses_sent, "losses_sent", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(alert_report, unknown),
 	FIELD_END,
 };

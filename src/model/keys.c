@@ -16,6 +16,7 @@
 #include "model/initial_files.h"
 #include "model/instance.h"
 #include "model/job.h"
+#include "model/loss.h"
 #include "model/migration.h"
 #include "model/drbd_volume.h"
 #include "model/object.h"
@@ -52,6 +53,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_ALERT_RECEIVER "/", "alert-receiver", alert_receiver_fields, sizeof(struct alert_receiver), KIND_OF_ACCOUNT },
 	{ KEY_ALERT_REPORT "/", "alert-report", alert_report_fields, sizeof(struct alert_report), KIND_OF_ACCOUNT },
 	{ KEY_ALERT_SILENCE "/", "alert-silence", alert_silence_fields, sizeof(struct alert_silence), KIND_OF_ACCOUNT },
+	{ KEY_LOSS "/", "loss", loss_fields, sizeof(struct loss), KIND_OF_ACCOUNT },
 	{ KEY_SECRET "/", "secret", secret_fields, sizeof(struct secret), KIND_OF_ACCOUNT },
 	{ KEY_SECRET_DATA "/", "secret-data", secret_data_fields, sizeof(struct secret_data), KIND_OF_ACCOUNT },
 	{ KEY_ROLE_TAGS "/", "role-tags", role_tags_fields, sizeof(struct role_tags), KIND_OF_ACCOUNT },

@@ -44,6 +44,8 @@ const struct field migration_fields[] = {
 	FIELD(32, migration, paused_users, "paused_users", FIELD_OMIT_EMPTY),
 	FIELD(33, migration, waiting, "waiting", FIELD_OMIT_EMPTY),
 	FIELD(200, migration, if_idle, "if_idle", FIELD_NO_JSON),
+	FIELD(210, migration, vacates, "vacates", FIELD_NO_JSON),
+	FIELD(211, migration, leaves_volumes, "leaves_volumes", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(migration, unknown),
 	FIELD_END,
 };
@@ -55,6 +57,8 @@ const struct field migration_begin_fields[] = {
 	FIELD(4, migration_begin, affinities, "affinities", 0),
 	FIELD(5, migration_begin, automatic, "automatic", 0),
 	FIELD(200, migration_begin, if_idle, "if_idle", FIELD_NO_JSON),
+	FIELD(210, migration_begin, vacates, "vacates", FIELD_NO_JSON),
+	FIELD(211, migration_begin, leaves_volumes, "leaves_volumes", FIELD_NO_JSON),
 	FIELD_END,
 };
 

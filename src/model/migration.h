@@ -42,9 +42,11 @@ struct migration {
 	struct str waiting;      /* for what, before the containers stop */
 	struct strs affinities;  /* further rules for choosing the target */
 	bool fixed_target, automatic;
-	bool if_idle;     /* placement asked: it gives way to whatever runs or is about to */
-	struct str phase; /* begin, sync, switch, abort */
-	struct str state; /* running, paused, successful, failed, aborted */
+	bool if_idle; /* placement asked: it gives way to whatever runs or is about to */
+	bool vacates; /* the leader has begun it for a node that is leaving (store/vacate.h) */
+	bool leaves_volumes; /* its container can reach them from the target */
+	struct str phase;    /* begin, sync, switch, abort */
+	struct str state;    /* running, paused, successful, failed, aborted */
 	struct str error;
 	int64_t attempt; /* fences the steps of earlier attempts */
 	bool held;       /* its containers must not run */
@@ -74,7 +76,7 @@ struct migration_begin {
 	struct str volume, container;
 	struct str node; /* empty: any other */
 	struct strs affinities;
-	bool automatic, if_idle;
+	bool automatic, if_idle, vacates, leaves_volumes;
 };
 extern const struct field migration_begin_fields[];
 

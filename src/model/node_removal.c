@@ -11,6 +11,7 @@ static const struct field volume_fate_fields[] = {
 	FIELD(8, volume_fate, copy, "copy", FIELD_OMIT_EMPTY),
 	FIELD(9, volume_fate, copy_time, "copy_time", FIELD_OMIT_EMPTY),
 	FIELD(10, volume_fate, age, "age", FIELD_OMIT_EMPTY),
+	FIELD(11, volume_fate, warning, "warning", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -26,5 +27,8 @@ const struct field node_removed_fields[] = {
 	FIELD(7, node_removed, deleted_containers, "deleted_containers", FIELD_OMIT_EMPTY),
 	FIELD(8, node_removed, refusal, "refusal", FIELD_OMIT_EMPTY),
 	FIELD(9, node_removed, only_for_objects, "refused_only_for_objects", FIELD_OMIT_EMPTY),
+	FIELD(10, node_removed, kept_writes, "kept_writes", FIELD_OMIT_EMPTY),
+	FIELD(11, node_removed, lost_images, "lost_images", FIELD_OMIT_EMPTY),
+	FIELD(12, node_removed, no_room, "no_room", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -25,6 +25,7 @@ struct volume_fate {
 	/* If it is restored: the kind of the copy, its time, and for people how old that is. */
 	struct str copy, age;
 	struct field_time copy_time;
+	struct str warning; /* that its project's release is newer than that copy */
 	/* The commands that bring that snapshot back: into the empty volume that a service has made
 	 * in its place, or into a new one. */
 	struct str restore, create;
@@ -38,6 +39,10 @@ struct node_removed {
 	struct str refusal;             /* of a plan: why the removal would be refused */
 	bool only_for_objects;          /* it would not be if the node's objects were given up */
 	int64_t removed_volumes;        /* that can no longer be undeleted */
+	/* Only of a plan. */
+	struct strs kept_writes; /* those of them with the only copy of writes from a failover */
+	struct strs lost_images; /* ACCOUNT/NAME of those that no node which is up has */
+	struct str no_room;      /* why the others cannot take all that a live node has */
 	/* With ?progress=1, lines with only `progress` may come first. After one of those, a
 	 * failure is a line with only `error`. */
 	struct str progress, error;

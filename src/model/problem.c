@@ -14,14 +14,6 @@ const struct field problem_fields[] = {
 	FIELD_END,
 };
 
-const struct field problem_list_fields[] = {
-	FIELD(0, problem_list, datacenter, "datacenter", 0),
-	FIELD(0, problem_list, account, "account", 0),
-	FIELD(0, problem_list, operator_, "operator", 0),
-	FIELD_LIST(0, problem_list, problems, "problems", 0, problem_fields, struct problem),
-	FIELD_END,
-};
-
 struct str problem_severity(int64_t level)
 {
 	if (level == PROBLEM_NOTICE)

@@ -16,8 +16,9 @@ enum problem_wait {
 	WAIT_LONG, /* it is planned, or is being repaired */
 };
 
-#define PROBLEM_NODE_DOWN "node" /* a type; the node's other problems are unknown meanwhile */
-#define PROBLEM_LEFT_OUT  "list" /* a kind; it stands for further problems of its type */
+#define PROBLEM_NODE_DOWN   "node" /* a type; the node's other problems are unknown meanwhile */
+#define PROBLEM_LEFT_OUT    "list" /* a kind; it stands for further problems of its type */
+#define PROBLEM_LOST_WRITES "lost-writes" /* a type */
 
 /* The type and the object identify it. Its text may change while it lasts. */
 struct problem {
@@ -29,13 +30,6 @@ struct problem {
 };
 DEFINE_LIST(problems, struct problem);
 extern const struct field problem_fields[];
-
-struct problem_list {
-	struct str datacenter, account;
-	bool operator_;
-	struct problems problems;
-};
-extern const struct field problem_list_fields[];
 
 struct str problem_severity(int64_t level);
 /* "Service web of account ann" */

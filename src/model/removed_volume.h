@@ -34,6 +34,8 @@ struct removed_volume {
 	struct str successor; /* the node on which the volume went on */
 	struct str move;      /* the id of the migration that left it behind */
 	struct str copy;      /* with two copies: the id of the DRBD volume whose image it is */
+	struct str container; /* the id of the rescheduled one whose writable layer it is. Then
+	                         `volume` only gives it a name */
 	bool found;           /* an earlier release or a recovery had set it aside elsewhere */
 	bool unsaved;         /* its node was lost without warning, so no snapshot may be as new */
 	struct str undeleted_as;     /* the volume whose restore was the last to ask for it */

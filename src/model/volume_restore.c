@@ -41,6 +41,8 @@ const struct field volume_restore_fields[] = {
 	FIELD(140, volume_restore, project, "project", FIELD_OMIT_EMPTY),
 	FIELD(141, volume_restore, holder, "holder", FIELD_NO_JSON),
 	FIELD(142, volume_restore, staged, "staged", FIELD_OMIT_EMPTY),
+	FIELD(160, volume_restore, actor, "actor", FIELD_NO_JSON),
+	FIELD(161, volume_restore, interrupted, "interrupted", FIELD_NO_JSON),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,

@@ -42,7 +42,9 @@ struct volume_restore {
 	 * long as `holder` has the project's lock. */
 	struct str project, holder;
 	bool staged;
+	struct str actor; /* the operator who has begun it for the account, if any */
 	bool source_lost, switched, installed;
+	bool interrupted; /* it has failed through no fault of its copy */
 	struct str state; /* running, successful, failed */
 	struct str error;
 	struct pairs containers; /* those that it holds: id -> node */

@@ -445,6 +445,11 @@ static void left_behind(struct local *l, struct view_txn *t)
 		return;
 	if (staging_retain(l->n, t, TREE_CONTAINER, l->account, l->id, &e) < 0 || staging_retain(l->n, t, TREE_LOG, l->account, l->id, &e) < 0)
 		log_failed("the old copy of a container that has moved cannot be kept", &e, L("id", l->id));
+	if (l->phase == IDLE && removed_set_aside_container(l->n, t, l->account, l->id, &e)) {
+		log_failed("the files of a rescheduled container cannot be set aside", &e, L("id", l->id));
+		scan_within(l->n, WIPE_AGAIN_MS);
+		return;
+	}
 	removal(l);
 }
 

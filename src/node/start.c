@@ -28,10 +28,14 @@
 #include "store/restored.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define CONTENT_AGAIN_MS 2000                         /* between looks at the record of an image that a restore has left empty */
+#define FULL_BYTES  (16 << 20)
+#define FULL_INODES 64
 #define IMAGE_AGAIN_MS 30000                          /* who has the image may be away for long */
 
 void start_attach_close(struct pending_attach *p)
@@ -64,11 +68,27 @@ void start_attaches_late(struct local *l)
 	}
 }
 
+/* A quota and some limits of the kernel give ENOSPC too, so this looks at the disk. */
+static struct str blame_full_disk(struct arena *a, const struct node_role *n, struct str sentence)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+	struct statvfs fs;
+
+	if (fstatvfs(n->rt.data, &fs) || (fs.f_bavail * fs.f_frsize >= FULL_BYTES && (!fs.f_files || fs.f_favail >= FULL_INODES)))
+		return sentence;
+	gethostname(host, sizeof host - 1);
+	return arena_printf(a, "the disk of node %s is full, and an operator must make room there: %.*s", n->name.n ? arena_cstr(a, n->name) : host,
+			    STR_ARG(sentence));
+}
+
 void start_failed(struct local *l, int code, int exit_code, struct str sentence)
 {
+	auto_arena a = ARENA_INIT;
 	struct node_report r = { .id = l->id, .account = l->account, .start_failed = true, .gen = l->gen, .exit_code = exit_code,
 		.error_code = code ? code : EIO, .error = sentence, .finished.ns = clock_wall_ns() };
 
+	if (code == ENOSPC)
+		r.error = blame_full_disk(&a, l->n, sentence);
 	l->phase = IDLE;
 	start_attaches_close(l);
 	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;

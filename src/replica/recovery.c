@@ -11,6 +11,7 @@
 #include "model/serial.h"
 #include "os/path.h"
 #include "store/commands.h"
+#include "store/loss.h"
 #include "store/snapshot.h"
 
 #include <errno.h>
@@ -129,6 +130,7 @@ static int set_node_state(struct command_env *env, struct str id, bool up, struc
 static int first_revision(struct recovery *r, struct err *e)
 {
 	auto_abort t = { 0 };
+	struct loss undone = loss_of_recovery();
 	int64_t events = 0;
 	struct command_env env = {
 		.t = &t,
@@ -151,6 +153,8 @@ static int first_revision(struct recovery *r, struct err *e)
 		if ((n == r->self || !n->reachable) &&
 		    set_node_state(&env, n->record.id, n == r->self, e))
 			return -1;
+	if (losses_record(&env, &(struct losses){ &undone, 1 }, e))
+		return -1;
 	return txn_commit(&t, r->db.applied + 1, ++r->term, e);
 }
 

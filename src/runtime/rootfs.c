@@ -17,6 +17,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #define LAYERS_MAX 500                                /* overlayfs' own limit */
@@ -529,6 +530,18 @@ static int make_cwd(const struct runtime_spec *s, int root, struct err *e)
 	return cwd < 0 ? err_wrap(e, "working directory") : 0;
 }
 
+/* overlayfs mounts read-only if it cannot make its work directory, and stays so when there is room again. */
+static int check_writable(int root, struct err *e)
+{
+	struct statvfs fs;
+
+	if (fstatvfs(root, &fs))
+		return err_sys(e, "look at the root file system");
+	if (fs.f_flag & ST_RDONLY)
+		return err_set(e, ENOSPC, "it cannot get a writable root, since its disk is full or has failed");
+	return 0;
+}
+
 int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, struct err *e)
 {
 	auto_fd root = -1;
@@ -542,7 +555,7 @@ int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, stru
 	if (mount_make_private("/", e))
 		return -1;
 	root = overlay(s, fds[0], fds[1], work_of_life, e);
-	if (root < 0)
+	if (root < 0 || (!s->read_only && check_writable(root, e)))
 		return -1;
 	etc = fds += 2;
 	nfds -= 2;

@@ -8,6 +8,7 @@
 #include "store/cmd.h"
 #include "store/failover.h"
 #include "store/gate/gate.h"
+#include "store/gate/losses.h"
 #include "store/gate/route_book.h"
 #include "store/ledger.h"
 #include "store/migration.h"
@@ -78,6 +79,8 @@ static int run_through_gate(struct command_env *c, const struct account *a, cons
 	if (run_within_limits(&inner, a, d, in, result, e))
 		return -1;
 	if (!c->nested && (gate_check_rights(&inner, d, mark, e) || gate_follow_roles(&inner, mark, e)))
+		return -1;
+	if (!c->nested && gate_record_losses(c, d->cmd, in, mark, e))
 		return -1;
 	return d->flags & FROM_NODE ? 0 : routes_check_limits(c->t, mark, e);
 }

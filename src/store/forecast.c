@@ -1,12 +1,15 @@
 #include "store/forecast.h"
 
+#include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/reach.h"
 #include "model/shutdown.h"
 #include "sched/job_run.h"
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/drbd_volume.h"
 #include "store/failover.h"
+#include "store/migration.h"
 #include "store/restore.h"
 #include "store/service/task.h"
 
@@ -130,6 +133,70 @@ int forecast_reschedule(struct trial *t, const struct container *ct, struct err 
 		return 0;
 	txn_undo(c.t, mark, NULL);
 	return -1;
+}
+
+static bool needs_other_node(struct command_env *c, const struct container *ct)
+{
+	struct service s = { 0 };
+
+	if (!ct->task.id.n)
+		return ct->want != WANT_REMOVED;
+	txn_get(c->t, c->a, service_key(c->a, ct->account, ct->task.service), service_fields, &s,
+	        NULL);
+	return ct->want == WANT_RUNNING && !mode_is_global(s.spec.mode) &&
+	       !mode_is_job(s.spec.mode);
+}
+
+/* Books the group that would move with the container, and notes its members in `placed`. What
+ * cannot move for another reason than room is left to the drain, which names it. */
+static int group_book(struct command_env *c, const struct container *ct, struct map *placed,
+                      struct err *e)
+{
+	struct migration m = { .account = ct->account,
+		               .container = ct->id,
+		               .name = ct->name,
+		               .source = ct->node,
+		               .handover = true };
+
+	if (group_collect(c, &m, e))
+		return 0;
+	if (books_open(c, e) || group_choose_target(c, &m, e))
+		return e->code == ENOSPC ? -1 : 0;
+	for (const struct pair *it = m.containers.v; it < m.containers.v + m.containers.n; it++) {
+		struct container member = { 0 };
+
+		if (!str_eq(it->val, m.source) || map_put(placed, it->key, c))
+			continue;
+		if (container_load(c, it->key, &member, e))
+			return -1;
+		member.node = m.target;
+		if (place_book(c, &member, 1, e))
+			return -1;
+	}
+	return 0;
+}
+
+int forecast_evacuation(struct trial *t, struct arena *a, const struct node *n,
+                        struct str *obstacle, struct err *e)
+{
+	struct command_env c = trial_env(t, a, STR(OPERATOR_ACCOUNT));
+	auto_map placed = { 0 };
+	struct containers all;
+
+	*obstacle = STR("");
+	if (trial_rewind(t, e) || containers_on(&c, n->id, &all, e))
+		return -1;
+	for (const struct container *ct = all.v; ct < all.v + all.n && !obstacle->n; ct++) {
+		auto_arena scratch = ARENA_INIT;
+		struct command_env owner = trial_env(t, &scratch, ct->account);
+		struct err why;
+
+		if (!map_get(&placed, ct->id) && needs_other_node(&owner, ct) &&
+		    group_book(&owner, ct, &placed, &why))
+			*obstacle =
+				arena_printf(a, "account %.*s: %s", STR_ARG(ct->account), why.msg);
+	}
+	return 0;
 }
 
 int forecast_command(struct trial *t, struct arena *a, struct str account, int cmd,

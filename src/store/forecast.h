@@ -21,6 +21,10 @@ int forecast_node_removal(struct trial *t, struct arena *a, const struct node_up
  * so each container takes its room from those that follow. */
 int forecast_reschedule(struct trial *t, const struct container *ct, struct err *e);
 
+/* Sets `obstacle` if the other nodes cannot take all that runs on this one, or is to stay. */
+int forecast_evacuation(struct trial *t, struct arena *a, const struct node *n,
+                        struct str *obstacle, struct err *e);
+
 /* Fails as that command of the account would. */
 int forecast_command(struct trial *t, struct arena *a, struct str account, int cmd,
                      const struct field *f, const void *in, struct err *e);

@@ -5,8 +5,6 @@
 #include "model/migration.h"
 #include "store/cmd.h"
 
-/* EALREADY while a migration is taking the container elsewhere with its files. */
-int migration_check_absent(struct command_env *c, const struct container *ct, struct err *e);
 /* Before a volume's files are replaced: aborts its move if the source is lost, else EBUSY. */
 int migrations_make_way(struct command_env *c, struct str volume, struct err *e);
 int migrations_forget_node(struct command_env *c, struct str node, struct err *e);

@@ -133,7 +133,7 @@ static int add_needed(struct command_env *c, struct migration *m, const struct m
 
 	if (str_starts(need, STR("container:")))
 		return add_users(c, m, &(struct user){ str_drop(need, 10), NULL }, e);
-	if (pairs_get(&m->volumes, need))
+	if (m->leaves_volumes || pairs_get(&m->volumes, need))
 		return 0;
 	if (volume_load(c, need, &v, e))
 		return -1;
@@ -225,7 +225,7 @@ static int rules_merge(struct arena *a, const struct migration *m, const struct 
 	if (rules_of(a, &ct->config.labels, label, &own, e))
 		return -1;
 	for (size_t i = 0; i < own.n; i++)
-		if (m->if_idle || !rule_is_pin(&own.v[i]))
+		if (m->if_idle || m->vacates || !rule_is_pin(&own.v[i]))
 			strs_add(a, &more, own.v[i].text);
 	pairs_add(a, labels, str_of(label), json_strings(a, more));
 	return 0;

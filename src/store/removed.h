@@ -13,6 +13,12 @@ int removed_keep_lost(struct command_env *c, const struct volume *v, struct str 
                       struct err *e);
 int removed_keep_moved(struct command_env *c, const struct volume *v, const struct migration *m,
                        struct err *e);
+bool volume_has_files(const struct volume *v); /* of its own, that are worth keeping */
+/* The same for the writable layer of a container that leaves its lost node. `key` gets that of the
+ * record, if there is one. */
+int removed_keep_container(struct command_env *c, const struct container *ct, struct str *key,
+                           struct err *e);
+bool removed_has_expired(struct command_env *c, const struct removed_volume *it);
 
 /* The caller's removed volumes with these ids. ENOENT. */
 int removed_load(struct command_env *c, const struct strs *ids, struct removed_volumes *out,

@@ -8,6 +8,7 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "model/serial.h"
+#include "store/state_walk.h"
 #include "store/txn.h"
 #include "store/view_records.h"
 
@@ -195,6 +196,19 @@ int restored_image_check_txn(struct txn *t, struct str account, struct str id, s
 
 	txn_get(t, &a, key_make(&a, KEY_IMAGE, account, id), image_node_fields, &image, NULL);
 	return image.restored_on.n ? no_content(name, e) : 0;
+}
+
+struct str image_first_tag(struct object_tree state, const struct image *image)
+{
+	auto_state_walk all = { .state = state,
+		                .prefix = key_prefix(state.a, KEY_IMAGE_TAG, image->account) };
+	struct image_tag tag;
+	struct err ignored;
+
+	while (STATE_NEXT(&all, image_tag_fields, &tag, &ignored) > 0)
+		if (str_eq(tag.image_id, image->id))
+			return arena_str(state.a, tag.ref);
+	return STR("");
 }
 
 int restored_count(struct view_txn *t, struct status *s, struct err *e)

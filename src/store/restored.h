@@ -34,6 +34,10 @@ int restored_image_check(struct view_txn *t, struct str account, struct str id, 
 int restored_image_check_txn(struct txn *t, struct str account, struct str id, struct str name,
                              struct err *e);
 
+/* One of the names that the image has, or "". It lives in state.a. */
+struct object_tree;
+struct str image_first_tag(struct object_tree state, const struct image *image);
+
 /* Fills in s->no_content; s->nodes must be there. */
 int restored_count(struct view_txn *t, struct status *s, struct err *e);
 

@@ -65,7 +65,16 @@ static bool existed_at(const struct volume *v, int64_t ns)
 /* A copy that could not be restored does not stand in the way of an older one. */
 static bool last_restore_failed(const struct search *s)
 {
-	return s->last.id.n && !s->last.installed && !restore_is_running(&s->last);
+	return s->last.id.n && !s->last.installed && !restore_is_running(&s->last) &&
+	       !s->last.interrupted;
+}
+
+/* Releases up to 0.6.0 did not name the backup. */
+static bool backup_has_failed(const struct search *s, const struct volume_copy *backup)
+{
+	return last_restore_failed(s) && s->last.from_backup &&
+	       (s->last.backup.n ? str_eq(s->last.backup, backup->ref)
+	                         : backup->time_ns <= s->last.created.ns);
 }
 
 /* --- the standby --- */
@@ -339,7 +348,7 @@ static int search_run(struct search *s, struct err *e)
 		return 0;
 	if (volume_backup_copy(s->state, s->v, s->q, &backup, e))
 		return -1;
-	if (volume_copy_is_restorable(&backup) && !(last_restore_failed(s) && s->last.from_backup))
+	if (volume_copy_is_restorable(&backup) && !backup_has_failed(s, &backup))
 		offer(s, backup);
 	if (files_find(s, e))
 		return -1;

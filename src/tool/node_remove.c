@@ -64,6 +64,8 @@ static void print_saved(struct arena *a, const struct volume_fate *f)
 	if (f->age.n)
 		printf(", which are %.*s old", STR_ARG(f->age));
 	puts(".");
+	if (f->warning.n)
+		printf("  %.*s.\n", STR_ARG(table_clean(a, f->warning)));
 	if (f->error.n)
 		printf("  But: %.*s\n", STR_ARG(table_clean(a, f->error)));
 }
@@ -107,6 +109,8 @@ static void plan_print(struct arena *a, const struct node_removed *plan, FILE *t
 			        STR_ARG(f->copy), STR_ARG(f->age));
 		else
 			fputs("go to another node with all its writes.\n", to);
+		if (f->warning.n)
+			fprintf(to, "  %.*s.\n", STR_ARG(table_clean(a, f->warning)));
 	}
 	for (size_t i = 0; i < plan->deleted.n; i++) {
 		const struct volume_fate *f = &plan->deleted.v[i];
@@ -118,6 +122,17 @@ static void plan_print(struct arena *a, const struct node_removed *plan, FILE *t
 	for (size_t i = 0; i < plan->deleted_containers.n; i++)
 		fprintf(to, "Container %.*s would be deleted.\n",
 		        STR_ARG(plan->deleted_containers.v[i]));
+	for (size_t i = 0; i < plan->lost_images.n; i++)
+		fprintf(to, "Image %.*s is on no node that is up.\n",
+		        STR_ARG(table_clean(a, plan->lost_images.v[i])));
+	for (size_t i = 0; i < plan->kept_writes.n; i++)
+		fprintf(to,
+		        "Removed volume %.*s would be deleted. It has the only copy of writes from "
+		        "a failover.\n",
+		        STR_ARG(table_clean(a, plan->kept_writes.v[i])));
+	if (plan->no_room.n)
+		fprintf(to, "The other nodes lack room: %.*s.\n",
+		        STR_ARG(table_clean(a, plan->no_room)));
 }
 
 static int dry_run(struct admin *c, const char *node, struct err *e)
@@ -148,7 +163,7 @@ static int confirm(struct admin *c, const char *node, struct err *e)
 
 	if (c->json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !isatty(STDERR_FILENO) ||
 	    plan_get(c, node, &plan, &ignored) || plan.refusal.n ||
-	    !(plan.saved.n + plan.deleted.n))
+	    !(plan.saved.n + plan.deleted.n + plan.kept_writes.n + plan.lost_images.n))
 		return 0;
 	plan_print(&c->arena, &plan, stderr);
 	if (tty_confirm(arena_printf(&c->arena, "Is node %s gone for good?", node).p, &ignored) ==

@@ -20,7 +20,8 @@ const char status_usage[] =
 	"usage: triton status [--node NODE]\n"
 	"\n"
 	"What is wrong, with its cause and remedy. An account sees the problems of its services, volumes and\n"
-	"certificates. An operator sees all, and also the nodes, the state, and the processes of this instance.\n"
+	"certificates, and what it has lost in the last week. An operator sees all, and also the nodes, the state,\n"
+	"and the processes of this instance.\n"
 	"Exits with 1 if this node has no quorum or one of its roles does not respond.\n";
 
 struct status_command { struct admin admin; const char *node; };
@@ -114,6 +115,22 @@ static void problems_print(struct admin *c, const struct problems *all)
 						       STR_ARG(remedy_add_flag(a, p->text, "triton ", "--as", as)))));
 }
 
+static void losses_print(struct admin *c, const struct losses *all)
+{
+	struct arena *a = &c->arena;
+	struct str as = str_of(c->as && profile_list(a).n > 1 ? c->as : NULL);
+
+	if (all->n)
+		puts("\nLosses of the last week:");
+	for (const struct loss *l = all->v; l < all->v + all->n; l++) {
+		const struct problem p = loss_as_problem(l);
+		struct str size = l->bytes ? arena_printf(a, " (%.*s)", STR_ARG(table_size(a, l->bytes))) : STR("");
+
+		admin_puts(table_clean(a, arena_printf(a, "%s  %s%s: %.*s", loss_time_text(a, l->time.ns).p, problem_subject(a, &p).p, size.p,
+						       STR_ARG(remedy_add_flag(a, l->text, "triton ", "--as", as)))));
+	}
+}
+
 static size_t managers_down(const struct status *s)
 {
 	size_t count = 0;
@@ -172,6 +189,7 @@ static void status_print(struct admin *c, const struct status *s)
 	if (s->problems.n)
 		putchar('\n');
 	problems_print(c, &s->problems);
+	losses_print(c, &s->losses);
 	putchar('\n');
 	nodes_print(c, s);
 	putchar('\n');
@@ -206,7 +224,8 @@ static bool account_show(struct admin *c, struct err *e)
 	printf("Data center  %.*s\nAccount      %.*s\n\n", STR_ARG(table_clean(&c->arena, own.datacenter)), STR_ARG(table_clean(&c->arena, own.account)));
 	problems_print(c, &own.problems);
 	if (!own.problems.n)
-		puts("No problems.");
+		puts(own.losses.n ? "Nothing is wrong now." : "No problems.");
+	losses_print(c, &own.losses);
 	return true;
 }
 

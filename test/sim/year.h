@@ -16,7 +16,8 @@
  *
  *   year_check.c      limits always hold, services spread, and removed ones leave nothing
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
- *   year_losses.c     the removal of a node loses no more than it has announced
+ *   year_losses.c     the removal of a node loses no more than it has announced, and whatever
+ *                     is lost without its owner's command has a loss record
  *   year_projects.c   releases never change, and the kept ones can be run again
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
@@ -256,6 +257,7 @@ void app_describe(const struct app *app);
 bool compose_up(const struct app *app);
 void compose_down(const struct app *app);
 void compose_serve(void);
+void compose_moved(struct str id); /* a migration has taken that container's files along */
 struct container compose_container(const struct app *app); /* its first, or a zeroed one */
 void compose_give_up(struct str id); /* if that container has just been deleted, it was allowed */
 void check_compose_members(void);
@@ -315,6 +317,8 @@ void check_same_data(struct outcome with_sleep, struct outcome without);
 
 /* --- year_losses.c --- */
 
+/* Fails unless a loss of that object has been recorded after the revision. */
+void loss_expect(const char *kind, struct str name, int64_t after, const char *what);
 bool removal_keeps_its_word(struct host *h, bool force); /* returns whether it was accepted */
 void lose_home_for_good(void);
 void check_compose_project(void); /* in a copy */

@@ -12,6 +12,9 @@ struct member {
 	struct str id;     /* empty: there is no such container */
 	struct str volume; /* that it mounts */
 	uint64_t writes;   /* that it, or one that it has replaced, acknowledged on that volume */
+	const struct host *files; /* that has what it wrote outside the volume; NULL: nothing yet */
+	int64_t seen;             /* the last revision at which it was there */
+	bool was_lost;            /* that node, then */
 };
 
 static struct member members[APPS_MAX][REPLICAS_MAX];
@@ -81,6 +84,7 @@ static bool member_recreate(const struct app *app, struct member *m)
 	m->id = arena_str(&year.lasting, made.id);
 	m->volume = made.mounts.n ? arena_str(&year.lasting, made.mounts.v[0].name) : STR_NONE;
 	m->writes = str_eq(m->volume, old.volume) ? old.writes : 0;
+	m->files = NULL;
 	year_trace("  %s is created on %s", name.p, host_named(made.node)->name.p);
 	return member_remove(&old);
 }
@@ -118,16 +122,43 @@ void compose_down(const struct app *app)
 	}
 }
 
+void compose_moved(struct str id)
+{
+	EACH_APP (app) {
+		EACH_MEMBER (m, app) {
+			if (str_eq(m->id, id) && m->files)
+				m->files = host_named(container_with(id).node);
+		}
+	}
+}
+
+/* Only a fault may cost a container its own files, and its owner is told. */
+static void member_follow_files(struct member *m, const struct container *c)
+{
+	const struct host *now = host_named(c->node);
+
+	if (m->files && now && now != m->files) {
+		if (!m->files->removed && !m->was_lost && !str_is(node_of(m->files).state, "lost"))
+			year_fail("%.*s has left its files on a node that is up", STR_ARG(c->name));
+		if (!m->files->removed && node_of(m->files).shutdown && !c->mounts.n)
+			year_fail("%.*s has left its files on a node that has shut down",
+			          STR_ARG(c->name));
+		loss_expect("container", c->name, m->seen, "starts without its files");
+	}
+	m->files = c->started.ns ? now : NULL;
+	m->seen = year_revision();
+	m->was_lost = m->files && str_is(node_of(now).state, "lost");
+}
+
 void compose_serve(void)
 {
 	EACH_APP (app) {
 		EACH_MEMBER (m, app) {
-			struct container c;
+			struct container c = container_of_member(m);
 
-			if (!m->id.n || !app->request || year.now_ms >= app->request_end_ms)
-				continue;
-			c = container_with(m->id);
-			if (host_is_working(host_named(c.node)))
+			member_follow_files(m, &c);
+			if (m->id.n && app->request && year.now_ms < app->request_end_ms &&
+			    host_is_working(host_named(c.node)))
 				m->writes |= data_write(app, &c);
 		}
 	}

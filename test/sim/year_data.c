@@ -13,7 +13,8 @@ struct files {
 	bool anonymous; /* and a task's, so it goes with that task */
 	bool gone;      /* its volume has been removed, and the node may still keep the files */
 	uint64_t writes;
-	uint64_t saved; /* what its last snapshot or restore had, and so a failover must bring */
+	int64_t written; /* the revision at its last write */
+	uint64_t saved;  /* what its last snapshot or restore had, and so a failover must bring */
 };
 
 static LIST_OF(struct files) all_files;
@@ -57,6 +58,9 @@ static struct files *files_at_home(struct str volume)
 {
 	struct files *f = files_of(volume);
 
+	if (f->host != home_of(volume) && f->writes && !f->anonymous &&
+	    !volume_named(volume).hold.n)
+		loss_expect("volume", volume, f->written, "goes on empty");
 	if (f->host != home_of(volume))
 		f->writes = 0;
 	f->host = home_of(volume);
@@ -148,6 +152,7 @@ uint64_t data_write(struct app *app, const struct container *c)
 	follow_release(app);
 	f = files_at_home(c->mounts.v[0].name);
 	f->writes |= bit;
+	f->written = year_revision();
 	outcome.acknowledged |= bit;
 	year_trace("  %s writes %llx to %.20s on %s", app->name.p, (unsigned long long)bit,
 	           f->volume.p, f->host->name.p);
@@ -194,6 +199,8 @@ void data_restored(const struct volume_restore *r, uint64_t snapshot)
 	if (r->failover && snapshot != f->saved)
 		year_fail("%s fails over with the writes %llx, but its newest copy had %llx",
 		          f->volume.p, (unsigned long long)snapshot, (unsigned long long)f->saved);
+	if (r->source_lost && f->writes & ~snapshot)
+		loss_expect("volume", r->volume, f->written, "goes back to a copy");
 	outcome.given_up |= f->writes & ~snapshot;
 	f->writes = snapshot;
 	f->saved = r->removed.n ? 0 : snapshot; /* an undelete uses its copy up */

@@ -1,10 +1,12 @@
-/* Whatever the removal of a node loses was announced before, and is no more than was announced. */
+/* Whatever the removal of a node loses was announced before, and is no more than was announced.
+ * The models of volumes and containers call loss_expect() wherever they lose something. */
 #include "sim/year.h"
 
 #include "admin/admin.h"
 #include "base/find.h"
 #include "codec/rec.h"
 #include "model/failover.h"
+#include "model/loss.h"
 #include "model/node_removal.h"
 #include "store/service/service.h"
 
@@ -15,6 +17,19 @@ struct promise {
 	uint64_t writes;
 };
 DEFINE_LIST(promises, struct promise);
+
+void loss_expect(const char *kind, struct str name, int64_t after, const char *what)
+{
+	struct losses all;
+
+	READ_ALL(KEY_LOSS "/" OWNER, loss, all);
+	EACH_IN (l, all) {
+		if (l->revision > after && (str_is(l->kind, LOSS_LEFT_OUT) ||
+		                            (str_is(l->kind, kind) && str_eq(l->name, name))))
+			return;
+	}
+	year_fail("%s %.*s %s, and there is no loss record", kind, STR_ARG(name), what);
+}
 
 static struct node_removed announcement(const struct host *h, struct pair force)
 {
@@ -67,11 +82,55 @@ static void give_up_announced(struct node_removed *plan, struct containers befor
 	}
 }
 
+/* Each as its name -> its id. */
+static struct pairs started_containers_on(const struct host *h)
+{
+	struct pairs out = { 0 };
+	struct containers all;
+
+	READ_ALL(KEY_CONTAINER "/" OWNER, container, all);
+	EACH_IN (c, all) {
+		if (str_eq(c->node, h->id) && !c->task.id.n && c->started.ns &&
+		    !c->host.auto_remove && c->want != WANT_REMOVED)
+			pairs_add(&year.lasting, &out, arena_str(&year.lasting, c->name),
+			          arena_str(&year.lasting, c->id));
+	}
+	return out;
+}
+
+static struct strs volumes_with_writes_on(const struct host *h)
+{
+	struct strs out = { 0 };
+	struct volumes all;
+
+	READ_ALL(KEY_VOLUME "/" OWNER, volume, all);
+	EACH_IN (v, all) {
+		if (str_eq(v->node, h->id) && (year.plain || !v->anonymous) && data_of(v->name))
+			strs_add(&year.lasting, &out, arena_str(&year.lasting, v->name));
+	}
+	return out;
+}
+
+static void deletions_expect(struct pairs containers, struct strs volumes, int64_t after)
+{
+	EACH_IN (c, containers) {
+		if (!container_with(c->val).id.n)
+			loss_expect("container", c->key, after, "is deleted with its node");
+	}
+	EACH_IN (v, volumes) {
+		if (!volume_named(*v).name.n)
+			loss_expect("volume", *v, after, "is deleted with its node");
+	}
+}
+
 bool removal_keeps_its_word(struct host *h, bool force)
 {
 	const struct pair option = { STR("force"), force ? STR("1") : STR("0") };
 	struct node_removed plan = announcement(h, option);
 	struct promises promises = promises_of(h, &plan);
+	struct pairs containers = started_containers_on(h);
+	struct strs volumes = volumes_with_writes_on(h);
+	int64_t revision = year_revision();
 	struct containers before;
 
 	READ_ALL(KEY_CONTAINER, container, before);
@@ -85,6 +144,7 @@ bool removal_keeps_its_word(struct host *h, bool force)
 		else if (!v.hold.n && p->writes & ~data_of(p->volume))
 			year_fail("volume %s has lost more than was announced", p->volume.p);
 	}
+	deletions_expect(containers, volumes, revision);
 	if (year.plain && h->removed)
 		give_up_announced(&plan, before);
 	return h->removed;

@@ -57,6 +57,10 @@ static bool move_step(const struct host *h, const struct migration *m, const cha
 		if (after.switched && !m->switched)
 			data_moved(volume->key, host_named(after.target));
 	}
+	EACH_IN (container, after.containers) {
+		if (after.switched && !m->switched && str_eq(container->val, m->source))
+			compose_moved(container->key);
+	}
 	return true;
 }
 

@@ -63,7 +63,7 @@ def all_resolved(world):
     lasting = {(p["type"], p["name"]) for p in listed if may_last(world, p)}
     repairing = ("images", "objects")  # these wait long before they are alerted
     left = [p for p in firing() + [p for p in listed if p["type"] not in repairing]
-            if (p["type"], p["name"]) not in lasting]
+            if (p["type"], p["name"]) not in lasting and "loss" not in p]  # a loss is never resolved
     require(not left, TRUTH, f"all is well, but these problems are not resolved: {left}")
 
 

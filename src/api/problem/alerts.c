@@ -4,6 +4,7 @@
 #include "api/background.h"
 #include "api/handler.h"
 #include "api/problem/list.h"
+#include "api/problem/losses.h"
 #include "api/problem/message.h"
 #include "base/agreed_time.h"
 #include "base/backoff.h"
@@ -175,12 +176,16 @@ static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
 	struct alert_input in = { .open = report->open,
 		                  .silenced = silenced,
 		                  .period_ms = to->period_s * 1000 };
+	const struct loss_query unsent = { .after = report->losses_sent,
+		                           .since_ns = to->created.ns };
 	struct delivery *d = &w->delivery;
 	struct alert_message m;
 	struct problems all;
 
-	if (problems_read(r, NULL, &all, e))
+	if (problems_read(r, NULL, &all, e) || losses_read(r, unsent, &in.losses, e))
 		return -1;
+	for (struct loss *l = in.losses.v; l < in.losses.v + in.losses.n; l++)
+		l->text = problem_for_reader(r, loss_as_problem(l)).text;
 	for (const struct problem *p = all.v; p < all.v + all.n; p++)
 		if (!str_is(p->kind, "receiver") || !str_eq(p->name, to->name) ||
 		    !str_eq(p->account, to->account)) /* it is not told of its own failure */
@@ -190,7 +195,9 @@ static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
 		return 0;
 	d->body = alert_body(&d->arena, api_of(r)->datacenter, to->host, &m);
 	rec_copy(&d->arena, alert_report_fields, &d->report,
-	         &(struct alert_report){ .sequence = report->sequence + 1, .open = m.open });
+	         &(struct alert_report){ .sequence = report->sequence + 1,
+	                                 .open = m.open,
+	                                 .losses_sent = m.losses_sent });
 	return 0;
 }
 

@@ -8,6 +8,8 @@
 #include "store/sites.h"
 #include "store/view_records.h"
 
+#include <errno.h>
+
 /* Enough of a record to pass over a container that is well, as nearly all are. */
 static const struct field state_fields[] = {
 	FIELD(4, container, node, "node", 0),
@@ -82,8 +84,9 @@ static int container_check(struct problem_search *s, const struct container *c,
 		return lost_report(s, p, c, lost_node, e);
 	else if (c->status == STATUS_RESTARTING && c->error.n)
 		problem_reportf(s, p,
-		                "it fails to start on its new node: %.*s; mend that, or end the "
+		                "it fails to start%s: %.*s; mend that, or end the "
 		                "attempts with `docker stop %.*s`",
+		                c->error_code == ENOSPC ? "" : " on its new node",
 		                STR_ARG(c->error), STR_ARG(c->name));
 	else if (container_is_in_crash_loop(c, s->now_ns))
 		problem_reportf(

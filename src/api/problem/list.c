@@ -62,7 +62,7 @@ static const struct problem_type {
 	{ "pause", .check_record = check_pause, RECORDS_OF(KEY_SNAPSHOT_PLAN, snapshot_plan) },
 	{ "unprotected", .find = find_unprotected_volumes, .for_accounts = true },
 	{ "failover", .find = find_failover_problems, .for_accounts = true },
-	{ "lost-writes", .find = find_lost_writes, .for_accounts = true },
+	{ PROBLEM_LOST_WRITES, .find = find_lost_writes, .for_accounts = true },
 	{ "backup", .find = find_backup_problems },
 	{ "objects", .find = find_object_problems },
 	{ "images", .find = find_image_problems },

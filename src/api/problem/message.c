@@ -16,6 +16,7 @@ struct change {
 	const struct problem *problem;
 	bool resolved;
 	int64_t due_ms;
+	const struct loss *loss; /* for which the problem stands, or NULL */
 };
 
 struct planner {
@@ -38,15 +39,43 @@ static struct problem *lookup(struct planner *pl, const struct map *m, struct pr
 	return map_get(m, identity(pl->a, &p));
 }
 
-static void note_change(struct planner *pl, const struct problem *p, bool resolved, int64_t wait_ms)
+static void note(struct planner *pl, struct change change, int64_t wait_ms)
 {
-	struct str key = arena_printf(pl->a, "%d/%s", resolved, identity(pl->a, p).p);
+	const struct problem *p = change.problem;
+	struct str key = arena_printf(pl->a, "%d/%s/%.*s", change.resolved, identity(pl->a, p).p,
+	                              STR_ARG((change.loss ? change.loss->id : STR(""))));
 	int64_t since_ms = (int64_t)map_count(pl->was, key) ?: pl->in->now_ms;
 
 	map_count_set(&pl->since, key, (size_t)since_ms);
+	change.due_ms = since_ms + wait_ms;
 	if (!strs_has(&pl->in->silenced, p->name) && !strs_has(&pl->in->silenced, p->type))
-		ARENA_APPEND(pl->a, &pl->changes,
-		             (struct change){ p, resolved, since_ms + wait_ms });
+		ARENA_APPEND(pl->a, &pl->changes, change);
+}
+
+static void note_change(struct planner *pl, const struct problem *p, bool resolved, int64_t wait_ms)
+{
+	note(pl, (struct change){ .problem = p, .resolved = resolved }, wait_ms);
+}
+
+static void note_losses(struct planner *pl)
+{
+	const struct losses *all = &pl->in->losses;
+	struct problem *as_problems = arena_new_n(pl->a, struct problem, all->n);
+
+	for (size_t i = 0; i < all->n; i++) {
+		as_problems[i] = loss_as_problem(&all->v[i]);
+		note(pl, (struct change){ .problem = &as_problems[i], .loss = &all->v[i] }, 0);
+	}
+}
+
+/* The problem "lost-writes" begins with a loss, which says the same. */
+static bool is_sent_as_loss(struct planner *pl, const struct problem *p)
+{
+	for (const struct change *c = pl->changes.v; c < pl->changes.v + pl->changes.n; c++)
+		if (c->loss && str_eq(c->problem->type, p->type) &&
+		    str_eq(identity(pl->a, c->problem), identity(pl->a, p)))
+			return true;
+	return false;
 }
 
 /* A problem has not ended just because its node is silent, or the list is too long to have it. */
@@ -107,12 +136,18 @@ static void compose(struct planner *pl, struct alert_message *out)
 
 		if (c->due_ms > pl->in->now_ms)
 			continue;
+		if (c->loss) {
+			ARENA_APPEND(pl->a, &out->losses, *c->loss);
+			out->losses_sent = MAX(out->losses_sent, c->loss->revision);
+			continue;
+		}
 		map_del(&pl->open, identity(pl->a, c->problem));
 		brief.text = STR_NONE;
 		if (c->resolved) {
 			ARENA_APPEND(pl->a, &out->resolved, brief);
 		} else {
-			ARENA_APPEND(pl->a, &out->firing, *c->problem);
+			if (!is_sent_as_loss(pl, c->problem))
+				ARENA_APPEND(pl->a, &out->firing, *c->problem);
 			ARENA_APPEND(pl->a, &out->open, brief);
 		}
 	}
@@ -128,13 +163,14 @@ bool alert_plan(struct arena *a, const struct alert_input *in, struct map *since
 
 	*out = (struct alert_message){ 0 };
 	find_changes(&pl);
+	note_losses(&pl);
 	if (is_due(&pl))
 		compose(&pl, out);
 	map_release(&pl.found);
 	map_release(&pl.open);
 	map_release(since);
 	*since = pl.since;
-	return out->firing.n || out->resolved.n;
+	return out->firing.n || out->resolved.n || out->losses.n;
 }
 
 /* --- how to say it --- */
@@ -173,8 +209,10 @@ struct writer {
 	size_t unwritten, unlisted;
 };
 
-static void write_problem(struct writer *w, const struct problem *p, bool resolved)
+/* `loss` is the id of the one that it stands for, or empty. */
+static void write_problem(struct writer *w, const struct problem *p, bool resolved, struct str loss)
 {
+	struct str id = loss.n ? json_format(w->a, ",'loss':'%.*s'", STR_ARG(loss)) : STR("");
 	struct str subject = problem_subject(w->a, p), text = str_head(p->text, LINE_MAX_BYTES);
 	struct str line =
 		resolved ? arena_printf(w->a, "resolved: %s (%.*s)", subject.p, STR_ARG(p->type))
@@ -193,22 +231,28 @@ static void write_problem(struct writer *w, const struct problem *p, bool resolv
 	json_printf(
 		&w->list,
 		"%s{'status':'%s','type':'%.*s','severity':'%.*s','account':'%.*s','kind':'%.*s',"
-		"'name':'%.*s','text':'%.*s'}",
+		"'name':'%.*s','text':'%.*s'%.*s}",
 		w->list.n ? "," : "", resolved ? "resolved" : "firing", STR_ARG(p->type),
 		STR_ARG(p->severity), STR_ARG(p->account), STR_ARG(p->kind), STR_ARG(p->name),
-		STR_ARG(text));
+		STR_ARG(text), STR_ARG(id));
+}
+
+static struct str count_add(struct arena *a, struct str text, size_t count, const char *one,
+                            const char *many)
+{
+	if (!count)
+		return text;
+	return arena_printf(a, "%.*s%s%zu %s", STR_ARG(text), text.n ? ", " : "", count,
+	                    count == 1 ? one : many);
 }
 
 static struct str headline(struct arena *a, const struct alert_message *m)
 {
-	const char *plural = m->firing.n == 1 ? "" : "s";
+	struct str text = count_add(a, STR(""), m->losses.n, "loss", "losses");
 
-	if (m->firing.n && m->resolved.n)
-		return arena_printf(a, "%zu problem%s, %zu resolved", m->firing.n, plural,
-		                    m->resolved.n);
-	if (m->firing.n)
-		return arena_printf(a, "%zu problem%s", m->firing.n, plural);
-	return m->resolved.n ? arena_printf(a, "%zu resolved", m->resolved.n) : STR("test");
+	text = count_add(a, text, m->firing.n, "problem", "problems");
+	text = count_add(a, text, m->resolved.n, "resolved", "resolved");
+	return text.n ? text : STR("test");
 }
 
 static bool is_teams(struct str host)
@@ -244,9 +288,14 @@ struct str alert_body(struct arena *a, struct str datacenter, struct str host,
 	struct str lines, chat, more, body;
 
 	for (size_t i = 0; i < m->firing.n; i++)
-		write_problem(&w, &m->firing.v[i], false);
+		write_problem(&w, &m->firing.v[i], false, STR(""));
+	for (size_t i = 0; i < m->losses.n; i++) {
+		const struct problem p = loss_as_problem(&m->losses.v[i]);
+
+		write_problem(&w, &p, false, m->losses.v[i].id);
+	}
 	for (size_t i = 0; i < m->resolved.n; i++)
-		write_problem(&w, &m->resolved.v[i], true);
+		write_problem(&w, &m->resolved.v[i], true, STR(""));
 	if (w.unwritten)
 		buf_printf(&w.lines, "and %zu more; see triton status\n", w.unwritten);
 	if (!w.lines.n)

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "model/alert.h"
+#include "model/loss.h"
 
 #define ALERT_TEXT_MAX 1900  /* bytes; Discord takes 2,000 characters */
 #define ALERT_BODY_MAX 32768 /* ntfy's limit */
@@ -11,13 +12,16 @@
 struct alert_input {
 	struct problems found;     /* what is wrong now */
 	struct problems open;      /* what the receiver knows of */
+	struct losses losses;      /* that it has not been sent */
 	struct strs silenced;      /* names of objects and types */
 	int64_t period_ms, now_ms; /* now_ms is monotonic and above 0 */
 };
 
 struct alert_message {
 	struct problems firing, resolved;
+	struct losses losses; /* each is sent once, and never resolved */
 	struct problems open; /* once it is delivered */
+	int64_t losses_sent;  /* likewise; 0: as before */
 };
 
 /* Returns whether a message is due; that borrows from `in`. Between calls, `since` remembers when

@@ -59,6 +59,11 @@ static const char *home_path(struct arena *a, struct str account, struct str nam
 	return key_make(a, "fs/volumes", account, name).p;
 }
 
+static const char *layer_path(struct arena *a, struct str container)
+{
+	return key_make(a, "fs/containers", container).p;
+}
+
 /* A disk that fails does not say that the files are gone. */
 static bool is_absent(struct node_role *n, const char *path)
 {
@@ -92,7 +97,7 @@ int removed_list(struct node_role *n, struct view_txn *t, struct arena *a, struc
 			continue;
 		if (rec_decode(a, arena_str(a, all.val), removed_volume_fields, &it, e))
 			return -1;
-		if (str_is_hex(it.id, 32))
+		if (str_is_hex(it.id, 32) && (!it.container.n || str_is_hex(it.container, 64)))
 			ARENA_APPEND(a, out, it);
 	}
 	return all.failed ? -1 : 0;
@@ -128,7 +133,7 @@ int removed_set_aside(struct node_role *n, struct view_txn *t, struct str accoun
 		int stale;
 
 		if (!str_eq(it->volume.name, name) || it->set_aside.ns || it->copy.n || it->found ||
-		    !is_absent(n, path_of(&a, it->id)) ||
+		    it->container.n || !is_absent(n, path_of(&a, it->id)) ||
 		    (owner && owner->removed.ns > it->removed.ns))
 			continue;
 		stale = runtime_volume_is_stale(&n->rt, account, name, it->volume.created.ns, e);
@@ -160,6 +165,37 @@ int removed_set_aside_copy(struct node_role *n, struct view_txn *t, struct str i
 		return 1;
 	removed_look_soon(n);
 	return relocate(n, copy_path(&a, id), path_of(&a, it->id), e) ?: 1;
+}
+
+/* The directory moves as a whole, since it has the project quota. tend() completes it. */
+int removed_set_aside_container(struct node_role *n, struct view_txn *t, struct str account,
+                                struct str id, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct removed_volumes all;
+
+	if (is_absent(n, layer_path(&a, id)))
+		return 0;
+	if (removed_list(n, t, &a, account, &all, e))
+		return -1;
+	removed_volumes_sort_newest(&all);
+	for (const struct removed_volume *it = all.v; it < all.v + all.n; it++) {
+		const char *kept = path_of(&a, it->id);
+
+		if (!str_eq(it->container, id) || it->set_aside.ns || !is_absent(n, kept))
+			continue;
+		removed_look_soon(n);
+		return relocate(n, layer_path(&a, id), kept, e) && e->code != ENOSPC ? -1 : 0;
+	}
+	return 0;
+}
+
+/* Gives a container's directory the form of a volume's. It can be repeated. */
+static int layer_convert(struct node_role *n, struct arena *a, const char *kept, struct err *e)
+{
+	const char *upper = arena_printf(a, "%s/upper", kept).p;
+
+	return is_absent(n, upper) ? 0 : relocate(n, upper, arena_printf(a, "%s/_data", kept).p, e);
 }
 
 int removed_bring_back(struct node_role *n, struct view_txn *t, struct str account, struct str id,
@@ -266,10 +302,16 @@ static bool is_awaited(struct node_role *n, struct view_txn *t, struct arena *a,
                        const struct removed_volume *it)
 {
 	struct str account = it->volume.account, name = it->volume.name;
+	struct container placed = { 0 };
 	struct volume now = { 0 };
 
 	if (it->found && !it->set_aside.ns)
 		return true;
+	if (it->container.n) /* one that has come back to this node uses its files again */
+		return !it->set_aside.ns && !is_absent(n, layer_path(a, it->container)) &&
+		       view_get(t, a, key_make(a, KEY_CONTAINER, account, it->container),
+		                container_place_fields, &placed, NULL) >= 0 &&
+		       !str_eq(placed.node, n->id);
 	if (it->copy.n)
 		return !is_absent(n, copy_path(a, it->copy)) || !is_absent(n, copy_path(a, it->id));
 	if (it->set_aside.ns || is_absent(n, home_path(a, account, name)))
@@ -288,7 +330,12 @@ static void tend(struct node_role *n, struct view_txn *t, const struct removed_v
 
 	if (is_claimed(t, &a, it))
 		return;
-	if (!it->set_aside.ns && is_absent(n, kept) &&
+	if (it->container.n && !it->set_aside.ns && layer_convert(n, &a, kept, &e)) {
+		log_failed("a container's files could not be set aside", &e,
+		           L("id", it->container));
+		return;
+	}
+	if (!it->container.n && !it->set_aside.ns && is_absent(n, kept) &&
 	    volume_sweep(n, t, it->volume.account, it->volume.name, true, &e))
 		log_failed("a volume's files could not be set aside", &e,
 		           L("volume", it->volume.name));

@@ -24,6 +24,11 @@ int removed_set_aside(struct node_role *n, struct view_txn *t, struct str accoun
 /* The same for the image of a DRBD volume. 1: it is not the caller's to move. */
 int removed_set_aside_copy(struct node_role *n, struct view_txn *t, struct str id, struct err *e);
 
+/* The same for the writable layer of a container that is placed elsewhere, or gone. With an empty
+ * account, it looks at the records of all. */
+int removed_set_aside_container(struct node_role *n, struct view_txn *t, struct str account,
+                                struct str id, struct err *e);
+
 /* Puts the files of a removed volume in the place of those of the volume `name`. It can be
  * repeated. */
 int removed_bring_back(struct node_role *n, struct view_txn *t, struct str account, struct str id,

@@ -5,6 +5,7 @@
 #include "model/failover.h"
 #include "model/keys.h"
 #include "model/reach.h"
+#include "model/shutdown.h"
 #include "store/view_records.h"
 
 struct pass {
@@ -31,10 +32,12 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 	if (d->verdict.replace) {
 		bool fenced = container_is_fenced(&c, &p->dc) || !container_moves(&c);
 
+		if (!c.task.id.n && view_count(p->t, key_make(&a, KEY_ABSENCE, c.node)))
+			return; /* its files come back with its node */
 		if ((fenced && !d->verdict.leave) || liveness_may_run(p->liveness, id, p->now_ms))
 			return;
 		silent_ms = fenced ? WATCH_MOVE_MS : WATCH_REPLACE_MS;
-	} else if (c.move || c.task.id.n) { /* the planner moves tasks */
+	} else if (c.move || c.held || c.task.id.n) { /* the planner moves tasks */
 		return;
 	}
 	ARENA_APPEND(p->a, &p->moves,

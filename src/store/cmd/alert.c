@@ -4,6 +4,7 @@
 #include "store/cmd.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 static struct str key_of(struct command_env *c, const char *kind, struct str name)
 {
@@ -71,6 +72,7 @@ COMMAND(cmd_alert_report)
 	if (news->sequence == report.sequence + 1) {
 		report.sequence++;
 		report.open = news->open;
+		report.losses_sent = MAX(report.losses_sent, news->losses_sent);
 		report.sent.ns = c->now_ns;
 	}
 	return txn_put(c->t, key, alert_report_fields, &report, e);

@@ -103,7 +103,7 @@ static int claim_members(struct command_env *c, struct migration *m, struct err 
 		else if (txn_del(c->t, key_of(c, o->id), e))
 			return -1;
 	}
-	if (others >= MIGRATIONS_MAX && !m->history.n && !c->operator_)
+	if (others >= MIGRATIONS_MAX && !m->history.n && !c->operator_ && !m->vacates)
 		return err_set(e, EPERM, "the account has %d moves on record; finalize some",
 		               MIGRATIONS_MAX);
 	return 0;
@@ -157,6 +157,8 @@ COMMAND(cmd_migration_begin)
 		.affinities = q->affinities,
 		.automatic = q->automatic,
 		.if_idle = q->if_idle,
+		.vacates = q->vacates,
+		.leaves_volumes = q->leaves_volumes,
 		.handover = records_known(c, RECORDS_HANDOVER),
 		.created.ns = c->now_ns,
 	};
@@ -312,18 +314,6 @@ COMMAND(cmd_migration_step)
 }
 
 /* --- for other commands --- */
-
-int migration_check_absent(struct command_env *c, const struct container *ct, struct err *e)
-{
-	auto_scan s = scan_all(c, key_of(c, STR("")), migration_fields, e);
-	struct migration m;
-
-	while (SCAN_NEXT(&s, &m))
-		if (migration_is_pending(&m) && pairs_get(&m.containers, ct->id))
-			return err_set(e, EALREADY, "container %.*s is being moved",
-			               STR_ARG(ct->name));
-	return s.rc;
-}
 
 int migrations_make_way(struct command_env *c, struct str volume, struct err *e)
 {

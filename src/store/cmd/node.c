@@ -80,9 +80,15 @@ static int running(struct command_env *c, struct container *ct, const struct nod
 	return !automatic && ct->restart_gen == r->gen && r->gen > 0 ? event_container(c, ct, "restart", NULL, e) : 0;
 }
 
+/* A restart that a full disk has prevented is repeated until there is room. A task's service sees to that. */
+static bool awaits_room(const struct container *ct, const struct node_report *r)
+{
+	return r->error_code == ENOSPC && ct->status == STATUS_RESTARTING && ct->want == WANT_RUNNING && !ct->task.id.n;
+}
+
 static int start_failed(struct command_env *c, struct container *ct, const struct node_report *r, struct err *e)
 {
-	bool retry = container_is_rescheduled(ct);    /* no client asked for this start, so none would ask again */
+	bool retry = container_is_rescheduled(ct) || awaits_room(ct, r); /* no client asked for this start, so none would ask again */
 
 	if (r->gen < ct->gen || container_is_running(ct))
 		return 0;

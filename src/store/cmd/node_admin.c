@@ -17,6 +17,8 @@
 #include "store/record.h"
 #include "store/shutdown.h"
 #include "store/service/volumes.h"
+#include "store/loss.h"
+#include "store/vacate.h"
 
 #include <errno.h>
 
@@ -240,6 +242,8 @@ COMMAND(cmd_node_remove)
 		more = removed_forget_node(c, n.id, e);
 	if (!more)
 		more = blobs_forget_node(c, n.id, e);
+	if (!more)
+		more = lost_objects_record(c, &n, e);
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });
 	if (more)
 		return more < 0 ? -1 : 0;
@@ -351,12 +355,14 @@ COMMAND(cmd_container_move)
 		return err_set(e, EALREADY, "container %.*s is where it belongs", STR_ARG(ct.id));
 	if (failover_check_reach(c, &ct, lost && !q->leased, e) || is_alone(c, &ct, e))
 		return -1;
+	if (lost && !ct.task.id.n && txn_has(c->t, key_make(c->a, KEY_ABSENCE, n.id)))
+		return err_set(e, EPERM, "container %.*s waits for its node, which has shut down with its files", STR_ARG(ct.id));
 	if (lost)
 		return failover_replace(c, &ct, !q->leased, e);
 	if (ct.task.id.n)
 		return err_set(e, EPERM, "container %.*s is a task, which its service replaces", STR_ARG(ct.id));
-	if (migration_check_absent(c, &ct, e))
-		return -1;
+	if (records_known(c, RECORDS_MIGRATIONS))
+		return container_vacate(c, &ct, &n, e);
 	if (start_is_due(c, &ct))
 		return err_set(e, EAGAIN, "container %.*s is being started", STR_ARG(ct.id));
 	if (container_is_running(&ct)) {

@@ -92,6 +92,13 @@ struct str removed_claimant(struct command_env *c, const struct removed_volume *
 
 /* --- purging --- */
 
+bool removed_has_expired(struct command_env *c, const struct removed_volume *it)
+{
+	int64_t expiry_ns = removed_volume_expiry(it, keep_ns(c));
+
+	return expiry_ns && expiry_ns <= c->now_ns;
+}
+
 static bool is_up(struct command_env *c, struct str node)
 {
 	struct node n = { 0 };
@@ -300,7 +307,7 @@ COMMAND(cmd_removed_tidy)
 
 /* --- keeping --- */
 
-static bool has_files_to_keep(const struct volume *v)
+bool volume_has_files(const struct volume *v)
 {
 	return v->node.n && !pairs_value(&v->options, "type").n && !str_is(v->hold, HOLD_RESTORE) &&
 	       !pairs_get(&v->labels, STR(LABEL_BUILD_CACHE));
@@ -336,7 +343,7 @@ static int keep(struct command_env *c, struct removed_volume it, struct err *e)
 	struct volume_restore last = { 0 };
 	struct drbd_volume m;
 
-	if (!records_known(c, RECORDS_REMOVED) || !has_files_to_keep(v))
+	if (!records_known(c, RECORDS_REMOVED) || !volume_has_files(v))
 		return 0;
 	if (drbd_volume_load(c, v->account, v->name, &m, e) < 0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_RESTORE, v->account, v->name),
@@ -386,6 +393,27 @@ int removed_keep_moved(struct command_env *c, const struct volume *v, const stru
 	};
 
 	return keep(c, it, e);
+}
+
+int removed_keep_container(struct command_env *c, const struct container *ct, struct str *key,
+                           struct err *e)
+{
+	struct removed_volume it = {
+		.node = ct->node,
+		.reason = STR(REASON_LOST),
+		.volume = { .account = ct->account,
+		            .driver = STR("local"),
+		            .created.ns = c->now_ns },
+		.container = ct->id,
+		.removed.ns = c->now_ns,
+	};
+
+	if (!records_known(c, RECORDS_LOSSES))
+		return 0;
+	it.id = str_head(alloc_id(c), 32);
+	it.volume.name = arena_printf(c->a, "files-of-%.*s", STR_ARG(str_head(ct->name, 128)));
+	*key = removed_volume_key(c->a, &it);
+	return enforce_count_limit(c, ct->account, e) ?: save(c, &it, e);
 }
 
 /* --- what nodes report --- */

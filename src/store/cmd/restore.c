@@ -123,6 +123,7 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		.from_tree = q->from_tree,
 		.project = q->project,
 		.holder = q->holder,
+		.actor = c->actor,
 		.disk = q->disk,
 		.removed = q->removed,
 		.switched = q->switched,
@@ -278,6 +279,8 @@ static int step(struct command_env *c, struct volume_restore *r, const struct re
 		return r->installed ? 0 : step_release(c, r, e);
 	if (!str_is(q->action, "end"))
 		return err_set(e, EINVAL, "a step of the restore is out of order");
+	r->interrupted =
+		r->staged || is_abandoned(c, r) || (r->source_lost && !place_lost(c, r->source));
 	end(c, r, q->error);
 	return 0;
 }
@@ -336,6 +339,7 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e)
 	while (SCAN_NEXT(&s, &r)) {
 		if (!restore_is_running(&r) || r.switched || !str_eq(r.target, node))
 			continue;
+		r.interrupted = true;
 		end(c, &r,
 		    arena_printf(c->a, "node %.*s is lost; repeat the restore to use another",
 		                 STR_ARG(r.target_name)));

@@ -7,6 +7,7 @@
 #include "model/node_kind.h"
 #include "store/record.h"
 #include "store/service/task.h"
+#include "store/vacate.h"
 
 #include <errno.h>
 
@@ -234,13 +235,13 @@ static int advance(struct shutdown *s, int64_t stage, struct err *e)
 	case SHUTDOWN_DRAIN:
 		return each_task(s, drain, ROUND_BYTES, e);
 	case SHUTDOWN_MOVE:
-		return move_containers(s, e) ?: shutdown_move_volumes(s, e) ?: await_moved_tasks(s, e);
+		return shutdown_move_volumes(s, e) ?: move_containers(s, e) ?: await_moved_tasks(s, e);
 	case SHUTDOWN_WITHDRAW:
 		return each_task(s, withdraw, ROUND_BYTES, e);
 	case SHUTDOWN_SNAPSHOT:
-		return shutdown_snapshot_volumes(s, e);
+		return vacating_abort(s->c, s->node.id, e) ?: shutdown_snapshot_volumes(s, e);
 	case SHUTDOWN_LEAVE:
-		return set_state(s->c, &s->node, "lost", e) ?: shutdown_leave_volumes(s, e);
+		return vacating_abort(s->c, s->node.id, e) ?: set_state(s->c, &s->node, "lost", e) ?: shutdown_leave_volumes(s, e);
 	default:
 		return err_set(e, EINVAL, "unknown stage %lld of a shutdown", (long long)stage);
 	}

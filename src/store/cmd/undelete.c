@@ -45,7 +45,10 @@ static int check_source(struct undelete *u, struct err *e)
 	if (claimant.n && !str_eq(claimant, u->wanted.name))
 		return err_set(e, EBUSY, "%.*s is being brought back as %.*s already",
 		               STR_ARG(it->volume.name), STR_ARG(claimant));
-	if (it->copy.n && !it->set_aside.ns)
+	if (it->container.n && u->c->caller)
+		return err_set(e, EPERM,
+		               "only the account itself may get the files of a container");
+	if ((it->copy.n || it->container.n) && !it->set_aside.ns)
 		return err_set(e, EBUSY, "node %.*s still has %.*s open; try again in a moment",
 		               STR_ARG(u->node.name), STR_ARG(it->volume.name));
 	if (it->copy.n && node_check_open(u->c, it->node, &(struct str){ 0 }, e))

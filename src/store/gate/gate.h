@@ -10,6 +10,7 @@
  *     builds.c        keeps that user's images and caches out of the others' builds
  *     author.c        judges an author who is not the sender
  *     route_book.c    counts routes against the limits of the door
+ *     losses.c        records what the command has cost accounts that did not send it
  *
  * The API asks only for the action of a request's route, and for the rights to read.
  *

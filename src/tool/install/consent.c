@@ -30,7 +30,8 @@ static const struct volume_fate *worse_volume(const struct node_removed *announc
 	return NULL;
 }
 
-struct str losses_excess(struct arena *a, struct losses announced, struct losses now)
+struct str losses_excess(struct arena *a, struct removal_losses announced,
+                         struct removal_losses now)
 {
 	const struct volume_fate *volume = worse_volume(announced.removal, now.removal);
 	const struct strs *containers = &now.removal->deleted_containers;
@@ -49,7 +50,8 @@ struct str losses_excess(struct arena *a, struct losses announced, struct losses
 
 /* A volume whose restore has failed before is deleted only with --force, although nothing refuses
  * the removal until that restore has failed again. */
-const char *losses_override(struct losses announced, struct losses now, bool may_force)
+const char *losses_override(struct removal_losses announced, struct removal_losses now,
+                            bool may_force)
 {
 	const struct node_removed *was = announced.removal, *is = now.removal;
 	bool is_refused = is->refusal.n && !is->only_for_objects;

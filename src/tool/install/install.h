@@ -255,7 +255,7 @@ int system_images_load(struct install *i, const struct step *step, struct err *e
 /* Before plan_dead_nodes(). 1 if the nodes that run cannot save everything, else 0, or -1. */
 int removals_foresee(struct install *i, struct err *e);
 int plan_dead_nodes(struct install *i, struct err *e);
-int plan_living_nodes(struct install *i, struct err *e);
+int plan_living_nodes(struct install *i, bool nodes_change, struct err *e);
 int leaver_remove(struct install *i, const struct leaver *l, const char *override, struct err *e);
 int restore_check(struct install *i, struct err *e);
 void plan_restored_data(struct install *i);
@@ -267,14 +267,16 @@ void plan_lost_objects(struct install *i);
 
 /* --- consent.c: pure --- */
 
-struct losses {
+struct removal_losses {
 	const struct node_removed *removal; /* its forecast */
 	const struct lost_objects *objects;
 };
 /* Names something that would fare worse than was announced. Empty if nothing would. */
-struct str losses_excess(struct arena *a, struct losses announced, struct losses now);
+struct str losses_excess(struct arena *a, struct removal_losses announced,
+                         struct removal_losses now);
 /* The weakest flag of `triton node remove` that carries out what was announced, or NULL. */
-const char *losses_override(struct losses announced, struct losses now, bool may_force);
+const char *losses_override(struct removal_losses announced, struct removal_losses now,
+                            bool may_force);
 
 /* --- safeguards.c --- */
 

@@ -28,7 +28,7 @@ static int plan_removals(struct install *i, bool nodes_change, struct err *e)
 	if (plan_dead_nodes(i, e))
 		return -1;
 	plan_replacements(i);
-	return plan_living_nodes(i, e);
+	return plan_living_nodes(i, nodes_change, e);
 }
 
 static int plan_changes(struct install *i, struct err *e)

@@ -64,8 +64,8 @@ static int remove_as_announced(struct install *i, const struct leaver *l, struct
 {
 	struct lost_objects objects = { 0 };
 	struct node_removed removal;
-	const struct losses announced = { &l->announced, &i->lost_objects };
-	const struct losses now = { &removal, &objects };
+	const struct removal_losses announced = { &l->announced, &i->lost_objects };
+	const struct removal_losses now = { &removal, &objects };
 	const char *override;
 	struct str excess;
 
@@ -83,11 +83,18 @@ static int remove_as_announced(struct install *i, const struct leaver *l, struct
 	return leaver_remove(i, l, override, e);
 }
 
-static void removed_volumes_announce(struct install *i, const struct leaver *l, int64_t count)
+static void removed_volumes_announce(struct install *i, const struct leaver *l,
+                                     const struct node_removed *p)
 {
-	if (count)
+	if (p->removed_volumes)
 		install_announce(i, "%lld removed volume%s on %.*s can no longer be undeleted",
-		                 (long long)count, count == 1 ? "" : "s", STR_ARG(l->name));
+		                 (long long)p->removed_volumes, p->removed_volumes == 1 ? "" : "s",
+		                 STR_ARG(l->name));
+	for (size_t k = 0; k < p->kept_writes.n; k++)
+		install_announce(i,
+		                 "removed volume %.*s has the only copy of writes from a failover; "
+		                 "to keep them, first run `triton volume undelete`",
+		                 STR_ARG(p->kept_writes.v[k]));
 }
 
 /* --- dead nodes --- */
@@ -119,7 +126,14 @@ static void dead_announce(struct install *i, const struct leaver *l)
 	for (size_t k = 0; k < p->deleted_containers.n; k++)
 		install_announce(i, "container %.*s is deleted",
 		                 STR_ARG(p->deleted_containers.v[k]));
-	removed_volumes_announce(i, l, p->removed_volumes);
+	for (const struct volume_fate *f = p->saved.v; f < p->saved.v + p->saved.n; f++)
+		if (f->warning.n)
+			install_announce(i, "volume %.*s/%.*s: %.*s", STR_ARG(f->account),
+			                 STR_ARG(f->name), STR_ARG(f->warning));
+	for (size_t k = 0; k < p->lost_images.n; k++)
+		install_announce(i, "image %.*s is on no node that is up",
+		                 STR_ARG(p->lost_images.v[k]));
+	removed_volumes_announce(i, l, p);
 }
 
 /* Its volumes would be restored while clients still write to them. */
@@ -242,9 +256,23 @@ static int manager_replace(struct install *i, struct err *e)
 	return 0;
 }
 
+static int room_check(struct install *i, const struct leaver *l, const struct node_removed *plan,
+                      struct err *e)
+{
+	if (!plan->no_room.n || i->flags.force)
+		return 0;
+	return err_set(e, ENOSPC,
+	               "the other nodes cannot take what node %.*s has, so name a further server "
+	               "too: %.*s",
+	               STR_ARG(l->name), STR_ARG(plan->no_room));
+}
+
+/* The plan could not count on the room of new servers. */
 static int drain(struct install *i, const struct step *step, struct err *e)
 {
-	return manager_replace(i, e)
+	struct node_removed now;
+
+	return manager_replace(i, e) ?: forecast(i, step->leaver, &now, e) ?: room_check(i, step->leaver, &now, e)
 	               ?: manager_call(i, NULL, e, "node", "drain",
 	                               arena_cstr(i->a, step->leaver->id), "--move-data");
 }
@@ -334,17 +362,20 @@ static void living_volume_announce(struct install *i, struct leaver *l, const st
 		             STR_ARG(l->name));
 }
 
-static int plan_living_node(struct install *i, struct leaver *l, struct err *e)
+static int plan_living_node(struct install *i, struct leaver *l, bool nodes_change, struct err *e)
 {
 	struct volume_homes all;
 	struct node_removed now;
+	struct err why;
 
 	if (survey_volumes(i, &all, e) || forecast(i, l, &now, e))
 		return -1;
 	for (size_t k = 0; k < all.n; k++)
 		if (str_eq(all.v[k].node, l->name))
 			living_volume_announce(i, l, &all.v[k]);
-	removed_volumes_announce(i, l, now.removed_volumes);
+	removed_volumes_announce(i, l, &now);
+	if (!nodes_change && room_check(i, l, &now, &why))
+		install_fail(i, NULL, "%s", why.msg);
 	plan_add(i, (struct step){ .run = drain, .leaver = l },
 	         "move the containers and volumes of node %.*s to the others", STR_ARG(l->name));
 	plan_add(i, (struct step){ .run = living_remove, .leaver = l },
@@ -357,12 +388,12 @@ static int plan_living_node(struct install *i, struct leaver *l, struct err *e)
 	return 0;
 }
 
-int plan_living_nodes(struct install *i, struct err *e)
+int plan_living_nodes(struct install *i, bool nodes_change, struct err *e)
 {
 	EACH_LEAVER (l, i) {
 		if (leaver_is_dead(l))
 			continue;
-		if (l->node && plan_living_node(i, l, e))
+		if (l->node && plan_living_node(i, l, nodes_change, e))
 			return -1;
 		if (l->host)
 			plan_add(i, (struct step){ .run = stop, .host = l->host },

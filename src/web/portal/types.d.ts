@@ -121,12 +121,14 @@ interface NodeStatus {
 
 interface MachineDisk { id: string; name: string; model: string; bytes: number; use: string }
 
+interface Loss { time: string; kind: string; name: string; account: string; text: string }
 interface Problem { severity: string; kind: string; name: string; account: string; text: string }
 
 interface Status {
   quorum: boolean; datacenter: string; accounts: number; nodes: NodeStatus[];
   state: { leader_server: number; voters: number };
   problems: Problem[];
+  losses?: Loss[];
 }
 
 interface Placement {

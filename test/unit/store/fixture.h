@@ -14,6 +14,7 @@ struct fixture {
 	struct arena a;
 	struct err   e;
 	struct str   account, node;                   /* of the next command; node "" is node1 */
+	struct str   actor;                           /* the operator who acts as the account, if any */
 	bool         operator_, from_node;
 	int64_t      revision, now_ns;
 	struct str   image_id;

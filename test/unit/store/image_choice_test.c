@@ -122,19 +122,15 @@ TEST(a_container_goes_only_where_its_image_runs)
 	CHECK(strstr(arena_cstr(&f.a, c.error), "image app is for arm64"));
 }
 
-TEST(drain_and_failover_switch_to_the_alternate)
+TEST(a_failover_switches_to_the_alternate)
 {
-	for (int lost = 0; lost < 2; lost++) {
-		open_mixed(true);
-		struct container c = started(wish(amd, "~node3"));
+	open_mixed(true);
+	struct container c = started(wish(amd, "~node3"));
 
-		check_image(c, arm);
-		CHECK(str_eq(container_named_image(&c), amd.id));
-		REQUIRE_OK(lost ? fail_over(c) : drain(c), f.e);
-		if (!lost)
-			fixture_exited(&f, c.id, 0);
-		check_image(c, amd);
-	}
+	check_image(c, arm);
+	CHECK(str_eq(container_named_image(&c), amd.id));
+	REQUIRE_OK(fail_over(c), f.e);
+	check_image(c, amd);
 }
 
 TEST(a_variable_of_the_user_stays)
@@ -160,6 +156,7 @@ TEST(a_writable_layer_stays_with_its_architecture)
 
 	CHECK_ERR(RUN(&f, CMD_MIGRATION_BEGIN, migration_begin, { .container = c.id }), f.e,
 	          "is for arm64");
+	CHECK_ERR(drain(c), f.e, "is for arm64");
 }
 
 TEST(an_image_that_no_node_runs_goes_anywhere)

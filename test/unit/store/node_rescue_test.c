@@ -288,6 +288,30 @@ TEST(a_backup_counts_with_its_repository_and_name)
 	close_datacenter();
 }
 
+TEST(a_failed_restore_discredits_only_its_own_backup_and_an_interrupted_one_none)
+{
+	struct volume_restore last = { .id = STR("1"),
+		                       .state = STR("failed"),
+		                       .from_backup = true,
+		                       .backup = STR("first"),
+		                       .interrupted = true };
+
+	open_datacenter();
+	snapshot_put(f.now_ns);
+	schedule_set("bucket");
+	backup_store("bucket", "first", true);
+	backup_read("bucket", "first", NULL);
+	put(STR(KEY_RESTORE "/alice/data"), volume_restore_fields, &last);
+	CHECK_STR(newest_copy().ref, "first");
+	last.interrupted = false;
+	put(STR(KEY_RESTORE "/alice/data"), volume_restore_fields, &last);
+	CHECK_STR(newest_copy().ref, "data@old");
+	backup_store("bucket", "second", true);
+	backup_read("bucket", "second", NULL);
+	CHECK_STR(newest_copy().ref, "second");
+	close_datacenter();
+}
+
 static void schedule_move(const char *repository, const char *from, const char *secret)
 {
 	backup_send("scheduled", repository,

@@ -101,9 +101,9 @@ TEST(any_loss_that_was_not_announced_is_named)
 	const struct node_removed deleted = { .deleted = { &db, 1 } };
 	const struct node_removed without_web = { .deleted_containers = { &web, 1 } };
 	const struct lost_objects lost = { .all = { &photo, 1 } };
-	const struct losses plan = { &restored, &no_objects };
+	const struct removal_losses plan = { &restored, &no_objects };
 	const struct {
-		struct losses now;
+		struct removal_losses now;
 		const char *excess;
 	} worse[] = {
 		{ { &from_older, &no_objects }, "volume ann/db" },
@@ -126,8 +126,8 @@ static const char *override_of(struct node_removed was, struct node_removed is, 
 	struct storage_problem log = { .path = STR("/ann/reports/logs/web/1") };
 	const struct lost_objects lost = { { &log, 1 }, expendable };
 
-	return losses_override((struct losses){ &was, &lost }, (struct losses){ &is, &lost },
-	                       may_force)
+	return losses_override((struct removal_losses){ &was, &lost },
+	                       (struct removal_losses){ &is, &lost }, may_force)
 	               ?: "";
 }
 

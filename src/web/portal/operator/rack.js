@@ -3,7 +3,7 @@ import { actionButton } from '../action.js';
 import { ADMIN, post, segment } from '../api.js';
 import { h, html } from '../lib.js';
 import { useGet } from '../load.js';
-import { problemList } from '../problems.js';
+import { lossList, problemList } from '../problems.js';
 import { table } from '../table.js';
 import { bytes, count, number, sh, sum } from '../text.js';
 import { card, command, heading, link, loaded, muted, tiles, tone } from '../ui.js';
@@ -73,7 +73,8 @@ export default function Rack({ session, path: [id] }) {
     heading('Rack', `Health and capacity of data center ${session.datacenter}.`,
       actionButton('Add node', TOKEN, 'primary')),
     loaded(current, (status) => html`
-      ${problemList(status.problems)}${summary(status)}${h(Waiting, {})}
+      ${problemList(status.problems)}${lossList(status.losses)}
+      ${summary(status)}${h(Waiting, {})}
       <div class="nodes">${status.nodes.map((node) =>
         nodeCard(status, node, placements.data?.filter((p) => p.node === node.id) ?? []))}
       </div>

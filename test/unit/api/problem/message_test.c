@@ -35,6 +35,10 @@ static const char *run(int seconds)
 		for (size_t i = 0; i < m.resolved.n; i++)
 			all = arena_printf(&arena, "%s -%.*s", all, STR_ARG(m.resolved.v[i].name))
 			              .p;
+		for (size_t i = 0; i < m.losses.n; i++)
+			all = arena_printf(&arena, "%s !%.*s", all, STR_ARG(m.losses.v[i].id)).p;
+		while (in.losses.n && in.losses.v[in.losses.n - 1].revision <= m.losses_sent)
+			in.losses.n--;
 		all = arena_printf(&arena, "%s;", all).p;
 		in.open = m.open;
 	}
@@ -53,6 +57,28 @@ TEST(a_problem_waits_for_as_long_as_its_kind_asks)
 	CHECK_STR(run(2000), "0: +now;60: +usual;900: +long;");
 	in.found.n = 0;
 	CHECK_STR(run(100), "30: -long -usual -now;");
+}
+
+static void lose_writes(int64_t revision)
+{
+	ARENA_APPEND(&arena, &in.losses,
+	             (struct loss){ .id = arena_printf(&arena, "%lld", (long long)revision),
+	                            .kind = STR("volume"),
+	                            .name = STR("data"),
+	                            .effect = STR(EFFECT_ROLLED_BACK),
+	                            .cause = STR(CAUSE_NODE_LOST),
+	                            .revision = revision });
+}
+
+TEST(each_failover_is_sent_once_also_while_the_problem_of_the_first_is_open)
+{
+	add(PROBLEM_LOST_WRITES, "volume", "data")->wait = WAIT_NONE;
+	lose_writes(7);
+	CHECK_STR(run(100), "0: !7;");
+	lose_writes(9);
+	CHECK_STR(run(100), "0: !9;");
+	in.found.n = 0;
+	CHECK_STR(run(100), "30: -data;");
 }
 
 TEST(a_lost_node_and_its_effects_are_one_message)

@@ -1,6 +1,7 @@
 #include "unit/api/problem/reader.h"
 
 #include "api/problem/list.h"
+#include "api/problem/losses.h"
 #include "api/service/services.h"
 #include "unit/test.h"
 
@@ -26,6 +27,24 @@ static const char *lines_of(struct view *view, struct arena *a, struct principal
 const char *reader_problems(struct view *view, struct arena *a, struct str login)
 {
 	return lines_of(view, a, &(struct principal){ .login = login }, NULL, false);
+}
+
+const char *reader_losses(struct view *view, struct arena *a, struct str login)
+{
+	struct api api = { .view = view };
+	struct listener listener = { .ctx = &api };
+	struct req r = { .listener = &listener,
+		         .principal = &(struct principal){ .login = login } };
+	struct str lines = STR("");
+	struct losses all;
+	struct err e;
+
+	REQUIRE_OK(losses_read(&r, (struct loss_query){ 0 }, &all, &e), e);
+	for (const struct loss *l = all.v; l < all.v + all.n; l++)
+		lines = arena_printf(a, "%s%.*s %.*s %.*s: %.*s\n", lines.p, STR_ARG(l->kind),
+		                     STR_ARG(l->name), STR_ARG(l->effect), STR_ARG(l->text));
+	arena_release(&r.arena);
+	return lines.p;
 }
 
 const char *reader_all_problems(struct view *view, struct arena *a, const struct status *dc)

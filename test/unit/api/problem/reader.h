@@ -10,7 +10,9 @@
 
 /* One line for each problem: "type name: text". */
 const char *reader_problems(struct view *view, struct arena *a, struct str login);
-/* The same for an operator. `dc` takes the place of the survey. */
+/* One line for each loss: "kind name effect: text". */
+const char *reader_losses(struct view *view, struct arena *a, struct str login);
+/* The problems for an operator. `dc` takes the place of the survey. */
 const char *reader_all_problems(struct view *view, struct arena *a, const struct status *dc);
 
 /* Those of them that an alert would name within a minute. */
