@@ -18,7 +18,7 @@ nested_image() {
 # The release takes dockerd's column. Both are asked over their unix sockets.
 nested_plain_starts() (
 	local sockets=("triton=$RUN/docker.sock") busybox=$E2E/busybox.tar release
-	release=$(test/compat/build-release dc2e7c4) && root_docker import "$busybox" busybox >/dev/null || return 1
+	release=$(test/compat/build-release --optimized dc2e7c4) && root_docker import "$busybox" busybox >/dev/null || return 1
 	E2E=$E2E/release RUN=$RUN/release NAME=release-$$ NS=$NS-release OUT=$OUT-release
 	. test/e2e/lib/instance.sh
 	UID_BASE=$((UID_BASE + 8))
