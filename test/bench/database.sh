@@ -112,7 +112,9 @@ database_check() {
 }
 
 database_move() {
+	local began=$SECONDS
 	snapshot_cli move pg --json >"$C/said"
+	figure "move: s in all, with its check; load" "$((SECONDS - began)); $(cut -d ' ' -f 1 /proc/loadavg)"
 	figure "move: pause with PostgreSQL's stop, ms (goal 1500 without)" "$(jq .downtime_ms "$C/said")"
 	figure ". from its stop to the container's start, ms" "$(docker_at 4 inspect -f '{{.State.FinishedAt}}
 		{{.State.StartedAt}}' db | date -f - +%s%3N | xargs | awk '{ print $2 - $1 }')"

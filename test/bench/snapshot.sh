@@ -139,7 +139,7 @@ in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec "db$DB_NODE" "$@"; }
 
 database_fill() { # MIB
 	docker_at 4 run --rm -e "constraint:node==n${DB_NODE:-4}" -v "pg$DB_NODE:/d" bb:1 busybox chown 65534 /d
-	database initdb
+	database '[ -e /data/PG_VERSION ] || initdb' # a move starts it again
 	in_db pgbench -i -I dtGp -s $(($1 / 15)) 2>/dev/null
 	in_db psql -qc checkpoint
 }

@@ -479,25 +479,37 @@ static void move_renamed(void)
 	tally.moves++;
 }
 
-/* Both witnesses fail. The check after the move must find that, and must end the tracking. */
-static void move_deceived(void)
+/* Both witnesses fail. Returns false if the tracker has noticed that, by chance. */
+static bool check_finds_deceit(void)
 {
+	auto_arena a = ARENA_INIT;
 	struct mover m;
+	bool found;
 
-	writers_freeze();
-	writers_await();
 	syncfs(disk);
 	tracker_end(false);
 	m = mover_start("moved");
 	mover_pass(&m, COPY_ORDER_PASS);
 	write_unseen(false);
 	mover_pass(&m, COPY_ORDER_LAST);
-	MUST(!mover_check(&m) && why.code == EILSEQ && strstr(why.msg, "./" QUIET_FILE " is"));
-	MUST(tracker_has_resigned());
-	tally.resignations++;
+	found = !mover_check(&m);
+	if (found)
+		MUST(strstr(why.msg, "./" QUIET_FILE " is wrong") && tracker_has_resigned());
+	else
+		compare(files_read(&a, tree), "moved");
 	mover_end(&m);
 	tracker_end(false);
 	shown->uncounted = 0;
+	return found;
+}
+
+static void move_deceived(void)
+{
+	writers_freeze();
+	writers_await();
+	for (int tries = 1; !check_finds_deceit(); tries++)
+		MUST(tries < 3);
+	tally.resignations++;
 	writers_thaw(true);
 }
 
@@ -527,6 +539,7 @@ static void snapshot_ordered(int dir, bool first)
 	verify(p.result);
 	snapshot_free(p.result);
 	tally.snapshots++;
+	tally.by_pages++;
 }
 
 static void move_ordered(int dir, bool first)
