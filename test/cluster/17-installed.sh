@@ -25,5 +25,7 @@ upgrade_from() { # COMMIT
 	is "$(triton_install --domain example.test --json "$N1" | jq -c .done)" '[]'
 }
 
+# Each builds its release. CI runs only that of 0.6.0, whose client other tests need anyway.
 test_the_data_center_of_44c8dfe_is_upgraded_and_gets_a_site() { upgrade_from 44c8dfe; }
 test_the_data_center_of_b4716d2_is_upgraded_and_gets_a_site() { upgrade_from b4716d2; }
+test_the_data_center_of_156f5c1_is_upgraded_and_gets_a_site() { upgrade_from 156f5c1; }

@@ -212,3 +212,48 @@ test_the_backup_with_data_of_b4716d2_opens_whole() {
 	project_serves blog 2
 	project_serves wiki 1
 }
+
+test_the_data_and_interface_of_156f5c1_are_whole() {
+	data_directory_opens 156f5c1
+	diff "$FIXTURES/objects" <(object_contents)
+	standby_is_current
+	table_snapshots_are_whole 0 1 2
+	table_snapshot 3
+	table_standby_has page3
+	cmp "$C"/2/data/fs/moves/*/volumes/tables/_data/table <(table_after 3)
+	as_boss volume remove-snapshot tables@page0
+	as_boss volume remove-snapshot tables@page1
+	as_boss volume restore tables page2
+	cmp "$(table_file)" <(table_after 2)
+}
+
+test_the_releases_snapshot_and_copy_of_156f5c1_work() {
+	unpack 156f5c1 && serve_on_the_next_day
+	mv "$C/1/worker" "$C/2/data"
+	TRITON=$(clock_of 1) worker_serve
+	copy_serves 2
+	folder_write blog 3
+	project_deploy blog -p $COPY
+	copy_serves 3
+	refused "is a copy of blog" client ann docker service update -d --publish-add 8099:8080 ${COPY}_web
+	project_deploy blog --rollback --to 1
+	project_serves blog 1
+	client ann docker cp "$(project_task blog):/data/later" "$C/later"
+	as_ann project restore blog kept --yes
+	project_serves blog 2
+	refused "Could not find the file" client ann docker cp "$(project_task blog):/data/later" "$C/later"
+	folder_write wiki 1
+	project_deploy wiki --rollback
+	project_serves wiki 2
+}
+
+test_the_backup_with_data_of_156f5c1_opens_whole() {
+	backup_with_data_opens 156f5c1
+	project_serves blog 2
+	project_serves wiki 1
+	table_snapshots_are_whole 0 1 2
+	cmp "$(table_file)" <(table_after 2)
+	as_ann project restore blog kept --yes
+	project_serves blog 2
+	is "$(as_ann project list --json | jq -r 'map(.name) | join(" ")')" "blog wiki"
+}

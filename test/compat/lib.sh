@@ -5,6 +5,7 @@
 . "$ROOT/test/compat/since-dc2e7c4.sh"
 . "$ROOT/test/compat/since-44c8dfe.sh"
 . "$ROOT/test/compat/since-b4716d2.sh"
+. "$ROOT/test/compat/since-156f5c1.sh"
 
 use_release() { RELEASE=$1 FIXTURES=$ROOT/test/compat/$1; } # COMMIT
 since_cdd0c31() { [ "$RELEASE" = fa1a50a ] || "$@"; }       # COMMAND...
@@ -13,6 +14,7 @@ since_bca0cb5() { ! has_services || "$@"; }
 since_dc2e7c4() { ! has_services || [ "$RELEASE" = bca0cb5 ] || "$@"; }
 since_44c8dfe() { [ "$RELEASE" = dc2e7c4 ] || since_dc2e7c4 "$@"; }
 since_b4716d2() { [ "$RELEASE" = 44c8dfe ] || since_44c8dfe "$@"; }
+since_156f5c1() { [ "$RELEASE" = b4716d2 ] || since_b4716d2 "$@"; }
 
 places_create() { link_start 1 && place_create 1 && place_create 2 && place_create 9; }
 
@@ -40,7 +42,7 @@ BUSYBOX=(-v /bin/busybox:/busybox:ro --entrypoint /busybox)
 records() {
 	admin account show ann --json | jq -c '(.account | [.id, .limits.memory]), .keys[].sha256'
 	admin package list --json | jq -c '.[] | select(.name == "tiny") | [.name, .memory]'
-	client ann docker images --no-trunc --format '{{.ID}} {{.Repository}}:{{.Tag}}' | sort
+	client ann docker images --no-trunc --format '{{.ID}} {{.Repository}}:{{.Tag}}' | without_the_copy | sort
 	client ann docker network inspect -f '{{.Id}} {{(index .IPAM.Config 0).Subnet}}' back
 	client ann docker volume inspect -f '{{.Name}} {{.Labels.kept}}' notes
 	client ann docker inspect web \
@@ -51,6 +53,7 @@ records() {
 	since_dc2e7c4 records_unattended
 	since_44c8dfe records_kept
 	since_b4716d2 records_projects
+	since_156f5c1 records_releases
 }
 
 # What only a data directory keeps.
@@ -103,6 +106,7 @@ interface() { # APITABLE SOURCE-TREE
 			since_dc2e7c4 documents_unattended
 			since_44c8dfe documents_kept
 			since_b4716d2 documents_projects
+			since_156f5c1 documents_releases
 		} | json_keys | without_unsteady_keys
 	} | LC_ALL=C sort -u
 }

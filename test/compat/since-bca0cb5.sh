@@ -65,10 +65,17 @@ populate_stack() {
 
 task_of() { client ann docker ps -q -f "label=com.docker.swarm.service.name=shop_$1" | grep .; }
 
+# Until then, the door answers with one of its own.
+site_has_its_certificate() { # NAME
+	route_answer "$1" / -o /dev/null -w '%{certs}' | grep '^Issuer:.*Pebble'
+}
+
 # The door's image is too large to be stored. Its settings and certificates stay without it.
 populate_door() {
+	local name
 	pebble_start 10.77.0.1
 	door_open --acme "$ACME" --acme-ca "$C/pebble.crt"
+	for name in front store nap www; do until_ok 60 site_has_its_certificate $name; done
 	site_contents >"$FIXTURES/sites"
 	since_dc2e7c4 nap_sleeps
 	laptop_jobs_end
@@ -115,6 +122,8 @@ populate_services() {
 	since_dc2e7c4 populate_unattended
 	since_44c8dfe populate_kept
 	since_b4716d2 populate_projects
+	since_156f5c1 populate_copy
+	since_156f5c1 populate_pages
 	populate_door
 	rotate_ca
 	since_b4716d2 populate_roles
@@ -123,10 +132,10 @@ populate_services() {
 }
 
 records_services() {
-	client ann docker stack ls --format '{{.Name}} {{.Services}}'
+	client ann docker stack ls --format '{{.Name}} {{.Services}}' | without_the_copy
 	client ann docker service inspect shop_{front,store} | jq -c '.[] | [.ID, .Spec.Labels,
 		(.Spec.TaskTemplate | .Placement.Constraints, (.ContainerSpec | .Args, .Secrets[0].SecretID))]'
-	client ann docker secret ls --format '{{.ID}} {{.Name}}'
+	client ann docker secret ls --format '{{.ID}} {{.Name}}' | without_the_copy
 	client ann docker config inspect -f '{{.ID}} {{json .Spec.Data}}' shop_settings
 	client boss docker node inspect -f '{{.ID}} {{.Spec.Role}}' n2
 	as_ann door status --json | jq -c '[.acme, .domains]'

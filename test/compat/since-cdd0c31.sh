@@ -53,7 +53,7 @@ records_more() {
 	as_ann accesskey list | awk 'NR > 1 { print $1 }'
 	cloud /my/users | jq -c '.[] | [.id, .login, .email]'
 	cloud /my/policies | jq -c '.[] | [.id, .name, .rules]'
-	as_joe ps -a --format '{{.Names}}' | grep -v ^shop_ # tasks come and go
+	as_joe ps -a --format '{{.Names}}' | grep -v ^shop_ | without_the_copy # tasks come and go
 	{ as_joe volume create denied || true; } | grep -o 'user joe may not'
 	cloud /my/fwrules | jq -c '.[] | [.id, .rule, .enabled, .description]'
 	cloud /my/machines/web | jq -c '[.id, .tags.role, .firewall_enabled]'
