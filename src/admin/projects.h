@@ -38,4 +38,11 @@ int admin_release_apply(struct req *r, struct err *e);
  * from the tree, whose id is empty if there are none. */
 int admin_project_volume_ensure(struct req *r, struct err *e);
 
+/* --- project_layout.c --- */
+
+/* Takes the specs of a deploy, and answers with the volumes that would be "served" to a service. */
+int admin_project_layout(struct req *r, struct err *e);
+/* Answers with a move that brings the project's volumes closer together, or with 204. */
+int admin_project_gather(struct req *r, struct err *e);
+
 #endif

@@ -178,22 +178,26 @@ int admin_volumes(struct req *r, struct err *e)
 	return reply_array(r, volume_home_fields, sizeof *homes.v, &homes, e);
 }
 
+int admin_move_target(struct req *r, struct str ref, struct node *out, struct err *e)
+{
+	if (admin_node_named(r, ref, out, e) == 0)
+		return 0;
+	if (e->code == ENOENT && !who(r)->operator_) /* who cannot list nodes */
+		err_set(e, ENOENT, "no node %.*s; leave it out, and triton chooses one",
+		        STR_ARG(str_head(ref, 64)));
+	return -1;
+}
+
 int admin_volume_move(struct req *r, struct err *e)
 {
 	struct str ref = req_query(r, "node");
-	struct migration_begin q = { .automatic = true };
+	struct migration_begin q = { .automatic = true, .alone = req_query_bool(r, "alone") };
 	struct node target = { 0 };
 	struct volume v = { 0 };
 	struct migration m;
 
-	if (volume_of(r, &v, e))
+	if (volume_of(r, &v, e) || (ref.n && admin_move_target(r, ref, &target, e)))
 		return -1;
-	if (ref.n && admin_node_named(r, ref, &target, e)) {
-		if (e->code == ENOENT && !who(r)->operator_) /* who cannot list nodes */
-			err_set(e, ENOENT, "no node %.*s; leave it out, and triton chooses one",
-			        STR_ARG(str_head(ref, 64)));
-		return -1;
-	}
 	q.volume = v.name;
 	q.node = target.id;
 	if (api_migration_begin(r, &q, &m, e)) {

@@ -102,6 +102,7 @@ enum {
 	RECORDS_PATCHES = 13,                         /* snapshots and moves of single pages (volume/copy/manifest.h): older nodes could not read them */
 	RECORDS_DRAFTS = 13,                          /* the packs of a failed default snapshot stay: older nodes would restore them */
 	RECORDS_PROJECTS = 13,                        /* keys project/ (model/project.h), and a volume for each project's bound data */
+	RECORDS_LAYOUT = 14,                          /* CMD_PROJECT_LAYOUT, which older leaders do not know */
 	RECORDS_LOSSES = 14,                          /* keys loss/ (model/loss.h), and kept files of containers: older nodes would delete those */
 	RECORDS_SUSPENSION = 14,                      /* suspended accounts: older nodes would serve and start what they have */
 	RECORDS_TENANTS = 14,                         /* the settings for tenants: older nodes would not heed them */

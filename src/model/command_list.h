@@ -317,6 +317,8 @@ DECLARE(CMD_DEPLOY_END, 153, "deploy.end", deploy_end, cmd_deploy_end, 0)
 DECLARE(CMD_RELEASE_APPLY, 154, "release.apply", release_apply, cmd_release_apply, MAKES)
 /* -> volume_restore, if files must move there from the account's tree */
 DECLARE(CMD_PROJECT_VOLUME_ENSURE, 155, "project.volume", project_volume_ensure, cmd_project_volume_ensure, MAKES | TAKES)
+/* Notes where the deploy that has the lock is to put the volumes */
+DECLARE(CMD_PROJECT_LAYOUT, 45, "project.layout", project_layout_set, cmd_project_layout, 0)
 /* Lists the snapshots with this label as one of the project, or takes that off the list */
 DECLARE(CMD_PROJECT_SNAPSHOT, 156, "project.snapshot", project_snapshot_set, cmd_project_snapshot, 0)
 /* Begins restores that unpack, and then wait */

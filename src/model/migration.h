@@ -44,9 +44,11 @@ struct migration {
 	bool fixed_target, automatic;
 	bool if_idle; /* placement asked: it gives way to whatever runs or is about to */
 	bool vacates; /* the leader has begun it for a node that is leaving (store/vacate.h) */
-	bool leaves_volumes; /* its container can reach them from the target */
-	struct str phase;    /* begin, sync, switch, abort */
-	struct str state;    /* running, paused, successful, failed, aborted */
+	bool leaves_volumes;    /* its container can reach them from the target */
+	bool with_project;      /* it takes along what else its projects have on the source */
+	struct strs companions; /* those volumes, as far as they can move */
+	struct str phase;       /* begin, sync, switch, abort */
+	struct str state;       /* running, paused, successful, failed, aborted */
 	struct str error;
 	int64_t attempt; /* fences the steps of earlier attempts */
 	bool held;       /* its containers must not run */
@@ -77,6 +79,7 @@ struct migration_begin {
 	struct str node; /* empty: any other */
 	struct strs affinities;
 	bool automatic, if_idle, vacates, leaves_volumes;
+	bool alone; /* the other volumes of its project stay */
 };
 extern const struct field migration_begin_fields[];
 

@@ -38,6 +38,13 @@ const struct field project_origin_fields[] = {
 	FIELD_END,
 };
 
+const struct field project_layout_fields[] = {
+	FIELD(1, project_layout, is_made, "is_made", 0),
+	FIELD(2, project_layout, homes, "homes", 0),
+	FIELD(3, project_layout, memory, "memory", 0),
+	FIELD_END,
+};
+
 const struct field project_record_fields[] = {
 	FIELD(1, project_record, account, "account", 0),
 	FIELD(2, project_record, name, "name", 0),
@@ -67,6 +74,7 @@ const struct field project_record_fields[] = {
 	FIELD(23, project_record, deploy_began, "deploy_began", FIELD_NO_JSON),
 	FIELD(24, project_record, folder, "folder", FIELD_OMIT_EMPTY),
 	FIELD(25, project_record, has_former_release, "has_former_release", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(26, project_record, layout, "layout", FIELD_NO_JSON, project_layout_fields),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
 	FIELD_END,
 };
@@ -148,6 +156,13 @@ const struct field project_volume_ensure_fields[] = {
 	FIELD(3, project_volume_ensure, in_tree, "in_tree", 0),
 	FIELD_OBJ(4, project_volume_ensure, writer, "writer", 0, container_fields),
 	FIELD(5, project_volume_ensure, folder, "folder", 0),
+	FIELD_END,
+};
+
+const struct field project_layout_set_fields[] = {
+	FIELD(1, project_layout_set, project, "project", 0),
+	FIELD(2, project_layout_set, holder, "holder", 0),
+	FIELD_OBJ(3, project_layout_set, layout, "layout", 0, project_layout_fields),
 	FIELD_END,
 };
 

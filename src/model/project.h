@@ -20,7 +20,9 @@
  * 7. A restore changes nothing until all its volumes are unpacked and verified. Then they and the
  *    current release change in one transaction (store/project/restore.c).
  * 8. A copy shares no volume and no network, publishes no port, runs no schedule, is in no backup,
- *    and reaches nothing outside unless it is online (store/project/copy.c). */
+ *    and reaches nothing outside unless it is online (store/project/copy.c).
+ * 9. Its volumes share one node, unless a constraint or a lack of room divides them
+ *    (store/project/sites.h). */
 #ifndef MODEL_PROJECT_H
 #define MODEL_PROJECT_H
 
@@ -96,6 +98,14 @@ struct project_origin {
 };
 extern const struct field project_origin_fields[];
 
+/* What a deploy has planned for its volumes (store/project/layout.h). It ends with the lock. */
+struct project_layout {
+	bool is_made;
+	struct pairs homes; /* volume -> node id */
+	int64_t memory;     /* bytes that the services with volumes will need there */
+};
+extern const struct field project_layout_fields[];
+
 struct project_record {
 	struct str account, name;
 	struct str creator; /* as in model/author.h */
@@ -104,6 +114,7 @@ struct project_record {
 	struct str lock_holder;
 	int64_t lock_version; /* grows with each renewal */
 	struct field_time lock_renewed;
+	struct project_layout layout;
 
 	LIST_OF(struct release_entry) releases; /* oldest first */
 	int64_t current, previous;              /* 0: none. A rollback goes to `previous` */
@@ -212,6 +223,12 @@ struct project_volume_ensure {
 	struct container writer; /* whose placement gives a new volume its home */
 };
 extern const struct field project_volume_ensure_fields[];
+
+struct project_layout_set {
+	struct str project, holder;
+	struct project_layout layout;
+};
+extern const struct field project_layout_set_fields[];
 
 struct project_snapshot_set {
 	struct str project, holder, label;

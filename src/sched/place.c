@@ -91,6 +91,13 @@ int64_t room_left(const struct node_room *n)
 	return least_of(&full);
 }
 
+int64_t room_memory_left(const struct node_room *n)
+{
+	int64_t unreserved = left_for_sure(n).memory, unused = left(n->has.memory, 1, n->memory_used);
+
+	return unreserved < unused ? unreserved : unused;
+}
+
 int64_t place_least(const struct place_need *need)
 {
 	return least_of(&need->size);

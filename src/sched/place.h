@@ -28,6 +28,9 @@ int64_t place_memory_reserve(int64_t memory);         /* bytes that a node of th
 void room_book(struct node_room *n, const struct place_need *need, int sign);
 bool room_open(const struct node_room *n);            /* neither drained nor lost */
 
+/* Bytes of memory that are neither reserved nor in use. */
+int64_t room_memory_left(const struct node_room *n);
+
 /* Where a node stands in the order of candidates: what is not promised, as memory, CPUs and disk by the measure of a
  * standard package; negative when more is promised than there is. A node of which less than place_least() is left cannot
  * take it in full. */

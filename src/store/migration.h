@@ -7,6 +7,10 @@
 
 /* Before a volume's files are replaced: aborts its move if the source is lost, else EBUSY. */
 int migrations_make_way(struct command_env *c, struct str volume, struct err *e);
+/* A shutdown has little time, so a move there waits for no other volume of its project. This gives
+ * each of those a move of its own, and adds their names to `volumes`. */
+int migration_lead_project(struct command_env *c, struct str id, struct strs *volumes,
+                           struct err *e);
 int migrations_forget_node(struct command_env *c, struct str node, struct err *e);
 
 /* --- the containers and volumes that move together (migration_group.c) --- */
@@ -21,6 +25,10 @@ int group_collect(struct command_env *c, struct migration *m, struct err *e);
 /* ENOSPC unless m->target takes them all. Changes nothing. */
 int group_check_target(struct command_env *c, struct migration *m, struct err *e);
 int group_choose_target(struct command_env *c, struct migration *m, struct err *e);
+/* Makes a node with other volumes of the group's project the target, if one takes them. */
+bool group_joins_project(struct command_env *c, struct migration *m);
+/* For a trial: puts the containers and volumes on the target, and stops nothing. */
+int group_rehearse(struct command_env *c, struct migration *m, struct err *e);
 /* Stops the containers and keeps new ones off the volumes, or ends that. */
 int group_hold(struct command_env *c, struct migration *m, bool on, struct err *e);
 int group_switch(struct command_env *c, struct migration *m, struct err *e);

@@ -10,6 +10,7 @@
 #include "sched/rules.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/project/gather.h"
 #include "store/removed.h"
 #include "store/service/service.h"
 
@@ -194,9 +195,16 @@ int group_collect(struct command_env *c, struct migration *m, struct err *e)
 	m->bystanders = (struct strs){ 0 };
 	if (ties_read(c, m->account, &a, &ties, e) || add_needed(c, m, &ties, first, e))
 		return -1;
-	for (size_t i = 0; i < m->containers.n; i++)
-		if (follow_ties(c, m, &ties, i, e))
+	for (size_t member = 0, next = 0;; next++) {
+		for (; member < m->containers.n; member++)
+			if (follow_ties(c, m, &ties, member, e))
+				return -1;
+		if (next == m->companions.n)
+			break;
+		if (txn_has(c->t, key_make(c->a, KEY_VOLUME, m->account, m->companions.v[next])) &&
+		    add_needed(c, m, &ties, m->companions.v[next], e))
 			return -1;
+	}
 	if (!m->volumes.n && !(m->containers.n && str_eq(m->containers.v[0].val, m->source)))
 		return err_set(e, ENOENT, "%.*s is no longer on node %.*s", STR_ARG(m->name),
 		               STR_ARG(m->source_name));
@@ -290,6 +298,24 @@ int group_check_target(struct command_env *c, struct migration *m, struct err *e
 	return txn_undo(c->t, mark, e) ? -1 : rc;
 }
 
+int group_rehearse(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct containers movers;
+
+	if (rebook(c, m, &movers, e))
+		return -1;
+	for (size_t i = 0; i < m->volumes.n; i++) {
+		struct volume v = { 0 };
+
+		if (volume_load(c, m->volumes.v[i].key, &v, e))
+			return -1;
+		v.node = m->target;
+		if (volume_save(c, &v, e))
+			return -1;
+	}
+	return 0;
+}
+
 static void add_node(struct command_env *c, const struct migration *m, struct strs *nodes,
                      struct str node)
 {
@@ -324,24 +350,32 @@ static int meeting_nodes(struct command_env *c, const struct migration *m, struc
 	return 0;
 }
 
-int group_choose_target(struct command_env *c, struct migration *m, struct err *e)
+static bool takes_one_of(struct command_env *c, struct migration *m, const struct strs *nodes)
+{
+	for (size_t i = 0; i < nodes->n && i < CANDIDATES_MAX; i++) {
+		m->target = nodes->v[i];
+		if (group_check_target(c, m, &(struct err){ 0 }) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool group_joins_project(struct command_env *c, struct migration *m)
+{
+	struct kin kin;
+
+	return kin_read(c, m, &kin, &(struct err){ 0 }) == 0 && takes_one_of(c, m, &kin.nodes);
+}
+
+static int choose_any(struct command_env *c, struct migration *m, struct err *e)
 {
 	struct str elsewhere = arena_printf(c->a, "node!=%.*s", STR_ARG(m->source));
 	struct containers movers;
-	struct strs meet = { 0 }, open; /* the fullest first */
+	struct strs open; /* the fullest first */
 
-	m->target = drbd_volumes_move_target(c, m);
-	if (m->target.n)
-		return group_check_target(c, m, e);
 	if (movers_load(c, m, &movers, e) ||
-	    txn_keys(c->t, c->a, STR(KEY_ROOM_ORDER "/"), SIZE_MAX, &open, e) ||
-	    meeting_nodes(c, m, &meet, e))
+	    txn_keys(c->t, c->a, STR(KEY_ROOM_ORDER "/"), SIZE_MAX, &open, e))
 		return -1;
-	for (size_t i = 0; i < meet.n && i < CANDIDATES_MAX; i++) {
-		m->target = meet.v[i];
-		if (group_check_target(c, m, e) == 0)
-			return 0;
-	}
 	if (movers.n && place_alone(c, m, movers.v, elsewhere, &m->target, e) == 0 &&
 	    group_check_target(c, m, e) == 0)
 		return 0;
@@ -354,6 +388,38 @@ int group_choose_target(struct command_env *c, struct migration *m, struct err *
 			return 0;
 	}
 	return -1;
+}
+
+/* The rest of the project will follow, so the target should have room for its containers too. */
+static bool takes_project(struct command_env *c, struct migration *m, const struct kin *kin)
+{
+	struct migration whole = *m;
+
+	if (!kin->containers.n || kin->containers.n > MIGRATION_MEMBERS_MAX)
+		return false;
+	whole.containers = (struct pairs){ 0 };
+	for (size_t i = 0; i < m->containers.n; i++)
+		pairs_add(c->a, &whole.containers, m->containers.v[i].key, m->containers.v[i].val);
+	for (size_t i = 0; i < kin->containers.n; i++)
+		pairs_add(c->a, &whole.containers, kin->containers.v[i], m->source);
+	return choose_any(c, &whole, &(struct err){ 0 }) == 0 &&
+	       takes_one_of(c, m, &(struct strs){ &whole.target, 1 });
+}
+
+int group_choose_target(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct strs meet = { 0 };
+	struct kin kin;
+
+	m->target = drbd_volumes_move_target(c, m);
+	if (m->target.n)
+		return group_check_target(c, m, e);
+	if (meeting_nodes(c, m, &meet, e) || kin_read(c, m, &kin, e))
+		return -1;
+	if (takes_one_of(c, m, &meet) || takes_one_of(c, m, &kin.nodes) ||
+	    takes_project(c, m, &kin))
+		return 0;
+	return choose_any(c, m, e);
 }
 
 /* --- stopping and switching --- */

@@ -2,6 +2,7 @@
  * containers an account has on each node (S/). What is best is decided in sched/; this walks the keys so that one request looks
  * at the nodes of its account and a few more, not at the whole data center. Constraints, soft rules and refusals may look
  * at all nodes. */
+#include "base/find.h"
 #include "base/map.h"
 #include "base/version.h"
 #include "codec/rec.h"
@@ -17,6 +18,7 @@
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
 #include "store/pool.h"
+#include "store/project/sites.h"
 #include "store/restore.h"
 #include "store/service/service.h"
 #include "store/service/endpoint.h"
@@ -253,6 +255,8 @@ struct search {
 	struct strs         shared_homes;             /* of those that are shared instead: they draw only a container without copies */
 	struct strs         used_before;              /* nodes that have files of its volumes with scope=node */
 	bool                drawn;                    /* it has a named volume that is not shared, which counts for more than spreading */
+	bool                gives_home;               /* it is the first to mount a volume that is not shared */
+	struct project_layout layout;                 /* for one without volumes: what its project's deploy needs for the others */
 	struct strs         full;                     /* nodes with as many of its service's tasks as that allows */
 	struct strs         port_taken;               /* nodes where another service has one of its service's host ports */
 	struct strs         put_off;                  /* nodes that would take it, but where it is likely to fail */
@@ -268,7 +272,7 @@ struct search {
 	struct map          named;                    /* while they are gathered: node -> a bit for each of them that has it */
 	struct sibling     *siblings;                 /* sorted by node */
 	size_t              nsiblings;
-	struct map          copies;                   /* node -> how many other copies of its Compose service it has */
+	struct map          copies;                   /* node -> how many other copies of its Compose service it has; or its crowding as a project's home */
 	struct spread       spread;                   /* those copies by the labels of their nodes */
 	struct place_choice choice;
 	struct place_tally  tally;
@@ -337,6 +341,7 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 			strs_add(c->a, &s->used_before, each.v[k].node);
 		s->needs_drbd |= !v.node.n && volume_has_two_copies(&v.options);
 		s->drawn |= m->name.n && !mount_is_shared(m, v.driver);
+		s->gives_home |= !v.node.n && !mount_is_shared(m, v.driver) && !volume_is_nfs(&v.options) && !volume_has_node_scope(&v.options);
 		if (v.node.n)
 			strs_add(c->a, mount_is_shared(m, v.driver) ? &s->shared_homes : &s->homes, v.node);
 	}
@@ -525,6 +530,13 @@ static bool is_likely_to_fail(struct search *s, const struct node_room *n)
 	return lacks_disk(s, n) || (s->c->placement && strs_has(&s->c->placement->failed, n->node));
 }
 
+/* A service without volumes must not take the room of those that can only run here. */
+static bool is_needed_by_project(const struct search *s, struct node_room n)
+{
+	n.kept.memory += s->layout.memory;
+	return FIND_BY(&s->layout.homes, val, n.node) && fits_on(s, n) != PLACE_OK;
+}
+
 static int offer(struct search *s, struct str id)
 {
 	int64_t siblings = siblings_on(s, id), liking = 0;
@@ -539,7 +551,7 @@ static int offer(struct search *s, struct str id)
 	}
 	if (why(s, &n, &liking) != PLACE_OK)
 		return s->failed || place_done(&s->choice, s->in_full);
-	if (!s->last_resort && is_likely_to_fail(s, &n))
+	if (!s->last_resort && (is_likely_to_fail(s, &n) || is_needed_by_project(s, n)))
 		strs_add(s->c->a, &s->put_off, arena_str(s->c->a, id));
 	else if (s->overcommits)
 		place_offer(&s->choice, id, siblings < NETWORK_PORTS_MAX, place_load(&n, siblings), score(s, &n, liking));
@@ -631,24 +643,38 @@ static int offer_put_off(struct search *s)
 	return s->failed ? -1 : 0;
 }
 
-/* A node with its volumes, or those of its Compose project, wins over spreading, but not over the container's own rules. */
-static int offer_project_nodes(struct search *s, const struct container *ct, struct err *e)
+/* These nodes win over spreading, but not over the container's own rules. */
+static int offer_in_order(struct search *s, const struct strs *nodes, struct err *e)
 {
-	struct strs nodes = s->homes;
-
-	if (!s->pin.n && !nodes.n && project_volume_nodes(s->c, ct, &nodes, e))
-		return -1;
-	for (size_t i = 0; i < nodes.n; i++) {
+	for (size_t i = 0; i < nodes->n; i++) {
 		struct node_room n = { 0 };
 		int64_t liking = 0;
-		int found = room_load(s->c, nodes.v[i], &n, e);
+		int found = room_load(s->c, nodes->v[i], &n, e);
 
 		if (found < 0)
 			return -1;
 		if (found && why(s, &n, &liking) == PLACE_OK && (strs_has(&s->used_before, n.node) || !is_likely_to_fail(s, &n)))
-			place_offer(&s->choice, nodes.v[i], true, 0, liking); /* ties go to the first offer */
+			place_offer(&s->choice, nodes->v[i], true, 0, liking); /* ties go to the first offer */
 	}
 	return s->failed ? -1 : 0;
+}
+
+/* The nodes of its own volumes and of its project's. A new volume belongs with the project rather than with one that is shared. */
+static int offer_data_nodes(struct search *s, const struct container *ct, bool has_copies, struct err *e)
+{
+	bool project_first = s->gives_home && !s->may_serve && !s->used_before.n;
+	struct project_draw draw = { 0 };
+	int rc = !s->pin.n && (s->gives_home || !s->homes.n) ? project_draw_read(s->c, ct, has_copies, &draw, e) : 0;
+
+	if (!rc)
+		rc = offer_in_order(s, project_first ? &draw.nodes : &s->homes, e) ?: offer_in_order(s, project_first ? &s->homes : &draw.nodes, e);
+	if (draw.project.n && !s->choice.found && !has_copies) {
+		s->copies = draw.crowding;
+		s->choice.liking_counts = true;
+	} else {
+		map_release(&draw.crowding);
+	}
+	return rc;
 }
 
 /* Copies of a service avoid each other, unless volumes draw them to a node. Anonymous volumes that are yet to be made do not. */
@@ -670,7 +696,9 @@ static int apply_preferences(struct search *s, const struct container *ct, struc
 	for (size_t i = 0; i < s->used_before.n; i++)
 		if (!strs_has(&copies, s->used_before.v[i]))
 			strs_add(s->c->a, &s->homes, s->used_before.v[i]);
-	if ((!copies.n || s->drawn) && offer_project_nodes(s, ct, e))
+	if ((!copies.n || s->drawn) && offer_data_nodes(s, ct, copies.n > 0, e))
+		return -1;
+	if (!s->drawn && project_layout_get(s->c, ct->account, labels_project(&ct->config.labels), &s->layout, e))
 		return -1;
 	if (copies.n && !s->choice.found) {
 		for (size_t i = 0; i < copies.n; i++)

@@ -9,6 +9,7 @@
 #include "store/failover.h"
 #include "store/migration.h"
 #include "store/node_rescue.h"
+#include "store/project/gather.h"
 #include "store/service/task.h"
 #include "store/service/volumes.h"
 #include "store/sites.h"
@@ -309,6 +310,7 @@ int restore_foresee(struct command_env *c, const struct volume_standby *s, struc
 		                    .source = s->home,
 		                    .source_lost = true,
 		                    .failover = true };
+	struct kin kin = { 0 };
 	struct users all;
 	struct volume v;
 
@@ -321,6 +323,14 @@ int restore_foresee(struct command_env *c, const struct volume_standby *s, struc
 		for (size_t i = 0; u->lost && !partner->n && i < u->ct.mounts.n; i++)
 			if (other_volume(&all, &u->ct.mounts.v[i], &v))
 				*partner = partner_of(&all, s, &v);
+	if (!partner->n && kin_read(c, m, &kin, e))
+		return -1;
+	for (size_t i = 0; !partner->n && i < kin.volumes.n; i++) {
+		v = (struct volume){ 0 };
+		if (volume_load(c, kin.volumes.v[i], &v, e))
+			return -1;
+		*partner = partner_of(&all, s, &v);
+	}
 	return 0;
 }
 
@@ -348,7 +358,8 @@ int restore_choose_target(struct command_env *c, struct volume_restore *r, struc
 	if (!can_take(c, &m, node_of_siblings(&all)) &&
 	    !can_take(c, &m, node_successor(c, r->source)) &&
 	    !can_take(c, &m, drbd_volume_restore_target(c, r->volume)) &&
-	    (standby.error.n || !can_take(c, &m, standby.node)) && group_choose_target(c, &m, e))
+	    !group_joins_project(c, &m) && (standby.error.n || !can_take(c, &m, standby.node)) &&
+	    group_choose_target(c, &m, e))
 		return -1;
 	r->target = m.target;
 	r->target_name = m.target_name;

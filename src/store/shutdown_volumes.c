@@ -23,6 +23,8 @@ struct handover {
 
 typedef int handover_fn(struct handover *h, struct err *e);
 
+static int visit(struct shutdown *s, const struct pair *name, handover_fn *fn, struct err *e);
+
 static void await(struct handover *h)
 {
 	shutdown_await(h->s, "volume", h->volume.account, h->volume.name);
@@ -76,6 +78,18 @@ static int find_move(struct handover *h, struct err *e)
 	return s.rc;
 }
 
+static int project_follow(struct handover *h, struct err *e)
+{
+	struct strs volumes = { 0 };
+
+	if (migration_lead_project(&h->c, h->record.move, &volumes, e))
+		return -1;
+	for (size_t i = 0; i < volumes.n; i++)
+		if (visit(h->s, &(struct pair){ h->volume.account, volumes.v[i] }, find_move, e))
+			return -1;
+	return 0;
+}
+
 static int begin_move(struct handover *h, struct err *e)
 {
 	const struct migration_begin q = { .volume = h->volume.name, .automatic = true };
@@ -89,8 +103,9 @@ static int begin_move(struct handover *h, struct err *e)
 	command_nest(&h->c, CMD_MIGRATION_BEGIN, migration_begin_fields, &q, NULL, &why);
 	if (find_move(h, e))
 		return -1;
-	if (!h->record.move.n)
-		warn(h, "cannot move", str_of(why.msg));
+	if (h->record.move.n)
+		return project_follow(h, e);
+	warn(h, "cannot move", str_of(why.msg));
 	return 0;
 }
 

@@ -315,6 +315,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes no --log", v->name);
 	if (c.if_down && !(v->flags & ADMIN_TAKES_IF_DOWN))
 		return usage(command, "%s takes no --if-down", v->name);
+	if (c.alone && !(v->flags & ADMIN_TAKES_ALONE))
+		return usage(command, "%s takes no --alone", v->name);
 	if (c.keep_old && !(v->flags & ADMIN_TAKES_KEEP_OLD))
 		return usage(command, "%s takes no --keep-old", v->name);
 	if (c.removed.listed && !(v->flags & ADMIN_TAKES_REMOVED))

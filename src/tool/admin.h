@@ -24,6 +24,7 @@ struct admin {                                        /* zeroed */
 	bool        give_up_objects;                  /* of `node remove` */
 	bool        keep_old;                         /* of `datacenter rotate` */
 	bool        if_down;                          /* of `volume restore` */
+	bool        alone;                            /* of `volume move` */
 	bool        worker, manager;                  /* of `node accept` */
 	bool        has_turned;                       /* to another manager, with managers_leave() */
 	bool        old;                              /* what the instance says may be; the user was told */
@@ -68,6 +69,7 @@ enum admin_flag {
 	ADMIN_TAKES_PRICE = 128,
 	ADMIN_TAKES_LOG = 1 << 15,
 	ADMIN_TAKES_DOOR = 1 << 23,
+	ADMIN_TAKES_ALONE = 1 << 17,
 	ADMIN_TAKES_IF_DOWN = 1 << 25,
 	ADMIN_TAKES_FOLLOW = 1 << 24,
 	ADMIN_TAKES_RECEIVER = 1 << 27,

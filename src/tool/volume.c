@@ -29,7 +29,8 @@ const char volume_usage[] =
 	"       triton volume list --removed         files that can still be brought back\n"
 	"       triton volume undelete NAME [--to NEW] [--replace]\n"
 	"       triton volume purge NAME             delete the removed files of this name now\n"
-	"       triton volume move NAME [NODE]       move it with the containers that use it\n"
+	"       triton volume move NAME [NODE]       move it with its containers and its project\n"
+	"       triton volume gather PROJECT [NODE]  put all volumes of a project on one node\n"
 	"       triton volume moves [--all]          moves that are under way or recent\n"
 	"       triton volume abort NAME             give up a move that has not switched\n"
 	"       triton volume finalize NAME          delete the old copy now, not after a day\n"
@@ -66,6 +67,7 @@ const struct option volume_options[] = {
 	OPTION_SWITCH(
 		admin, removed.replace, "replace", 0,
 		"undelete: if the volume exists, exchange its files and restart its containers"),
+	OPTION_SWITCH(admin, alone, "alone", 0, "move: leave the other volumes of its project"),
 	OPTION_SWITCH(admin, if_down, "if-down", 0, "restore: refuse if the volume's node is up"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_END,
@@ -487,7 +489,8 @@ int tool_volume(int argc, char **argv)
 		{ "list", 0, list, ADMIN_TAKES_ALL | ADMIN_TAKES_REMOVED },
 		{ "undelete", 1, volume_undelete, ADMIN_TAKES_TO },
 		{ "purge", 1, volume_purge, 0 },
-		{ "move", 1, volume_move_verb, ADMIN_OPTIONAL_WORD },
+		{ "move", 1, volume_move_verb, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALONE },
+		{ "gather", 1, volume_gather, ADMIN_OPTIONAL_WORD },
 		{ "moves", 0, volume_list_moves, ADMIN_TAKES_ALL },
 		{ "abort", 1, volume_abort_move, 0 },
 		{ "finalize", 1, volume_finalize_move, 0 },

@@ -31,7 +31,10 @@ int volume_follow_move(struct admin *c, struct migration *m, struct err *e);
 /* Begins a move and follows it. With `node` NULL, triton chooses one. */
 int volume_move(struct admin *c, const char *name, const char *node, struct migration *m,
                 struct err *e);
+/* Follows the move by which an undeleted volume goes to its project, if there is one. */
+void volume_follow_rejoin(struct admin *c, const struct volume_restore *undelete);
 int volume_move_verb(struct admin *c, char **word, struct err *e);
+int volume_gather(struct admin *c, char **word, struct err *e);
 int volume_list_moves(struct admin *c, char **word, struct err *e);
 int volume_abort_move(struct admin *c, char **word, struct err *e);
 int volume_finalize_move(struct admin *c, char **word, struct err *e);

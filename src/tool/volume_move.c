@@ -1,4 +1,4 @@
-/* `triton volume move`, `moves`, `abort` and `finalize`. */
+/* `triton volume move`, `gather`, `moves`, `abort` and `finalize`. */
 #include "tool/volume.h"
 
 #include <errno.h>
@@ -74,8 +74,22 @@ int volume_move(struct admin *c, const char *name, const char *node, struct migr
 {
 	struct str path = admin_query(c, admin_path(c, VOLUMES "/", name, "/move"), "node", node);
 
+	if (c->alone)
+		path = admin_query(c, path, "alone", "1");
 	return volume_request(c, "POST", path, migration_fields, m, e)
 	               ?: volume_follow_move(c, m, e);
+}
+
+/* The files are back whatever becomes of that move. */
+void volume_follow_rejoin(struct admin *c, const struct volume_restore *undelete)
+{
+	struct str path = admin_path(c, MOVES "/", arena_cstr(&c->arena, undelete->volume), "");
+	struct migration m = { 0 };
+	struct err why;
+
+	if (volume_request(c, "GET", path, migration_fields, &m, &why) == 0 &&
+	    m.created.ns >= undelete->finished.ns && volume_follow_move(c, &m, &why))
+		fprintf(stderr, "warning: %s\n", why.msg);
 }
 
 int volume_move_verb(struct admin *c, char **word, struct err *e)
@@ -86,8 +100,54 @@ int volume_move_verb(struct admin *c, char **word, struct err *e)
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the node is empty");
 	rc = volume_move(c, word[0], word[1], &m, e);
+	if (rc && m.companions.n && str_is(m.state, "failed"))
+		err_set(e, e->code, "%s. With --alone, the other volumes of its project stay",
+		        arena_cstr(&c->arena, str_of(e->msg)));
 	if (c->json && m.id.n)
 		admin_print_json(migration_fields, &m);
+	return rc;
+}
+
+/* Each request begins the next move, until none is needed. */
+static int gather(struct admin *c, char **word, struct migrations *done, struct err *e)
+{
+	struct str path = admin_query(c, admin_path(c, "/triton/v1/projects/", word[0], "/gather"),
+	                              "node", word[1]);
+
+	while (done->n < MIGRATION_MEMBERS_MAX) {
+		struct migration m = { 0 };
+		int rc;
+
+		if (volume_request(c, "POST", path, NULL, NULL, e))
+			return -1;
+		if (!c->answer.n)
+			return 0;
+		if (admin_decode(c, migration_fields, &m, e))
+			return -1;
+		rc = volume_follow_move(c, &m, e);
+		ARENA_APPEND(&c->arena, done, m);
+		if (rc)
+			return -1;
+	}
+	return err_set(e, EBUSY, "something else keeps moving the volumes of %s", word[0]);
+}
+
+int volume_gather(struct admin *c, char **word, struct err *e)
+{
+	static const struct field fields[] = {
+		FIELD_LIST(0, evacuation, moves, "moves", 0, migration_fields, struct migration),
+		FIELD_END,
+	};
+	struct evacuation done = { 0 };
+	int rc;
+
+	if (word[1] && !word[1][0])
+		return err_set(e, EINVAL, "the name of the node is empty");
+	rc = gather(c, word, &done.moves, e);
+	if (c->json)
+		admin_print_json(fields, &done);
+	else if (!rc)
+		printf("The volumes of %s are on one node.\n", word[0]);
 	return rc;
 }
 

@@ -167,6 +167,8 @@ int volume_undelete(struct admin *c, char **word, struct err *e)
 		buf_char(&json, r == all.v ? '[' : ',');
 		json_encode(&json, volume_restore_fields, r);
 		rc |= check_outcome(&c->arena, r, e);
+		if (r->installed)
+			volume_follow_rejoin(c, r);
 	}
 	buf_char(&json, ']');
 	if (c->json)

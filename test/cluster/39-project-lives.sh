@@ -30,7 +30,7 @@ lives_run() { # SEEDS EVENTS
 }
 test_one_seeded_life() { lives_run 1 12; }
 test_restores_and_copies_meet_each_fault() {
-	lives_run 20 restore_is_interrupted,disk_is_full,backup_is_restored,copy_is_interrupted,guest_tries,node_is_lost
+	lives_run 20 volumes_move,restore_is_interrupted,disk_is_full,backup_is_restored,copy_is_interrupted,guest_tries,node_is_lost
 	lives_run 6 deploy_fails_without_a_deleted_file,containers_are_left_behind,mount_is_mistyped,ci_lacks_the_variables,bad_migration_is_interrupted
 	lives_run 7 checkout_is_stale,stack_is_removed_and_comes_back,copy_goes_back
 }

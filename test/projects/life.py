@@ -16,7 +16,7 @@ import subprocess
 import sys
 from contextlib import contextmanager
 
-from world import Person, Project, eventually
+from world import DATABASE, Person, Project, eventually
 
 BAD_MIGRATION = """  migrate:
     image: bb:1
@@ -399,12 +399,40 @@ def node_is_lost(project):
     wire(1)
     eventually(lambda: owner.attempt("volume", "list").returncode == 0 and state() == "unreachable")
     if SEED % 2:
-        owner.triton("volume", "restore", volume, "--if-down")
+        for it in shown(project.name)["volumes"]:
+            owner.triton("volume", "restore", it["name"], "--if-down")
     else:
         restore(project, project.remember(), label)
     check(project.look(owner) == project.seen, "the loss has cost more than its snapshot")
     wire(0)
     eventually(lambda: "Down" not in (owner.docker("node", "ls").stdout or "Down"))
+
+
+# --- where the volumes are ---
+
+def homes(project):
+    return {v["node"] for v in json.loads(owner.triton("volume", "list", "--json"))
+            if v["name"] in (f"{project.name}_rows", f"triton-binds.{project.name}") and v["node"]}
+
+
+def is_called_divided(project):
+    status = owner.attempt("status", "--run-dir", os.environ["RUN"] + "/1").stdout
+    return f"triton volume gather {project.name} " in status
+
+
+@event(2)
+def volumes_move(project):
+    """The database's volume stays with the project, so each later event must keep the two together."""
+    own_volume(project)
+    with changed_file(project, ("{monitor: 100ms}}\n", "{monitor: 100ms}}\n" + DATABASE)):
+        deploy(project, owner, project.folder)
+        check(len(homes(project)) == 1, "a new volume has gone to another node")
+        owner.triton("volume", "move", f"{project.name}_rows")
+        check(len(homes(project)) == 1, "a move has divided the project")
+        owner.triton("volume", "move", f"{project.name}_rows", "--alone")
+        eventually(lambda: is_called_divided(project))
+        owner.triton("volume", "gather", project.name)
+    deploy(project, owner, project.folder)
 
 
 # --- whole projects ---
@@ -610,6 +638,7 @@ def step(name, project):
         check(now == each.seen, f"after {name} of {project.name}, {each.name} has lost "
                                 f"{sorted(each.seen.items() - now.items())} and gained "
                                 f"{sorted(now.items() - each.seen.items())}")
+        check(len(homes(each)) <= 1, f"after {name} of {project.name}, {each.name} is divided")
         each.seen = now
         each.written &= files_of(now)
 

@@ -15,6 +15,15 @@ COMPOSE = """services:
     volumes: [./static:/static:ro, ./data:/data]
     deploy: {update_config: {monitor: 100ms}}
 """
+# A volume that no container ties to the bound data.
+DATABASE = """  db:
+    image: bb:1
+    command: sleep 1000
+    stop_signal: SIGKILL
+    volumes: [rows:/rows]
+    deploy: {update_config: {monitor: 100ms}}
+volumes: {rows: {}}
+"""
 LOOK = """echo "page $(cat /static/index.html)"; echo "secret $SECRET"
 cd /data && find . -type f ! -name ballast | while read -r f; do echo "$f $(cat "$f")"; done"""
 

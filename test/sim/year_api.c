@@ -46,6 +46,7 @@ bool api_handle(const char *login, endpoint_fn *handler, struct str name, struct
 
 	pairs_add(&r->arena, &r->vars, STR("node"), name);
 	pairs_add(&r->arena, &r->vars, STR("name"), name);
+	pairs_add(&r->arena, &r->vars, STR("project"), name);
 	pairs_add(&r->arena, &r->query, option.key, option.val);
 	if (handler(r, &e) == 0)
 		return true;

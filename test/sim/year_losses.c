@@ -3,10 +3,12 @@
 #include "sim/year.h"
 
 #include "admin/admin.h"
+#include "admin/projects.h"
 #include "base/find.h"
 #include "codec/rec.h"
 #include "model/failover.h"
 #include "model/loss.h"
+#include "model/migration.h"
 #include "model/node_removal.h"
 #include "store/service/service.h"
 
@@ -176,7 +178,7 @@ void lose_home_for_good(void)
 
 /* --- plain containers without any option --- */
 
-enum { WITH_NAMED = 1, WITH_ANONYMOUS = 2, MEMBERS = 4 };
+enum { WITH_NAMED = 1, WITH_ANONYMOUS = 2, MEMBERS = 4, MOVE_TICKS = 20 };
 
 static void mount_add(struct container *c, const char *volume, const char *path)
 {
@@ -193,6 +195,7 @@ static struct str member_start(int mounts)
 		               .config.image = STR("sound") };
 	struct container made = { 0 };
 
+	pairs_add(&year.tick, &c.config.labels, STR(LABEL_COMPOSE_PROJECT), STR("plain"));
 	pairs_add(&year.tick, &c.config.labels, STR(LABEL_COMPOSE_NUMBER), STR("1"));
 	if (year_chance(2))
 		pairs_add(&year.tick, &c.config.labels, STR("com.docker.compose.depends_on"),
@@ -245,6 +248,50 @@ static void member_expect_back(struct str id)
 	}
 }
 
+static bool is_called_divided(void)
+{
+	struct problems all = status_problems();
+
+	EACH_IN (p, all) {
+		if (str_is(p->type, "divided") && str_is(p->name, "plain"))
+			return true;
+	}
+	return false;
+}
+
+static void members_check_home(const struct str *members, const char *when)
+{
+	const struct host *home = NULL;
+
+	for (int i = 0; i < MEMBERS; i++) {
+		struct container c = container_with(members[i]);
+
+		EACH_IN (m, c.mounts) {
+			home = home ?: home_of(m->name);
+			if (home_of(m->name) != home || host_named(c.node) != home)
+				year_fail("the project is divided %s", when);
+		}
+	}
+}
+
+/* A move of any of its volumes takes them all, and so does a gathering after one has gone alone. */
+static void members_move(const struct str *members)
+{
+	struct container c = container_with(members[1 + year_chance(MEMBERS - 1)]);
+	bool alone = year_chance(2);
+
+	if (!told(AS_OWNER(NULL, CMD_MIGRATION_BEGIN, migration_begin,
+	                   { c.mounts.v->name, .automatic = true, .alone = alone })))
+		return;
+	year_wait(MOVE_TICKS);
+	for (int i = 0; alone && i < MEMBERS && is_called_divided(); i++) {
+		if (!api_handle(OWNER, admin_project_gather, STR("plain"), (struct pair){ 0 }))
+			year_fail("the project cannot be gathered: %s", year.e.msg);
+		year_wait(MOVE_TICKS);
+	}
+	members_check_home(members, "after a move");
+}
+
 /* The services' volumes may need --force, which must not cost the project anything. */
 static void project_loses_node(const void *unused)
 {
@@ -256,6 +303,9 @@ static void project_loses_node(const void *unused)
 	            { .default_snapshot = STR("5s") });
 	for (int i = 0; i < MEMBERS; i++)
 		members[i] = member_start(i);
+	members_check_home(members, "from the start");
+	if (!year.failed && year_chance(2))
+		members_move(members);
 	for (int i = 0; i < MEMBERS; i++)
 		member_await_snapshots(members[i]);
 	if (year.failed)
@@ -269,6 +319,7 @@ static void project_loses_node(const void *unused)
 	year_wait(5);
 	for (int i = 0; i < MEMBERS; i++)
 		member_expect_back(members[i]);
+	members_check_home(members, "after the loss of a node");
 }
 
 void check_compose_project(void)

@@ -73,6 +73,24 @@ static void go_back(const struct deployed *s, int64_t release)
 	     "a kept release");
 }
 
+/* It gets the home that the deploy has planned, unless that node has closed since. */
+static void volume_ensure(const struct deployed *s)
+{
+	const struct host *planned = &year.hosts[year_chance(year.host_count)];
+	struct pair home = { project_volume_name(&year.tick, s->app.name), planned->id };
+	bool is_new = !volume_named(home.key).name.n;
+	struct node n = node_of(planned);
+
+	must(AS_OWNER(NULL, CMD_PROJECT_LAYOUT, project_layout_set,
+	              { s->app.name, s->holder, { true, .homes = { &home, 1 } } }),
+	     "a layout");
+	if (told(AS_OWNER(NULL, CMD_PROJECT_VOLUME_ENSURE, project_volume_ensure,
+	                  { s->app.name, .holder = s->holder })) &&
+	    is_new &&
+	    (home_of(home.key) == planned) != (n.id.n && !node_is_lost(&n) && !node_is_leaving(&n)))
+		year_fail("the volume of %s does not follow its layout", s->app.name.p);
+}
+
 static void deploy(struct deployed *s, const struct deployed *other, struct str image)
 {
 	struct project_record p = record_of(s);
@@ -86,8 +104,7 @@ static void deploy(struct deployed *s, const struct deployed *other, struct str 
 		year_wait(DEPLOY_LEASE_SECONDS + 1);
 	s->holder = image;
 	must(lock_set(s, s->holder), "the lock");
-	told(AS_OWNER(NULL, CMD_PROJECT_VOLUME_ENSURE, project_volume_ensure,
-	              { s->app.name, .holder = s->holder }));
+	volume_ensure(s);
 	must(AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin,
 	              { s->app.name, s->holder, .release = target }),
 	     "a deploy");

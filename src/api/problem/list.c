@@ -54,6 +54,7 @@ static const struct problem_type {
 	{ "deploy", .check_record = check_project_deploy, RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "restore", .check_record = check_project_restore,
 	  RECORDS_OF(KEY_PROJECT, project_record) },
+	{ "divided", .find = find_divided_projects, .for_accounts = true },
 	{ "copies", .check_record = check_copies,
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },
 	{ "snapshot", .check_record = check_snapshots,

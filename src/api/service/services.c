@@ -244,8 +244,8 @@ static int source_check(struct arena *a, struct str source, struct err *e)
 }
 
 /* The checks see a word in place of each placeholder, and the template gets them back. */
-static int container_plan(struct req *r, struct service_request *q, struct container *out,
-                          struct err *e)
+int service_container_plan(struct req *r, struct service_request *q, struct container *out,
+                           struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct mount_requests given = q->create.host.mounts, *checked = &q->create.host.mounts;
@@ -444,7 +444,7 @@ static int grants_keep(struct req *r, const struct service *old, struct service_
 static int template_plan(struct req *r, struct service_request *q, struct container *out,
                          struct err *e)
 {
-	if (container_plan(r, q, out, e) || secret_files_plan(r, q, out, e))
+	if (service_container_plan(r, q, out, e) || secret_files_plan(r, q, out, e))
 		return -1;
 	out->config.image = q->image_name;
 	if (!q->one_off)

@@ -49,6 +49,9 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 int api_service_prepare(struct req *r, const struct service *old, struct service_request *q,
                         struct pull_call *pull, struct service_put *put, struct err *e);
 int service_roles_relax(struct req *r, struct service_request *q, struct err *e);
+/* The container of its tasks. The names of its volumes keep their placeholders. */
+int service_container_plan(struct req *r, struct service_request *q, struct container *out,
+                           struct err *e);
 /* Its first half: all checks, the image, and put->template.container. Stores no service. */
 int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
                      struct pull_call *pull, struct service_put *put, struct err *e);

@@ -3,18 +3,27 @@
 #include "codec/rec.h"
 #include "model/binds.h"
 #include "model/sizing.h"
+#include "sched/rules.h"
 #include "store/booking.h"
+#include "store/project/sites.h"
 
-/* A sync comes before any container, so the tree gets the node and disk of a default one. The name
- * may be that of a project's volume which has been removed. */
+/* A sync comes before any container, so the tree gets the node and disk of a default one, which
+ * prefers the projects that may come to bind it. The name may be that of a project's volume which
+ * has been removed. */
 COMMAND(cmd_bind_tree_ensure)
 {
 	struct str name = ((struct by_name *)in)->name;
 	struct container typical = { .account = c->account };
 	struct volume tree = { .account = c->account, .name = STR(BIND_TREE) };
+	struct str home = STR_NONE;
 
 	if (volume_holds_binds(name))
 		tree.name = name;
+	if (project_home_for(c, &tree, &home, e))
+		return -1;
+	if (home.n)
+		pairs_add(c->a, &typical.config.labels, STR(LABEL_CONSTRAINTS),
+		          arena_printf(c->a, "[\"node==~%.*s\"]", STR_ARG(home)));
 	if (container_resources(c, &typical, &typical.resources, e) ||
 	    booking_place(c, &typical, e))
 		return -1;

@@ -5,7 +5,9 @@
 #include "codec/rec.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/project/gather.h"
 #include "store/removed.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 
@@ -125,6 +127,7 @@ static int find_source(struct command_env *c, struct migration *m, struct err *e
 	if (node_get(c, m->source, &source, e) < 0)
 		return -1;
 	m->source_name = source.name;
+	m->with_project &= m->source.n && !source.shutdown;
 	if (str_is(source.state, "lost"))
 		return err_set(
 			e, EBUSY,
@@ -144,6 +147,56 @@ static int find_target(struct command_env *c, struct migration *m, struct err *e
 	return m->attempt && group_check_target(c, m, e) == 0 ? 0 : group_choose_target(c, m, e);
 }
 
+/* It stays behind if a constraint, a lack of room or another move keeps it. */
+static int companion_try(struct command_env *c, struct migration *m, struct str volume,
+                         struct err *e)
+{
+	struct txn_mark mark = txn_mark(c->t);
+	struct migration more = *m;
+	struct err why;
+
+	more.companions = (struct strs){ 0 };
+	for (size_t i = 0; i <= m->companions.n; i++)
+		strs_add(c->a, &more.companions, i < m->companions.n ? m->companions.v[i] : volume);
+	if (claim_members(c, &more, &why) || !pairs_get(&more.volumes, volume) ||
+	    group_is_pinned(c, &more, m->containers.n) || group_check_target(c, &more, &why))
+		return txn_undo(c->t, mark, e);
+	*m = more;
+	return 0;
+}
+
+/* A companion's containers may bring the volumes of a further project into the group. */
+static int companions_add(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct strs tried = { 0 };
+	size_t members;
+	struct kin kin;
+
+	do {
+		members = m->volumes.n;
+		if (kin_read(c, m, &kin, e))
+			return -1;
+		for (size_t i = 0; i < kin.volumes.n && tried.n < MIGRATION_MEMBERS_MAX; i++) {
+			struct str volume = kin.volumes.v[i];
+
+			if (strs_has(&tried, volume) || pairs_get(&m->volumes, volume))
+				continue;
+			strs_add(c->a, &tried, volume);
+			if (companion_try(c, m, volume, e))
+				return -1;
+		}
+	} while (m->volumes.n > members);
+	return 0;
+}
+
+static int group_form(struct command_env *c, struct migration *m, struct err *e)
+{
+	m->companions = (struct strs){ 0 };
+	if (claim_members(c, m, e) || find_target(c, m, e))
+		return -1;
+	return m->with_project ? companions_add(c, m, e) : 0;
+}
+
 COMMAND(cmd_migration_begin)
 {
 	const struct migration_begin *q = in;
@@ -159,11 +212,12 @@ COMMAND(cmd_migration_begin)
 		.if_idle = q->if_idle,
 		.vacates = q->vacates,
 		.leaves_volumes = q->leaves_volumes,
+		.with_project = q->automatic && !q->alone && !q->if_idle && !q->leaves_volumes,
 		.handover = records_known(c, RECORDS_HANDOVER),
 		.created.ns = c->now_ns,
 	};
 
-	if (find_source(c, &m, e) || claim_members(c, &m, e) || find_target(c, &m, e))
+	if (find_source(c, &m, e) || group_form(c, &m, e))
 		return -1;
 	phase_begin(c, &m, STR("begin"));
 	if (m.source.n)
@@ -226,8 +280,8 @@ static int check_members(struct command_env *c, struct migration *m, struct err 
 
 static int step_attempt(struct command_env *c, struct migration *m, struct err *e)
 {
-	if (!m->switched && (group_hold(c, m, false, e) || claim_members(c, m, e) ||
-	                     find_target(c, m, e) || drbd_volumes_move_prepare(c, m, e)))
+	if (!m->switched && (group_hold(c, m, false, e) || group_form(c, m, e) ||
+	                     drbd_volumes_move_prepare(c, m, e)))
 		return -1;
 	if (!m->switched)
 		m->restarts = (struct pairs){ 0 };
@@ -338,6 +392,26 @@ int migrations_make_way(struct command_env *c, struct str volume, struct err *e)
 		return cmd_migration_action(c, &give_up, &(struct str){ 0 }, e);
 	}
 	return s.rc;
+}
+
+int migration_lead_project(struct command_env *c, struct str id, struct strs *volumes,
+                           struct err *e)
+{
+	struct txn_mark mark = txn_mark(c->t);
+	struct migration m = { 0 };
+
+	if (load(c, id, &m, e) || companions_add(c, &m, e) || txn_undo(c->t, mark, e))
+		return -1;
+	for (size_t i = 0; i < m.companions.n; i++) {
+		const struct migration_begin q = { m.companions.v[i], .node = m.target,
+			                           .automatic = true, .alone = true };
+
+		command_nest(c, CMD_MIGRATION_BEGIN, migration_begin_fields, &q, NULL,
+		             &(struct err){ 0 });
+	}
+	for (size_t i = 0; m.companions.n && i < m.volumes.n; i++)
+		strs_add(c->a, volumes, m.volumes.v[i].key);
+	return 0;
 }
 
 int migrations_forget_node(struct command_env *c, struct str node, struct err *e)

@@ -174,6 +174,8 @@ COMMAND(cmd_project_lock)
 		return project_refuse_busy(p.name, p.lock_holder, e);
 	if (takes && older_client_check_idle(c, p.name, e))
 		return -1;
+	if (!str_eq(q->holder, p.lock_holder))
+		p.layout = (struct project_layout){ 0 };
 	p.lock_holder = q->holder;
 	p.lock_version++;
 	p.lock_renewed.ns = c->now_ns;

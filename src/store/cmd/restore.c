@@ -12,6 +12,7 @@
 #include "store/migration.h"
 #include "store/node_rescue.h"
 #include "store/node_volume.h"
+#include "store/project/gather.h"
 #include "store/project/project.h"
 #include "store/removed.h"
 #include "store/restored.h"
@@ -304,7 +305,12 @@ COMMAND(cmd_restore_step)
 	r.bytes_done = q->bytes_done;
 	if (step(c, &r, q, e) || save(c, &r, result, e))
 		return -1;
-	return restore_is_running(&r) ? 0 : standby_refresh(c, r.volume, e);
+	if (restore_is_running(&r))
+		return 0;
+	/* The project may have moved since these files were removed. */
+	if (r.removed.n && r.installed && volume_rejoin_project(c, r.volume, e))
+		return -1;
+	return standby_refresh(c, r.volume, e);
 }
 
 /* --- for other commands --- */

@@ -6,6 +6,7 @@
 #include "store/migration.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/project/sites.h"
 #include "store/record.h"
 #include "store/removed.h"
 #include "store/restore.h"
@@ -205,6 +206,8 @@ COMMAND(cmd_volume_create)
 		v->node = v->hold = STR_NONE;
 		v->disk = 0;
 	} else if (node_check_open(c, v->node, &(struct str){ 0 }, e)) {
+		return -1;
+	} else if (!pairs_get(&v->options, STR("node")) && !volume_has_two_copies(&v->options) && project_home_for(c, v, &v->node, e)) {
 		return -1;
 	}
 	v->anonymous = v->name.n == 0;

@@ -143,9 +143,10 @@ static int move_begin(struct command_env *c, const struct volume *tree, struct v
 	return restore_begin(c, last, e);
 }
 
-static int home_choose(struct command_env *c, struct container *writer, struct volume v,
-                       struct err *e)
+static int home_choose(struct command_env *c, const struct project_record *p,
+                       struct container *writer, struct volume v, struct err *e)
 {
+	struct str planned = project_planned_home(c, p, v.name);
 	struct volume there = { 0 };
 
 	if (volume_load(c, v.name, &there, e) && e->code != ENOENT)
@@ -158,7 +159,7 @@ static int home_choose(struct command_env *c, struct container *writer, struct v
 	if (volume_ensure(c, &v, e) || project_binds_route(c, &writer->mounts, e) < 0 ||
 	    container_resources(c, writer, &writer->resources, e) || booking_place(c, writer, e))
 		return -1;
-	v.node = writer->node;
+	v.node = planned.n ? planned : writer->node;
 	v.disk = sizing_disk(writer);
 	return volume_ensure(c, &v, e);
 }
@@ -192,5 +193,5 @@ COMMAND(cmd_project_volume_ensure)
 		return 0;
 	}
 	p.has_volume = true;
-	return project_save(c, &p, e) ?: home_choose(c, &q->writer, v, e);
+	return project_save(c, &p, e) ?: home_choose(c, &p, &q->writer, v, e);
 }

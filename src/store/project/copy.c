@@ -9,6 +9,7 @@
 #include "store/gate/gate.h"
 #include "store/migration.h"
 #include "store/project/data.h"
+#include "store/project/sites.h"
 #include "store/restore.h"
 #include "store/service/service.h"
 
@@ -46,10 +47,17 @@ static int place_clear(struct command_env *c, const struct project_record *p,
 	return 0;
 }
 
-/* Beside its source, the same constraints hold. Those that cannot be there go to `spare`. */
-static int home_choose(struct command_env *c, struct volume *v, struct container *spare,
-                       struct err *e)
+/* It goes where the deploy has planned, or to the copy's other volumes, or beside its source, where
+ * the same constraints hold. Those that cannot be there go to `spare`. */
+static int home_choose(struct command_env *c, const struct project_record *p, struct volume *v,
+                       struct container *spare, struct err *e)
 {
+	struct str planned = project_planned_home(c, p, v->name);
+
+	if (planned.n)
+		v->node = planned;
+	else if (p->layout.is_made && project_home_for(c, v, &v->node, e))
+		return -1;
 	if (node_check_open(c, v->node, &(struct str){ 0 }, e) == 0)
 		return 0;
 	if (!spare->node.n &&
@@ -84,7 +92,7 @@ static int volume_copy(struct command_env *c, const struct project_record *p, st
 	pairs_add(c->a, &v.labels, STR(LABEL_STACK), p->name);
 	pairs_add(c->a, &v.labels, STR(LABEL_COMPOSE_PROJECT), p->name);
 	pairs_add(c->a, &v.labels, STR(LABEL_COPY), p->name);
-	return home_choose(c, &v, spare, e) ?: volume_ensure(c, &v, e) ?: restore_begin(c, &r, e);
+	return home_choose(c, p, &v, spare, e) ?: volume_ensure(c, &v, e) ?: restore_begin(c, &r, e);
 }
 
 COMMAND(cmd_project_copy)

@@ -77,6 +77,12 @@ int project_binds_route(struct command_env *c, struct mount_points *mounts, stru
 /* At the switch of the restore that takes a project's files out of the tree. */
 int project_leave_tree(struct command_env *c, const struct volume_restore *r, struct err *e);
 
+/* --- layout.c --- */
+
+/* The node that the deploy has planned for a volume, if that is still open; else "". */
+struct str project_planned_home(struct command_env *c, const struct project_record *p,
+                                struct str volume);
+
 /* --- snapshots.c --- */
 
 /* Lists those of its volumes that have a snapshot with this label, with the current release. */

@@ -6,6 +6,7 @@
 #include "model/container.h"
 #include "store/commands.h"
 
+#define LABEL_COMPOSE_PROJECT "com.docker.compose.project"
 #define LABEL_COMPOSE_SERVICE "com.docker.compose.service"
 #define LABEL_COMPOSE_NUMBER  "com.docker.compose.container-number"
 #define LABEL_COMPOSE_ONEOFF  "com.docker.compose.oneoff"
@@ -39,14 +40,5 @@ int service_copies(struct command_env *c, const struct container *ct, struct ser
 /* The nodes of the service's other numbers, once for each. A replaced container does not count. */
 int service_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,
                   struct err *e);
-
-/* --- store/project.c --- */
-
-#define LABEL_COMPOSE_PROJECT "com.docker.compose.project"
-
-/* Adds the nodes that hold volumes of the container's project. None for a container that mounts no
- * volume or belongs to no project. */
-int project_volume_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,
-                         struct err *e);
 
 #endif

@@ -124,12 +124,6 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 	return release_check(d, release, e) ? NULL : release;
 }
 
-static bool leaves_tree(const struct deploy *d)
-{
-	return project_wants_volume(d) && (d->tree.has_project || d->stack.folder) &&
-	       !json_has(d->history, "record/has_volume");
-}
-
 /* `shown` is the plan that was made before this deploy created any volume, or NULL. */
 static struct plan plan_make(struct deploy *d, const struct json *release, const struct plan *shown)
 {
@@ -140,7 +134,7 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 		plan.snapshots =
 			shown ? shown->snapshots
 			      : plan_inherited_volumes(d->a, &d->stack, d->project.name, &plan);
-	if (leaves_tree(d) && d->stack.bound_volume) {
+	if (project_leaves_tree(d) && d->stack.bound_volume) {
 		note(&d->findings,
 		     "its bound data moves from the account's tree to the volume %s, for which the "
 		     "services that bind it pause once more",
@@ -262,9 +256,21 @@ static int inputs_remember(struct deploy *d, const struct json *release, struct 
 	               ?: history_begin(d, release, e) ?: history_end(d, true, e);
 }
 
+/* The data center may have changed since the plan was shown. */
+static int layout_fix(struct deploy *d, const struct plan *plan, struct err *e)
+{
+	size_t noted = d->findings.notes.n;
+
+	if (layout_ask(d, plan, d->lock.token, e))
+		return err_wrap(e, "no service has changed");
+	show_notes(d, noted);
+	return 0;
+}
+
 static int apply(struct deploy *d, const struct json *release, struct result *r, struct err *e)
 {
 	if (deploy_lock_confirmed(d, d->rollback ? "Roll back?" : "Deploy?", e) ||
+	    layout_fix(d, &r->plan, e) ||
 	    (d->copy.source && !(release = release_on_copied_data(d, r, e))))
 		return -1;
 	if (deploy_prepare(d, release, e))
@@ -301,6 +307,8 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 	if (refusals_show(d, r, "nothing has changed", e))
 		return -1;
 	r->plan = plan_make(d, release, NULL);
+	if (layout_ask(d, &r->plan, NULL, e))
+		return -1;
 	show_plan(d, &r->plan);
 	if (d->dry_run) {
 		r->outcome = "planned";

@@ -190,6 +190,7 @@ void files_compare_release(struct deploy *d, const struct json *release);
 void owners_choose(struct deploy *d);
 
 bool project_wants_volume(const struct deploy *d);
+bool project_leaves_tree(const struct deploy *d); /* its bound data is about to move to that */
 /* Gives the sources their final versions. Writable paths get theirs when their services change. */
 int files_upload(struct deploy *d, const struct json *release, struct err *e);
 
@@ -213,6 +214,12 @@ void tree_versions_tidy(struct deploy *d);
 
 /* Once the sources are known: sets d->stack.folder, or notes why the data stays in the tree. */
 int origin_survey(struct deploy *d, struct err *e);
+
+/* --- layout.c --- */
+
+/* Notes which service would get a volume over the network. With the `holder` of the lock, the data
+ * center also keeps the homes that it has chosen, for the rest of the deploy. */
+int layout_ask(struct deploy *d, const struct plan *plan, const char *holder, struct err *e);
 
 /* --- prepare.c; no service changes --- */
 

@@ -19,6 +19,12 @@ bool project_wants_volume(const struct deploy *d)
 	return false;
 }
 
+bool project_leaves_tree(const struct deploy *d)
+{
+	return project_wants_volume(d) && (d->tree.has_project || d->stack.folder) &&
+	       !json_has(d->history, "record/has_volume");
+}
+
 /* The service that has the most to say about where the volume may be. */
 static struct json *writer_choose(struct deploy *d, const struct json *release)
 {

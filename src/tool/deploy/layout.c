@@ -1,0 +1,77 @@
+/* Tells the data center of all services at once, so that it can put their volumes on one node. */
+#include "tool/deploy/deploy.h"
+
+#include "model/messages.h"
+
+/* Only its volumes and binds matter, and its other mounts may not exist yet. */
+static struct json *spec_placeable(struct deploy *d, const struct json *spec)
+{
+	struct json *copy = json_copy(d->a, spec);
+
+	json_put(d->a, copy, CONTAINER "Mounts", NULL);
+	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
+		if (json_is(mount, "Type", "volume") || json_is(mount, "Type", "bind"))
+			json_append(d->a, copy, CONTAINER "Mounts", mount);
+	return copy;
+}
+
+/* Returns NULL if no service has data. */
+static struct json *question_make(struct deploy *d, const struct plan *plan, const char *holder)
+{
+	bool has_data = false, has_binds = project_wants_volume(d) && !project_leaves_tree(d);
+	struct json *body = json_make(d->a, "{'has_binds':%s,'copy_of':'%s','holder':'%s'}",
+	                              JSON_BOOL_ARG(has_binds), json_text(d->copy.source, "name"),
+	                              holder ?: "");
+
+	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
+	     step++) {
+		struct json *spec, *service;
+
+		if (step->action == ACTION_REMOVE)
+			continue;
+		spec = spec_placeable(d, step->spec);
+		has_data |= json_at(spec, CONTAINER "Mounts") != NULL;
+		service =
+			json_make(d->a, "{'stays':%s}", JSON_BOOL_ARG(step->action == ACTION_NONE));
+		json_set(d->a, service, "spec", spec);
+		json_append(d->a, body, "services", service);
+	}
+	return has_data ? body : NULL;
+}
+
+static const char *key_of(const struct plan *plan, const char *service)
+{
+	for (size_t i = 0; i < plan->steps.n; i++)
+		if (str_is(plan->steps.v[i].name, service))
+			return spec_key(plan->steps.v[i].spec);
+	return service;
+}
+
+static void served_note(struct deploy *d, const struct plan *plan, const struct json *answer)
+{
+	JSON_EACH (it, json_at(answer, "served"))
+		note(&d->findings,
+		     "%s runs on node %s, and gets the volume %s over the network from node %s; "
+		     "SQLite's WAL mode and sockets will not work there",
+		     key_of(plan, json_text(it, "service")), json_text(it, "node"),
+		     json_text(it, "volume"), json_text(it, "home"));
+	if (json_has(answer, "gather_on"))
+		note(&d->findings,
+		     "to have every volume on a local disk, first run `triton volume gather %s %s`",
+		     d->project.name, json_text(answer, "gather_on"));
+	else if (json_first(json_at(answer, "served")))
+		note(&d->findings, "constraints or a lack of room keep the services of %s apart",
+		     d->project.name);
+}
+
+int layout_ask(struct deploy *d, const struct plan *plan, const char *holder, struct err *e)
+{
+	const struct json *body = d->has_record ? question_make(d, plan, holder) : NULL, *answer;
+
+	if (!body)
+		return 0;
+	if (!(answer = deploy_send(d, "POST", project_target(d, "/layout"), body, e)))
+		return strstr(e->msg, MSG_NO_SUCH_PAGE) ? 0 : -1; /* a node of 0.7.0 */
+	served_note(d, plan, answer);
+	return 0;
+}

@@ -1,0 +1,118 @@
+# shellcheck shell=bash disable=SC2016,SC2154,SC2164
+# A project's volumes share one node (src/store/project/sites.h). The unit tests of that file have
+# the cases of room, lost nodes and reboots.
+. test/cluster/lib/people.sh
+
+homes() { # PROJECT
+	by owner volume list --json | jq -r --arg p "$1" \
+		'[.[] | select(.name | startswith($p + "_") or . == "triton-binds." + $p).node] | unique | join(" ")'
+}
+notices() { operator status --json | jq -r '.problems[]? | select(.type == "divided").text'; }
+is_local() { # SERVICE...: none of their mounts is served
+	local service
+	for service; do is "$(inside "$service" 'grep " fuse" /proc/mounts | grep -v " /proc\| /sys"; :')" "" "served mounts of $service"; done
+}
+
+# A cache starts first, so that spreading would send the migration elsewhere.
+app_begin() { # NAME [MORE OF WEB]
+	project_begin "$1" <<-END
+		x-after: &after {depends_on: {migrate: {condition: service_completed_successfully}}}
+		services:
+		  cache: {<<: *idle}
+		  migrate: {<<: *idle, command: busybox touch /storage/db, volumes: [storage:/storage], depends_on: [cache]}
+		  worker: {<<: [*idle, *after], volumes: [storage:/storage]}
+		  search: {<<: *idle, image: with-volume}
+		  web: {<<: [*idle, *after], volumes: [storage:/storage, ./uploads:/uploads]${2:+, $2}}
+		volumes: {storage: {}, mail: {}}
+	END
+	mkdir uploads
+	ann import -c 'VOLUME /index' - with-volume <"$C/busybox.tar"
+}
+
+test_deploys_moves_and_drains_keep_them_together() {
+	local said
+	people_begin
+	app_begin shop 'deploy: {placement: {constraints: [node.hostname == n3]}, update_config: {monitor: 200ms}}'
+	said=$(by owner deploy --yes)
+	refused "" grep "over the network" <<<"$said"
+	is "$(homes shop)" n3
+	is_local shop_{web,worker,search}
+	app_begin blog
+	by ci deploy --yes
+	[[ $(homes blog) = n[12] ]] || fail "blog is on $(homes blog)"
+	sed -i 's|  cache: {<<: \*idle|&, volumes: [mail:/mail]|' compose.yaml
+	by ci deploy --yes
+	[[ $(homes blog) = n[12] ]] || fail "a later volume has gone to another node: $(homes blog)"
+
+	inside blog_web 'echo post >/uploads/new'
+	has "$(by owner volume move blog_mail n3)" "in 4 volumes"
+	is "$(homes blog)" n3
+	operator node drain n3 --move-data
+	[[ "$(homes shop) $(homes blog)" = n[12]\ n[12] ]] || fail "the drain has left $(homes shop), and $(homes blog)"
+	operator node activate n3
+	until_is 30 post inside blog_web 'cat /uploads/new'
+	is_local {blog,shop}_{web,worker}
+	is "$(notices)" ""
+
+	ann volume create --label com.docker.compose.project=blog blog_old
+	ann run --rm -v blog_old:/v bb:1 sh -c 'echo old >/v/file'
+	ann volume rm blog_old
+	by owner volume move blog_mail n3
+	has "$(by owner volume undelete blog_old)" "Moved blog_old to node n3"
+	is "$(homes blog)" n3
+}
+
+test_a_divided_project_is_told_and_gathered() {
+	local said
+	people_begin
+	project_begin split <<-'END'
+		services:
+		  db: {<<: *idle, volumes: [rows:/data], deploy: {placement: {constraints: [node.hostname==n1]}, update_config: {monitor: 200ms}}}
+		  web: {<<: *idle, volumes: [./uploads:/data], deploy: {placement: {constraints: [node.hostname==n2]}, update_config: {monitor: 200ms}}}
+		  mail: {<<: *idle, volumes: [mail:/data], deploy: {placement: {constraints: [node.hostname==n3]}, update_config: {monitor: 200ms}}}
+		volumes: {rows: {}, mail: {}}
+	END
+	mkdir uploads backups
+	by owner deploy --yes
+	inside split_db 'echo row >/data/table'
+	is "$(homes split) $(notices)" "n1 n2 n3 "
+	refused "a constraint keeps" by owner volume gather split
+
+	sed -i '/^  [a-z]*: {/s/, deploy: .*/}/; s|rows:/data|&, ./backups:/backups|' compose.yaml
+	said=$(by owner deploy --yes)
+	has "$said" "db runs on node n2, and gets the volume split_rows over the network from node n1" \
+		"SQLite's WAL mode and sockets will not work there" 'first run `triton volume gather split n'
+	has "$(inside split_db 'grep " /data " /proc/mounts')" fuse
+	has "$(by owner deploy --dry-run)" "gets the volume split_rows over the network"
+	until_ok 20 says 'nodes n., n. and n.*`triton volume gather split --account ann`' notices
+	refused "no project or stack other" by owner volume gather other
+	refused "may not" by ci volume gather split
+	is "$(operator volume gather split --account ann --json | jq '.moves | length')" 2
+	[[ $(homes split) = n? ]] || fail "it is still on $(homes split)"
+	until_is 30 row inside split_db 'cat /data/table'
+	is_local split_{db,web,mail}
+	until_is 20 "" notices
+	refused "" grep "over the network" <<<"$(by owner deploy --dry-run)"
+
+	has "$(by owner volume move split_mail --alone)" "in 1 volume"
+	until_ok 20 says gather notices
+	has "$(by owner volume gather split)" "The volumes of split are on one node."
+}
+
+test_a_stack_keeps_them_together_but_spreads_its_replicas() {
+	people_begin
+	ann stack deploy --detach --resolve-image never -c - pile <<-'END'
+		version: "3.8"
+		x-idle: &idle {image: "bb:1", command: sleep 1000, init: true}
+		services:
+		  one: {<<: *idle, volumes: ["one:/v"]}
+		  two: {<<: *idle, volumes: ["two:/v"]}
+		  six: {<<: *idle, volumes: ["six:/v"]}
+		  ring: {<<: *idle, volumes: ["ring:/v"], deploy: {replicas: 3}}
+		volumes: {one: {}, two: {}, six: {}, ring: {name: "ring-{{.Task.Slot}}"}}
+	END
+	until_is 30 "n1 n2 n3" nodes_of pile_ring
+	for service in one two six; do until_ok 30 says Running tasks pile_$service; done
+	[[ $(homes pile) = n? ]] || fail "it is on $(homes pile)"
+	is "$(notices)" ""
+}
