@@ -11,7 +11,8 @@
 
 #include <errno.h>
 
-#define HISTORY_MAX 16
+#define HISTORY_MAX     16
+#define COMPANION_TRIES 32 /* volumes that are tried singly, if they cannot all come along */
 
 static struct str key_of(struct command_env *c, struct str id)
 {
@@ -147,45 +148,58 @@ static int find_target(struct command_env *c, struct migration *m, struct err *e
 	return m->attempt && group_check_target(c, m, e) == 0 ? 0 : group_choose_target(c, m, e);
 }
 
-/* It stays behind if a constraint, a lack of room or another move keeps it. */
-static int companion_try(struct command_env *c, struct migration *m, struct str volume,
-                         struct err *e)
+static bool meets_another(struct command_env *c, const struct migration *m)
 {
-	struct txn_mark mark = txn_mark(c->t);
+	auto_scan s = scan_readable(c, key_of(c, STR("")), migration_fields, &(struct err){ 0 });
+	struct migration other;
+
+	while (SCAN_NEXT(&s, &other))
+		if (migration_is_pending(&other) && !str_eq(other.id, m->id) &&
+		    (share_a_key(&m->volumes, &other.volumes) ||
+		     share_a_key(&m->containers, &other.containers)))
+			return true;
+	return false;
+}
+
+/* Adds them all, unless a constraint, a lack of room or another move keeps one. */
+static bool companions_try(struct command_env *c, struct migration *m, struct strs volumes)
+{
 	struct migration more = *m;
 	struct err why;
 
 	more.companions = (struct strs){ 0 };
-	for (size_t i = 0; i <= m->companions.n; i++)
-		strs_add(c->a, &more.companions, i < m->companions.n ? m->companions.v[i] : volume);
-	if (claim_members(c, &more, &why) || !pairs_get(&more.volumes, volume) ||
+	for (size_t i = 0; i < m->companions.n; i++)
+		strs_add(c->a, &more.companions, m->companions.v[i]);
+	for (size_t i = 0; i < volumes.n; i++)
+		strs_add(c->a, &more.companions, volumes.v[i]);
+	if (group_collect(c, &more, &why) || meets_another(c, &more) ||
 	    group_is_pinned(c, &more, m->containers.n) || group_check_target(c, &more, &why))
-		return txn_undo(c->t, mark, e);
+		return false;
 	*m = more;
-	return 0;
+	return true;
 }
 
 /* A companion's containers may bring the volumes of a further project into the group. */
 static int companions_add(struct command_env *c, struct migration *m, struct err *e)
 {
-	struct strs tried = { 0 };
-	size_t members;
+	struct strs tried = { 0 }, fresh;
 	struct kin kin;
 
 	do {
-		members = m->volumes.n;
 		if (kin_read(c, m, &kin, e))
 			return -1;
-		for (size_t i = 0; i < kin.volumes.n && tried.n < MIGRATION_MEMBERS_MAX; i++) {
-			struct str volume = kin.volumes.v[i];
-
-			if (strs_has(&tried, volume) || pairs_get(&m->volumes, volume))
-				continue;
-			strs_add(c->a, &tried, volume);
-			if (companion_try(c, m, volume, e))
-				return -1;
-		}
-	} while (m->volumes.n > members);
+		fresh = (struct strs){ 0 };
+		for (size_t i = 0; i < kin.on_source.n && tried.n < MIGRATION_MEMBERS_MAX; i++)
+			if (!strs_has(&tried, kin.on_source.v[i])) {
+				strs_add(c->a, &tried, kin.on_source.v[i]);
+				strs_add(c->a, &fresh, kin.on_source.v[i]);
+			}
+		if (!fresh.n || companions_try(c, m, fresh))
+			continue;
+		for (size_t i = 0; i < fresh.n && i < COMPANION_TRIES; i++)
+			if (!pairs_get(&m->volumes, fresh.v[i]))
+				companions_try(c, m, (struct strs){ &fresh.v[i], 1 });
+	} while (fresh.n);
 	return 0;
 }
 
@@ -194,7 +208,9 @@ static int group_form(struct command_env *c, struct migration *m, struct err *e)
 	m->companions = (struct strs){ 0 };
 	if (claim_members(c, m, e) || find_target(c, m, e))
 		return -1;
-	return m->with_project ? companions_add(c, m, e) : 0;
+	if (m->with_project && companions_add(c, m, e))
+		return -1;
+	return m->companions.n ? claim_members(c, m, e) : 0;
 }
 
 COMMAND(cmd_migration_begin)
@@ -397,10 +413,9 @@ int migrations_make_way(struct command_env *c, struct str volume, struct err *e)
 int migration_lead_project(struct command_env *c, struct str id, struct strs *volumes,
                            struct err *e)
 {
-	struct txn_mark mark = txn_mark(c->t);
 	struct migration m = { 0 };
 
-	if (load(c, id, &m, e) || companions_add(c, &m, e) || txn_undo(c->t, mark, e))
+	if (load(c, id, &m, e) || companions_add(c, &m, e))
 		return -1;
 	for (size_t i = 0; i < m.companions.n; i++) {
 		const struct migration_begin q = { m.companions.v[i], .node = m.target,

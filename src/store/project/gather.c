@@ -62,9 +62,13 @@ int kin_read(struct command_env *c, const struct migration *m, struct kin *out, 
 	for (size_t i = 0; i < nodes.n; i++)
 		if (!str_eq(nodes.v[i], m->source))
 			strs_add(c->a, &out->nodes, nodes.v[i]);
-	for (const struct project_site *site = all.v; site < all.v + all.n; site++)
-		if (site->bond == BOND_FIRM && site->home.n && strs_has(&firm, site->project))
-			strs_add(c->a, &out->volumes, site->volume);
+	for (const struct project_site *site = all.v; site < all.v + all.n; site++) {
+		if (site->bond != BOND_FIRM || !site->home.n || !strs_has(&firm, site->project))
+			continue;
+		strs_add(c->a, &out->volumes, site->volume);
+		if (str_eq(site->home, m->source))
+			strs_add(c->a, &out->on_source, site->volume);
+	}
 	for (const struct project_user *u = all.users.v; u < all.users.v + all.users.n; u++)
 		if (strs_has(&projects, u->project) && str_eq(u->node, m->source) &&
 		    !pairs_get(&m->containers, u->id))

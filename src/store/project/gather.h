@@ -10,6 +10,7 @@
 struct kin {
 	struct strs nodes;      /* other than the source; the one with the most data first */
 	struct strs volumes;    /* with a firm bond, wherever they are */
+	struct strs on_source;  /* those of them that could come along */
 	struct strs containers; /* ids of their users on the source */
 };
 int kin_read(struct command_env *c, const struct migration *m, struct kin *out, struct err *e);
