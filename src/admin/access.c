@@ -26,15 +26,16 @@ static int read_keys(struct req *r, bool for_ssh, struct access_keys *out, struc
 
 		if (found < 0)
 			return -1;
-		/* SSH finds the account by the key alone. */
-		if (found && !owner.disabled && !(for_ssh && k->self_service))
+		/* SSH finds the account by the key alone. A suspended one gets as far as its
+		 * refusal, which says so. */
+		if (found && !owner.disabled && !(for_ssh ? k->self_service : owner.suspended))
 			out->v[out->n++] = (struct access_key){
 				.account = k->account,
 				.name = k->name,
 				.md5 = k->fingerprint,
 				.sha256 = k->sha256,
 				.line = k->line,
-				.operator_ = owner.operator_,
+				.operator_ = owner.operator_ && !owner.suspended,
 			};
 	}
 	return 0;

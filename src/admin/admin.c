@@ -2,7 +2,10 @@
  * commands `triton account`, `key` and `state dump` speak to these. */
 #include "admin/admin.h"
 
+#include "admin/accounts.h"
 #include "admin/keys.h"
+#include "api/auth/access.h"
+#include "api/handler.h"
 #include "base/clock.h"
 #include "base/size.h"
 #include "base/version.h"
@@ -10,10 +13,27 @@
 #include "codec/rec.h"
 #include "model/admin.h"
 #include "model/grant.h"
+#include "model/service.h"
 #include "sched/limits.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
+static int use_read(struct req *r, struct view_txn *t, struct str login, struct account_use *out, struct err *e)
+{
+	auto_records all = view_records(t, key_prefix(&r->arena, KEY_CONTAINER, login), container_brief_fields, e);
+	struct container c;
+
+	*out = (struct account_use){ 0 };
+	while (RECORDS_NEXT(&all, &c)) {
+		out->running += container_is_running(&c);
+		if (container_is_running(&c) && c.resources.cpu_quota_us > 0 && c.resources.cpu_period_us > 0)
+			out->cpu_percent += c.resources.cpu_quota_us * 100 / c.resources.cpu_period_us;
+	}
+	return all.failed ? -1 : holdings_read(r, t, login, &out->held, e);
+}
+
+/* Each element has the members of the account and those of its use. */
 int admin_accounts(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
@@ -22,8 +42,19 @@ int admin_accounts(struct req *r, struct err *e)
 
 	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR("a/"), account_fields, sizeof(*all.v), &all, e))
 		return -1;
-	json_encode_list(&b, account_fields, sizeof(*all.v), &all);
-	return reply_json(r, 200, &b, e);
+	for (size_t i = 0; i < all.n && buf_ok(&b); i++) {
+		struct account_use use;
+		size_t seam;
+
+		if (use_read(r, &t, all.v[i].login, &use, e))
+			return -1;
+		json_encode(json_array_next(&b), account_fields, &all.v[i]);
+		seam = --b.n;                         /* "}{" becomes "," */
+		json_encode(&b, account_use_fields, &use);
+		b.p[seam] = ',';
+	}
+	view_end(&t);
+	return reply_json(r, 200, json_array_end(&b), e);
 }
 
 static int keys_read(struct req *r, struct view_txn *t, struct str login, struct account_keys *keys, struct err *e)
@@ -78,7 +109,7 @@ int admin_account_add(struct req *r, struct err *e)
 	return admin_keys_reply(r, account_fields, &out, &keys, e);
 }
 
-static int account_of(struct req *r, struct view_txn *t, struct account *out, struct err *e)
+int admin_account_of(struct req *r, struct view_txn *t, struct account *out, struct err *e)
 {
 	struct str login = req_var(r, "login");
 	struct err bad;
@@ -90,22 +121,48 @@ static int account_of(struct req *r, struct view_txn *t, struct account *out, st
 	return found < 0 ? -1 : 0;
 }
 
+/* Who else can use the account. An S3 key is shown with its user's name. */
+static int others_read(struct view_txn *t, struct arena *a, struct account_detail *d, struct err *e)
+{
+	struct rbac_entries users;
+
+	if (rbac_read(t, a, KEY_USER, d->account.login, &users, e) ||
+	    view_list(t, a, key_prefix(a, KEY_ACCESSKEY, d->account.login), accesskey_public_fields, sizeof(*d->access_keys.v), &d->access_keys, e))
+		return -1;
+	for (const struct rbac_entry *user = users.v; user < users.v + users.n; user++) {
+		strs_add(a, &d->users, user->name);
+		for (size_t i = 0; i < d->access_keys.n; i++)
+			if (str_eq(d->access_keys.v[i].user, user->id))
+				d->access_keys.v[i].user = user->name;
+	}
+	return 0;
+}
+
+static int volume_names_read(struct view_txn *t, struct arena *a, struct account_detail *d, struct err *e)
+{
+	auto_records all = view_keys(t, key_prefix(a, KEY_VOLUME, d->account.login), e);
+
+	while (view_keys_next(&all))
+		strs_add(a, &d->volume_names, arena_str(a, all.name));
+	d->volumes = (int64_t)d->volume_names.n;
+	return all.failed ? -1 : 0;
+}
+
 int admin_account_show(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct account_detail d = { 0 };
-	struct containers all = { 0 };
+	struct account_use use;
 
-	if (api_view(r, &t, e) || account_of(r, &t, &d.account, e) || keys_read(r, &t, d.account.login, &d.keys, e) ||
-	    holdings_read(r, &t, d.account.login, &d.held, e) ||
-	    view_list(&t, a, key_prefix(a, "c", d.account.login, STR_NONE), container_brief_fields, sizeof(*all.v), &all, e))
+	if (api_view(r, &t, e) || admin_account_of(r, &t, &d.account, e) || keys_read(r, &t, d.account.login, &d.keys, e) ||
+	    use_read(r, &t, d.account.login, &use, e) || others_read(&t, a, &d, e) || volume_names_read(&t, a, &d, e))
 		return -1;
+	d.held = use.held;
 	d.containers = d.held.containers;             /* as its limit counts them: without ended tasks */
-	for (size_t i = 0; i < all.n; i++)
-		d.running += container_is_running(&all.v[i]);
+	d.running = use.running;
 	d.images = (int64_t)view_count(&t, key_prefix(a, "i", d.account.login, STR_NONE));
-	d.volumes = (int64_t)view_count(&t, key_prefix(a, "v", d.account.login, STR_NONE));
+	d.services = (int64_t)view_count(&t, key_prefix(a, KEY_SERVICE, d.account.login));
 	return reply(r, 200, account_detail_fields, &d, e);
 }
 
@@ -114,10 +171,12 @@ static int account_command(struct req *r, int cmd, struct err *e)
 	auto_view t = { 0 };
 	struct account account = { 0 };
 
-	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
+	if (api_view(r, &t, e) || admin_account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
 	if (cmd != CMD_ACCOUNT_ENABLE && cmd != CMD_ACCOUNT_PROMOTE && admin_lockout_check(r, account.login, STR_NONE, e))
+		return -1;
+	if (cmd == CMD_ACCOUNT_RM && req_query_bool(r, "force") && admin_account_empty(r, account.login, e))
 		return -1;
 	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
 		return -1;
@@ -155,7 +214,7 @@ int admin_account_grant(struct req *r, struct err *e)
 	struct account account = { 0 };
 	struct grant_change in = { .grant = req_var(r, "grant"), .allow = str_is(r->head.method, "PUT") }, out = { 0 };
 
-	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
+	if (api_view(r, &t, e) || admin_account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
 	in.login = account.login;
@@ -171,7 +230,7 @@ int admin_account_limit(struct req *r, struct err *e)
 	struct account_limit in = { .limits = { -1, -1, -1, -1, -1, -1 } };
 	struct account was = { 0 }, now = { 0 };
 
-	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || api_view(r, &t, e) || account_of(r, &t, &was, e))
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || api_view(r, &t, e) || admin_account_of(r, &t, &was, e))
 		return -1;
 	view_end(&t);
 	in.login = was.login;
@@ -187,7 +246,7 @@ int admin_keys(struct req *r, struct err *e)
 	struct account account = { 0 };
 	struct account_keys keys = { 0 };
 
-	if (api_view(r, &t, e) || account_of(r, &t, &account, e) || keys_read(r, &t, account.login, &keys, e))
+	if (api_view(r, &t, e) || admin_account_of(r, &t, &account, e) || keys_read(r, &t, account.login, &keys, e))
 		return -1;
 	json_encode_list(&b, account_key_fields, sizeof(*keys.v), &keys);
 	return reply_json(r, 200, &b, e);
@@ -200,7 +259,7 @@ int admin_key_add(struct req *r, struct err *e)
 	struct key_request q = { 0 };
 	struct keys_added keys = { 0 };
 
-	if (req_json(r, key_request_fields, &q, e) || api_view(r, &t, e) || account_of(r, &t, &account, e) ||
+	if (req_json(r, key_request_fields, &q, e) || api_view(r, &t, e) || admin_account_of(r, &t, &account, e) ||
 	    admin_keys_parse(r, account.login, q.key, &keys, e))
 		return -1;
 	view_end(&t);
@@ -215,7 +274,7 @@ int admin_key_rm(struct req *r, struct err *e)
 	struct account account = { 0 };
 	struct account_key in = { .fingerprint = req_var(r, "fingerprint") };
 
-	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
+	if (api_view(r, &t, e) || admin_account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
 	in.account = account.login;

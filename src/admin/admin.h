@@ -8,7 +8,7 @@
 int admin_node_find(struct req *r, struct view_txn *t, struct str ref, struct node *out, struct err *e);
 int admin_node_named(struct req *r, struct str ref, struct node *out, struct err *e); /* with a transaction of its own */
 int admin_move_target(struct req *r, struct str ref, struct node *out, struct err *e); /* the same, with a remedy for any account */
-/* With ?account=LOGIN, an operator acts as that account from here on. */
+/* With ?account=LOGIN, an operator's request is about that account from here on. */
 int admin_choose_account(struct req *r, struct err *e);
 /* EBUSY if a remote request would leave no operator with a key, by taking this key (empty: all) from this account. */
 int admin_lockout_check(struct req *r, struct str login, struct str key, struct err *e);

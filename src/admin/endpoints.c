@@ -1,4 +1,5 @@
 /* The routes below /triton/v1. A listener serves them beside the Docker API. */
+#include "admin/accounts.h"
 #include "admin/admin.h"
 #include "admin/deploy.h"
 #include "admin/backup_data.h"
@@ -11,9 +12,11 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/accounts",                   admin_accounts,        ADMIN, "" },
 	{ POST,   "/triton/v1/accounts",                   admin_account_add,     ADMIN, "" },
 	{ GET,    "/triton/v1/accounts/{login}",           admin_account_show,    ADMIN, "" },
-	{ DELETE, "/triton/v1/accounts/{login}",           admin_account_rm,      ADMIN, "" },
+	{ DELETE, "/triton/v1/accounts/{login}",           admin_account_rm,      ADMIN, "force" },
 	{ POST,   "/triton/v1/accounts/{login}/disable",   admin_account_disable, ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/enable",    admin_account_enable,  ADMIN, "" },
+	{ POST,   "/triton/v1/accounts/{login}/suspend",   admin_account_suspend, ADMIN, "" },
+	{ POST,   "/triton/v1/accounts/{login}/resume",    admin_account_resume,  ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/limits",    admin_account_limit,   ADMIN, "" },
 	{ PUT,    "/triton/v1/accounts/{login}/operator",  admin_account_promote, ADMIN, "" },
 	{ DELETE, "/triton/v1/accounts/{login}/operator",  admin_account_demote,  ADMIN, "" },
@@ -107,6 +110,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/networks",                   admin_pool_add,        ADMIN, "" },
 	{ GET,    "/triton/v1/networks/{name}",            admin_pool_show,       ADMIN, "" },
 	{ DELETE, "/triton/v1/networks/{name}",            admin_pool_remove,     ADMIN, "" },
+	{ GET,    "/triton/v1/addresses/{address}",        admin_address_uses,    ADMIN, "at" },
 	{ GET,    "/triton/v1/authority",                  admin_authority_show,  ADMIN, "" },
 	{ POST,   "/triton/v1/authority/rotate",           admin_authority_rotate, ADMIN, "" },
 	{ POST,   "/triton/v1/authority/reseal",           admin_authority_reseal, ADMIN, "" },

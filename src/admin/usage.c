@@ -12,29 +12,62 @@
 
 #define HOUR_NS (INT64_C(3600) * 1000000000)
 
-struct sums { struct str account; struct usage_parts parts; };
+struct sums { struct str account, account_id; struct usage_parts parts; };
 
 struct summing {
 	struct req     *r;
 	struct view_txn t;
-	struct str      account;                      /* only of this one; "": of all */
-	struct map      by_account;                   /* login -> struct sums */
+	struct str      login, id;                    /* only of this login, and only of this account; "": of all */
+	struct map      by_account;                   /* "LOGIN ID" -> struct sums */
 	struct strs     accounts;
+	struct map      holders;                      /* login -> struct account, zeroed if there is none */
 };
 
-static int record_add(struct summing *s, struct str account, struct str val, struct err *e)
+static const struct account *holder_of(struct summing *s, struct str login)
 {
 	struct arena *a = &s->r->arena;
-	struct sums *sums = map_get(&s->by_account, account);
-	struct usage_total t = { 0 };
+	struct account *holder = map_get(&s->holders, login);
 
+	if (!holder) {
+		holder = arena_new(a, struct account);
+		view_get(&s->t, a, key_make(a, KEY_ACCOUNT, login), account_fields, holder, NULL);
+		map_put(&s->holders, login, holder);
+	}
+	return holder;
+}
+
+/* A total without an id is the present account's if that existed in its period, and can have containers without an id. */
+static struct str id_inferred(struct summing *s, struct str login, struct str period)
+{
+	const struct account *holder = holder_of(s, login);
+	auto_arena a = ARENA_INIT;
+
+	return !holder->usage_by_id && str_cmp(period, str_head(usage_hour(&a, holder->created.ns), period.n)) >= 0 ? holder->id : STR_NONE;
+}
+
+/* `owner`: LOGIN or LOGIN/ID. */
+static int record_add(struct summing *s, struct str period, struct str owner, struct str val, struct err *e)
+{
+	struct arena *a = &s->r->arena;
+	struct usage_total t = { 0 };
+	struct str login, id, name;
+	struct sums *sums;
+
+	str_cut(owner, '/', &login, &id);
+	if (s->login.n && !str_eq(login, s->login))
+		return 0;
+	id = id.n ? id : id_inferred(s, login, period);
+	if (s->id.n && !str_eq(id, s->id))
+		return 0;
 	if (rec_decode(a, arena_str(a, val), usage_total_fields, &t, e))
 		return -1;
+	name = arena_printf(a, "%.*s %.*s", STR_ARG(login), STR_ARG(id));
+	sums = map_get(&s->by_account, name);
 	if (!sums) {
 		sums = arena_new(a, struct sums);
-		sums->account = arena_str(a, account);
-		map_put(&s->by_account, account, sums);
-		strs_add(a, &s->accounts, sums->account);
+		*sums = (struct sums){ .account = arena_str(a, login), .account_id = arena_str(a, id) };
+		map_put(&s->by_account, name, sums);
+		strs_add(a, &s->accounts, name);
 	}
 	for (size_t i = 0; i < t.parts.n; i++)
 		usage_parts_add(a, &sums->parts, &t.parts.v[i]);
@@ -56,8 +89,7 @@ static int periods_add(struct summing *s, const char *prefix, size_t period, str
 
 		if (str_cmp(begin, str_head(to, period)) > 0 || (str_cmp(begin, str_head(to, period)) == 0 && period == USAGE_DAY))
 			break;
-		if (!s->account.n || str_eq(account, s->account))
-			rc = record_add(s, account, val, e);
+		rc = record_add(s, begin, account, val, e);
 	}
 	view_scan_end(&scan);
 	return rc;
@@ -89,7 +121,7 @@ static void answer_make(struct summing *s, struct usage_answer *out)
 		for (size_t k = 0; k < sums->parts.n; k++) {
 			const struct usage_part *p = &sums->parts.v[k];
 
-			out->totals.v[out->totals.n++] = (struct usage_line){ .account = sums->account, .package = p->package,
+			out->totals.v[out->totals.n++] = (struct usage_line){ .account = sums->account, .account_id = sums->account_id, .package = p->package,
 				.container_seconds = seconds(p->ms, 1000), .memory_mib_seconds = seconds(p->mib_ms, 1000),
 				.cpu_seconds = seconds(p->cpu_us, 1000000), .received_bytes = p->received, .sent_bytes = p->sent };
 		}
@@ -107,7 +139,7 @@ static int time_of(struct req *r, const char *name, int64_t otherwise, int64_t *
 
 int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage_answer *answer, struct err *e)
 {
-	struct summing s = { .r = r, .account = account };
+	struct summing s = { .r = r };
 	struct usage_answer out = { 0 };
 	struct str from, to;
 	int rc;
@@ -121,11 +153,14 @@ int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage
 	to = usage_hour(&r->arena, out.to.ns - 1);    /* the hour that it lies in is in it, unless it only begins */
 	if (api_view(r, &s.t, e))
 		return -1;
+	s.login = account_is_id(account) ? STR_NONE : account;
+	s.id = s.login.n ? holder_of(&s, str_head(account, 64))->id : account;
 	rc = periods_add(&s, "y/", USAGE_DAY, from, usage_hour(&r->arena, out.to.ns - 1 + 24 * HOUR_NS), e) ||
 	     periods_add(&s, "Y/", USAGE_HOUR, from, to, e);
 	view_end(&s.t);
 	answer_make(&s, &out);
 	map_release(&s.by_account);
+	map_release(&s.holders);
 	*answer = out;
 	return rc ? -1 : 0;
 }

@@ -2,9 +2,19 @@
 #include "api/api.h"
 
 #include "api/create.h"
+#include "api/handler.h"
 #include "model/object.h"
 #include "sched/limits.h"
 #include "store/view_records.h"
+
+bool account_is_suspended_in(struct view_txn *t, struct str login)
+{
+	auto_arena a = ARENA_INIT;
+	struct account account = { 0 };
+
+	view_get(t, &a, key_make(&a, KEY_ACCOUNT, login), account_fields, &account, NULL);
+	return account.suspended;
+}
 
 int holdings_read_kinds(struct req *r, struct view_txn *t, struct str login, const char *kinds,
                         struct limits *out, struct err *e)

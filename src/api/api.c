@@ -220,7 +220,7 @@ int api_wait(struct req *r, int64_t seen, struct err *e)
 
 	budget_rest();
 	view_wait(api_of(r)->view, seen + 1, 1000);
-	if (who(r)->user.n && (view_begin(api_of(r)->view, &t, e) || api_reauthenticate(r, &t, e)))
+	if ((who(r)->user.n || who(r)->actor.n) && (view_begin(api_of(r)->view, &t, e) || api_reauthenticate(r, &t, e)))
 		return -1;
 	/* Also where there is always something new. In its first second one that has only ended its own side may hear the answer. */
 	return r->conn && clock_mono_ns() - r->start_ns >= 1000000000 && reply_client_gone(r) ? err_set(e, EPIPE, "the client has gone") : 0;

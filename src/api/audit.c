@@ -167,6 +167,7 @@ static void set_caller(struct req *r, const struct principal *p, struct audit_li
 	}
 	/* Not p->login, which is the account that an operator acts as. */
 	entry->account = p->local     ? STR(OPERATOR_ACCOUNT)
+	                 : p->actor.n ? p->actor
 	                 : p->account ? p->account->login
 	                              : STR_NONE;
 	entry->user = p->user;
@@ -184,6 +185,8 @@ static struct str owner_of(struct req *r, const struct principal *p, struct str 
 {
 	struct str first, rest;
 
+	if (p->actor.n)
+		return p->login;
 	if (str_is(api, "manta") || str_is(api, "cloudapi")) {
 		str_cut(str_drop(r->head.path, 1), '/', &first, &rest);
 		return str_is(first, "my") ? STR_NONE : first;

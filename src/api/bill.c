@@ -38,6 +38,10 @@ int api_bill(struct req *r, const struct bill_request *in, struct bill *out, str
 		return err_set(e, EPERM,
 		               "account %.*s is not an operator; it can read only its own bill",
 		               STR_ARG(caller->login));
+	if (account_is_id(q.login)) {
+		q.id = q.login;
+		q.login = STR_NONE;
+	}
 	if (period_parse(in->month, in->from, in->to, q.now_ns / NS_PER_DAY, &q.period, e) ||
 	    records_need(r, RECORDS_BILLING, "billing", e) || close_if_due(r, &q, e) ||
 	    api_view(r, &t, e))

@@ -13,7 +13,7 @@
 /* Verifying a certificate takes milliseconds and gives the same result each time; what can change (the key, whose it is, the
  * account) is looked up for each request. */
 struct known_cert {
-	struct str login, md5;                        /* as the certificate says */
+	struct str login, actor, md5;                 /* as the certificate says */
 	int64_t    not_after;
 	bool       metrics_only;
 };
@@ -31,7 +31,7 @@ static bool known_get(struct arena *a, struct str der, struct known_cert *out)
 	pthread_mutex_lock(&known.lock);
 	k = map_get(&known.certs, der);
 	if (k)
-		*out = (struct known_cert){ arena_str(a, k->login), arena_str(a, k->md5), k->not_after, k->metrics_only };
+		*out = (struct known_cert){ arena_str(a, k->login), arena_str(a, k->actor), arena_str(a, k->md5), k->not_after, k->metrics_only };
 	pthread_mutex_unlock(&known.lock);
 	return k != NULL;
 }
@@ -46,7 +46,8 @@ static void known_put(struct str der, const struct known_cert *cert)
 		arena_release(&known.arena);
 	}
 	k = arena_new(&known.arena, struct known_cert);
-	*k = (struct known_cert){ arena_str(&known.arena, cert->login), arena_str(&known.arena, cert->md5), cert->not_after, cert->metrics_only };
+	*k = (struct known_cert){ arena_str(&known.arena, cert->login), arena_str(&known.arena, cert->actor),
+				  arena_str(&known.arena, cert->md5), cert->not_after, cert->metrics_only };
 	map_put(&known.certs, der, k);
 	pthread_mutex_unlock(&known.lock);
 }
@@ -77,10 +78,12 @@ static struct str login_of(struct view_txn *t, struct arena *a, struct str login
 
 static struct str key_find(void *ctx, struct arena *a, struct str login, struct str md5)
 {
+	struct credential c = { .account = login_of(ctx, a, login, md5), .key = md5 };
 	struct account_key key = { 0 };
+	struct err ignored;
 
-	login = login_of(ctx, a, login, md5);
-	return login.n && key_get(ctx, a, login, md5, &key) == 1 ? key.line : STR_NONE;
+	api_credential_resolve(ctx, a, &c, &ignored);
+	return c.account.n && key_get(ctx, a, c.account, md5, &key) == 1 ? key.line : STR_NONE;
 }
 
 static int refused(struct err *e)
@@ -94,7 +97,7 @@ int by_certificate(struct req *r, bool for_metrics, struct principal *p, struct 
 	struct arena *a = &r->arena;
 	struct known_cert cert;
 	int64_t now = clock_wall_ns() / 1000000000;
-	struct str login;
+	struct credential c;
 
 	if (api_view(r, &t, e))
 		return -1;
@@ -105,21 +108,25 @@ int by_certificate(struct req *r, bool for_metrics, struct principal *p, struct 
 			e->code = EACCES;
 			return -1;
 		}
-		cert = (struct known_cert){ cc.login, cc.md5, cc.cert.not_after, cc.metrics_only };
+		cert = (struct known_cert){ cc.login, cc.actor, cc.md5, cc.cert.not_after, cc.metrics_only };
 		known_put(r->conn->cert, &cert);
 	}
 	if (cert.metrics_only && !for_metrics)
 		return err_set(e, EACCES, "client certificate is not for Docker clients");
 	if (now > cert.not_after)
 		return err_set(e, EACCES, "the client certificate has expired; run `triton setup -k KEY` again");
-	login = login_of(&t, a, cert.login, cert.md5);
 	if (!cert.md5.n)
 		return refused(e);
-	if (api_authenticate(&t, a, &(struct credential){ .account = login, .key = cert.md5 }, p, e) == 0)
+	c = (struct credential){ .account = login_of(&t, a, cert.login, cert.md5), .key = cert.md5 };
+	if (cert.actor.n)                             /* named, since any account can add the operator's public key to itself */
+		c = (struct credential){ .account = cert.actor, .key = cert.md5, .act_as = cert.login };
+	else if (api_credential_resolve(&t, a, &c, e))
+		return -1;
+	if (api_authenticate(&t, a, &c, p, e) == 0)
 		return 0;
 	if (e->code == EACCES)
 		return refused(e);
-	if (e->code == EPERM)                         /* disabled */
+	if (e->code == EPERM)                         /* disabled, suspended, or no operator */
 		e->code = EACCES;
 	return -1;
 }

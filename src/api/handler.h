@@ -11,6 +11,8 @@ int api_list(struct req *r, struct str prefix, const struct field *f, size_t siz
 int api_nodes(struct req *r, struct nodes *out, struct err *e);
 bool api_has(struct req *r, struct str key); /* false also if the state cannot be read */
 
+bool account_is_suspended_in(struct view_txn *t, struct str login); /* accounts.c */
+
 /* As api_node(), for any role of this node and without descriptors. Blocks. */
 int api_role_call(struct req *r, struct ipc_client *role, int op, const struct field *f,
                   const void *in, const struct field *of, void *out, int timeout_ms, struct err *e);

@@ -74,6 +74,7 @@ static const struct field item_fields[] = {
 	FIELD(0, meter_item, facts.id,           "id",         0),
 	FIELD(0, meter_item, facts.name,         "name",       0),
 	FIELD(0, meter_item, facts.account,      "account",    0),
+	FIELD(0, meter_item, facts.account_id,   "account_id", FIELD_OMIT_EMPTY),
 	FIELD(0, meter_item, facts.package,      "package",    0),
 	FIELD(0, meter_item, facts.image,        "image",      0),
 	FIELD(0, meter_item, facts.image_id,     "image_id",   0),
@@ -108,14 +109,14 @@ static struct meter_item *item_of(struct meter *m, const struct usage_facts *f)
 
 /* --- what is charged ---------------------------------------------------------------------------------- */
 
-static struct usage_part *row_of(struct meter *m, struct str hour, struct str account, struct str package)
+static struct usage_part *row_of(struct meter *m, struct str hour, struct str account, struct str account_id, struct str package)
 {
-	struct str key = arena_printf(m->a, "%.*s/%.*s/%.*s", STR_ARG(hour), STR_ARG(account), STR_ARG(package));
+	struct str key = arena_printf(m->a, "%.*s/%.*s/%.*s/%.*s", STR_ARG(hour), STR_ARG(account), STR_ARG(account_id), STR_ARG(package));
 	size_t at = map_count(&m->rows, key);
 
 	if (!at) {
 		m->open.v = arena_more(m->a, m->open.v, m->open.n, sizeof(*m->open.v));
-		m->open.v[m->open.n] = (struct usage_row){ .hour = hour, .account = account, .part.package = package };
+		m->open.v[m->open.n] = (struct usage_row){ .hour = hour, .account = account, .account_id = account_id, .part.package = package };
 		at = ++m->open.n;
 		map_count_set(&m->rows, key, at);
 	}
@@ -225,7 +226,7 @@ static void charge(struct meter *m, struct meter_item *i, const struct run_figur
 	}
 	i->running_ms += add.ms;
 	i->runs++;
-	row = row_of(m, usage_hour(m->a, m->now_ns - 1000000000), i->facts.account, i->facts.package);
+	row = row_of(m, usage_hour(m->a, m->now_ns - 1000000000), i->facts.account, i->facts.account_id, i->facts.package);
 	usage_part_add(row, &add);
 	if (run->known) {
 		charge_nets(m, i, e, run, row);
@@ -281,7 +282,7 @@ void meter_begin(struct meter *m, struct arena *a, const struct meter_last *last
 	for (size_t i = 0; i < last->open.n; i++) {
 		const struct usage_row *r = &last->open.v[i];
 
-		usage_part_add(row_of(m, r->hour, r->account, r->part.package), &r->part);
+		usage_part_add(row_of(m, r->hour, r->account, r->account_id, r->part.package), &r->part);
 	}
 }
 

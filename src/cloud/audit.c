@@ -1,6 +1,7 @@
 /* The audit trail of a machine: what was done to it through CloudAPI, by whom. */
 #include "cloud/machine.h"
 
+#include "api/auth/access.h"
 #include "base/clock.h"
 #include "codec/crypto/httpsig.h"
 #include "codec/json_format.h"
@@ -12,7 +13,8 @@ struct audit_entry audit_entry_of(struct req *r, const char *action)
 	struct audit_entry entry = {
 		.action = str_of(action),
 		.ip = cloud_client_address(r),
-		.key_id = arena_printf(&r->arena, "/%.*s%s%.*s/keys/%.*s", STR_ARG(who(r)->login),
+		.key_id = arena_printf(&r->arena, "/%.*s%s%.*s/keys/%.*s",
+		                       STR_ARG(credential_of(who(r)).account),
 		                       who(r)->user.n ? "/users/" : "", STR_ARG(who(r)->user),
 		                       STR_ARG(who(r)->key)),
 		.time.ns = clock_wall_ns(),

@@ -174,6 +174,19 @@ int cloud_version(struct req *r)
 	return version_best(version_asked(r));
 }
 
+/* An operator names the account in the path, as `triton --act-as` of npm does. For all others it does not exist: see cloud_owns(). */
+static int follow_path(struct req *r, struct principal *p, struct err *e)
+{
+	struct str login = r->endpoint ? req_var(r, "account") : STR_NONE;
+	auto_view t = { 0 };
+
+	if (!login.n || str_is(login, "my") || str_eq(login, p->login))
+		return 0;
+	if (view_begin(cloud_of(r)->view, &t, e))
+		return -1;
+	return api_act_as(&t, &r->arena, login, p, e) && e->code != EPERM ? -1 : 0;
+}
+
 int cloud_authorize(struct req *r, struct err *e)
 {
 	static const struct account anonymous;
@@ -192,7 +205,7 @@ int cloud_authorize(struct req *r, struct err *e)
 	if (api_fresh(cloud_of(r), &r->arena, e))
 		return -1;
 	budget_work();
-	if ((authorization.p ? verify(r, authorization, p, e) : session_identify(r, p, e)) || api_admit(r, e))
+	if ((authorization.p ? verify(r, authorization, p, e) : session_identify(r, p, e)) || follow_path(r, p, e) || api_admit(r, e))
 		return -1;
 	budget_work();                                /* now as the account */
 	cloud_route_role_tags(r);

@@ -50,7 +50,6 @@ int cloud_usage(struct req *r, struct err *e)
 {
 	struct usage_answer usage;
 
-	/* Totals are kept by login, which an earlier account may have had. */
 	if (usage_read(r, who(r)->login, cloud_caller(r)->created.ns, &usage, e))
 		return -1;
 	return cloud_reply_object(r, usage_answer_fields, &usage, e);

@@ -104,8 +104,8 @@ static int change(struct req *r, struct err *e)
 
 	if (wait_for_turn(r, e) || req_body(r, INSTANCE_METADATA_MAX, &entry.val, e))
 		return -1;
-	if (cloud_caller(r)->disabled)
-		return err_set(e, EPERM, "the account is disabled");
+	if (!account_is_open(cloud_caller(r)))
+		return err_set(e, EPERM, "the account is disabled or suspended");
 	if (!str_is_utf8(entry.key) || !str_is_utf8(entry.val) || str_has_nul(entry.key) ||
 	    str_has_nul(entry.val))
 		return err_set(e, EINVAL, "metadata must be UTF-8 text; use base64 for other data");

@@ -51,6 +51,9 @@ static int authorize_operator(struct req *r, struct principal *p, struct err *e)
 		return -1;
 	if (p->user.n)
 		return err_set(e, EPERM, "user %.*s may not do this: a user is never an operator", STR_ARG(p->user));
+	if (p->actor.n)
+		return err_set(e, EPERM, "acting as account %.*s gives no operator's rights; use --as %.*s, without --act-as", STR_ARG(p->login),
+			       STR_ARG(p->actor));
 	if (!p->operator_)
 		return err_set(e, EPERM, "account %.*s is not an operator; ask one to do this, choose an operator's profile with --as, or run it as root on a node",
 			       STR_ARG(p->login));

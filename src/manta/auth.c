@@ -54,7 +54,8 @@ static int verify(struct req *r, const struct manta_signature *s, struct err *e)
 	struct pubkey key;
 	int found;
 
-	if (api_view(r, &t, e) || (found = api_key_find(&t, &r->arena, &c, &stored, e)) < 0)
+	if (api_view(r, &t, e) || api_credential_resolve(&t, &r->arena, &c, e) ||
+	    (found = api_key_find(&t, &r->arena, &c, &stored, e)) < 0)
 		return -1;
 	found = found && pubkey_parse_line(&r->arena, stored.line, &key, NULL, NULL) == 0 &&
 	        (s->sig.kind == PUBKEY_NONE || s->sig.kind == key.kind);
@@ -100,7 +101,7 @@ static bool is_public(struct req *r, const struct object_path *p)
 
 	return object_path_in(p, "public") &&
 	       storage_get(OBJECTS_OF(r), key, account_fields, &owner, &ignored) == 1 &&
-	       !owner.disabled;
+	       account_is_open(&owner);
 }
 
 int manta_authorize(struct req *r, const char *action, struct str path, struct err *e)

@@ -32,6 +32,17 @@ const struct field account_detail_fields[] = {
 	FIELD(5, account_detail, images,     "images",     0),
 	FIELD(6, account_detail, volumes,    "volumes",    0),
 	FIELD_OBJ(7, account_detail, held,   "held",       0, limits_fields),
+	FIELD(8, account_detail, services,   "services",   0),
+	FIELD(9, account_detail, users,      "users",      0),
+	FIELD(10, account_detail, volume_names, "volume_names", 0),
+	FIELD_LIST(11, account_detail, access_keys, "access_keys", 0, accesskey_public_fields, struct accesskey),
+	FIELD_END
+};
+
+const struct field account_use_fields[] = {
+	FIELD_OBJ(1, account_use, held, "held", 0, limits_fields),
+	FIELD(2, account_use, running,     "running",     0),
+	FIELD(3, account_use, cpu_percent, "cpu_percent", 0),
 	FIELD_END
 };
 

@@ -3,6 +3,7 @@
 #ifndef MODEL_ADMIN_H
 #define MODEL_ADMIN_H
 
+#include "model/accesskey.h"
 #include "model/account.h"
 #include "model/backup.h"
 #include "model/disks.h"
@@ -24,7 +25,19 @@ struct key_request { struct str key; };
 extern const struct field key_request_fields[];
 struct keys_added { struct account_keys keys; struct strs warnings; }; /* further members of the responses to both */
 extern const struct field keys_added_fields[];
-struct account_detail { struct account account; struct account_keys keys; int64_t containers, running, images, volumes; struct limits held; };
+struct account_use {                                  /* further members of an account in the list */
+	struct limits held;
+	int64_t running, cpu_percent;                 /* its running containers, and the sum of their CPU caps; 100 is one CPU */
+};
+extern const struct field account_use_fields[];
+struct account_detail {
+	struct account account;
+	struct account_keys keys;
+	int64_t containers, running, images, volumes, services;
+	struct limits held;
+	struct strs users, volume_names;
+	struct accesskeys access_keys;                /* without their secrets */
+};
 extern const struct field account_detail_fields[];
 
 struct package_request { struct str name, memory, swap, cpus, disk, pids, io_weight; }; /* as a person writes them: "4g", "1.5" */

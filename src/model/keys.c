@@ -2,6 +2,7 @@
 
 #include "model/accesskey.h"
 #include "model/account.h"
+#include "model/address_use.h"
 #include "model/alert.h"
 #include "model/authority.h"
 #include "model/backup.h"
@@ -108,6 +109,7 @@ const struct key_kind key_kinds[] = {
 	{ "I/", "pool",            pool_fields,        sizeof(struct pool), 0 },
 	{ "J/", "pool-link",       pool_link_fields,   sizeof(struct pool_link), 0 },
 	{ "j/", "foreign-address", NULL, 0, 0 },
+	{ KEY_ADDRESS_USE "/", "address-use", address_use_fields, sizeof(struct address_use), 0 },
 	{ "M/", "mac",             NULL, 0, 0 },
 	{ "P/", "port",            NULL, 0, 0 },
 	{ "u/", "uid-range",       NULL, 0, 0 },

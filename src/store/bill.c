@@ -31,14 +31,21 @@ static int lookup(struct reader *r, const char *kind, struct str name, const str
 	return view_get(r->t, &r->scratch, key, f, out, e);
 }
 
+static void add(struct reader *r, const struct charge *c)
+{
+	if (!r->q->id.n || str_eq(c->item.account_id, r->q->id))
+		statement_add(&r->statement, c);
+}
+
 static int visit_charge(struct reader *r, struct str key, struct str val, struct err *e)
 {
 	struct charge c = { 0 };
 
 	if (rec_decode(&r->scratch, val, charge_fields, &c, e))
 		return err_wrap(e, "%.*s", STR_ARG(key));
-	if (r->q->former_holders || str_eq(c.item.account_id, r->account.id))
-		statement_add(&r->statement, &c);
+	if ((r->q->former_holders && !r->account.login.n) ||
+	    str_eq(c.item.account_id, r->account.id))
+		add(r, &c);
 	return 0;
 }
 
@@ -80,7 +87,7 @@ static int visit_container(struct reader *r, struct str key, struct str val, str
 		x.lost = (struct outage){ t.node, room.lost_since, { INT64_MAX } };
 	tally_settle(&t, &x);
 	for (size_t i = 0; i < x.charges.n; i++)
-		statement_add(&r->statement, &x.charges.v[i]);
+		add(r, &x.charges.v[i]);
 	return 0;
 }
 
@@ -120,7 +127,7 @@ static int scan_stored(struct reader *r, struct err *e)
 		rc = rec_decode(&r->scratch, all.val, object_usage_fields, &u, e);
 		due = stored_accrue(&u, all.name, r->q->now_ns, true);
 		for (size_t i = 0; i < due.n; i++)
-			statement_add(&r->statement, &due.v[i]);
+			add(r, &due.v[i]);
 	}
 	return all.failed ? -1 : rc;
 }

@@ -7,10 +7,11 @@
 #include "store/view.h"
 
 struct bill_query {
-	struct str login;    /* empty: all accounts */
-	bool former_holders; /* also removed accounts that had this login */
+	struct str login;    /* the account that has it now; empty: all accounts */
+	bool former_holders; /* if none has, the removed ones that had it */
 	struct period period;
 	int64_t now_ns;
+	struct str id; /* without a login: only this account, which may be removed */
 };
 
 /* ENOENT if the login has neither an account nor charges; also see statement_finish(). */

@@ -4,6 +4,7 @@
 #include "base/map_values.h"
 #include "model/service_endpoint.h"
 #include "sched/limits.h"
+#include "store/address_use.h"
 #include "store/books.h"
 #include "store/service/service.h"
 
@@ -37,7 +38,7 @@ static int hold(struct command_env *c, const struct pool *p, struct str ip, stru
 {
 	if (txn_del(c->t, last_key(c, p, ip), e))
 		return -1;
-	return txn_put_raw(c->t, holder_key(c, p, ip), id, e);
+	return address_holder_set(c, p, ip, id, e);
 }
 
 static bool is_foreign(struct command_env *c, const struct pool *p, struct str ip)
@@ -405,5 +406,5 @@ int own_address_release(struct command_env *c, const struct container *ct, struc
 	identity = service_identity(c->a, ct);
 	if (identity.n && txn_put_raw(c->t, last_key(c, &p, ct->own.ip), identity, e))
 		return -1;
-	return txn_del(c->t, holder_key(c, &p, ct->own.ip), e);
+	return address_holder_set(c, &p, ct->own.ip, STR_NONE, e);
 }

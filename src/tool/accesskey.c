@@ -20,6 +20,7 @@ const char accesskey_usage[] =
 const struct option accesskey_options[] = {
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	ADMIN_OPTIONS,
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };
 

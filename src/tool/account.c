@@ -2,23 +2,30 @@
 #include "tool/admin.h"
 #include "tool/commands.h"
 #include "tool/verbs.h"
-#include "tool/table.h"
+#include "tool/request.h"
+#include "tool/tty.h"
 
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/grant.h"
 #include "model/problem.h"
+#include "model/suspension.h"
 
 #include <errno.h>
 #include <time.h>
+#include <unistd.h>
+
+#define NAMED_MAX 20                                  /* volumes in the question of `rm` */
 
 const char account_usage[] =
 	"usage: triton account add LOGIN [--key FILE] [--operator] [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N]\n"
-	"       triton account list\n"
+	"       triton account list              what each uses now, and its limits\n"
 	"       triton account show LOGIN\n"
 	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N] [--storage SIZE] [--objects N]\n"
 	"       triton account disable LOGIN     its keys are refused; containers run on\n"
 	"       triton account enable LOGIN\n"
+	"       triton account suspend LOGIN     its keys are refused, and all that it runs or serves is stopped; data and addresses stay\n"
+	"       triton account resume LOGIN      starts what ran\n"
 	"       triton account operator LOGIN on|off\n"
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
 	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
@@ -27,7 +34,7 @@ const char account_usage[] =
 	"       triton account domain add LOGIN DOMAIN   the door serves this name, and those below it, for the account\n"
 	"       triton account domain remove LOGIN DOMAIN\n"
 	"       triton account domain list [LOGIN]\n"
-	"       triton account rm LOGIN          with its volumes, objects, images and networks; not while it has containers\n"
+	"       triton account rm LOGIN [--force]  with its volumes, objects, images and networks; on a terminal it asks first\n"
 	"\n"
 	"An account is a login name with SSH public keys. It sees only what it owns.\n"
 	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
@@ -41,13 +48,15 @@ const struct option account_options[] = {
 	OPTION_VALUE(admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
 	OPTION_VALUE(admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
 	OPTION_VALUE(admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),
+	OPTION_SWITCH(admin, force, "force", 0, "rm: also remove its containers and services"),
+	OPTION_SWITCH(admin, yes, "yes", 'y', "rm: do not ask"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
 
 static const char *state_of(const struct account *a)
 {
-	return a->disabled ? "disabled" : a->operator_ ? "operator" : "active";
+	return a->suspended && a->disabled ? "suspended,disabled" : a->suspended ? "suspended" : a->disabled ? "disabled" : a->operator_ ? "operator" : "active";
 }
 
 static struct str when(struct admin *c, int64_t ns)
@@ -90,32 +99,42 @@ static int account_add(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
-static int account_list(struct admin *c, char **word, struct err *e)
-{
-	struct str answer;
-	struct accounts all = { 0 };
-	struct table t = table_make(&c->arena, "LOGIN|STATE|CREATED|ID");
-
-	(void)word;
-	if (admin_call(c, "GET", STR("/triton/v1/accounts"), STR_NONE, &answer, e))
-		return -1;
-	if (c->json)
-		return admin_puts(answer), 0;
-	if (json_decode_list(&c->arena, answer, account_fields, sizeof(*all.v), &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		table_cell(&t, all.v[i].login);
-		table_cell(&t, str_of(state_of(&all.v[i])));
-		table_cell(&t, when(c, all.v[i].created.ns));
-		table_cell(&t, all.v[i].id);
-	}
-	table_print(&t, stdout);
-	return 0;
-}
-
 static struct str count_text(struct arena *a, int64_t n)
 {
 	return arena_printf(a, "%lld", (long long)n);
+}
+
+static struct str use_text(struct arena *a, int64_t held, int64_t limit, struct str (*text)(struct arena *a, int64_t n))
+{
+	return limit ? arena_printf(a, "%s/%s", text(a, held).p, text(a, limit).p) : text(a, held);
+}
+
+static int account_list(struct admin *c, char **word, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct accounts all = { 0 };
+	LIST_OF(struct account_use) uses = { 0 };
+	struct table t = table_make(a, "LOGIN|STATE|>CONTAINERS|>RUNNING|>MEMORY|>CPUS|>DISK|>ADDRESSES|CREATED|ID");
+	bool told;
+
+	(void)word;
+	if (admin_get_list(c, STR("/triton/v1/accounts"), account_fields, &all, e) || admin_decode_list(c, account_use_fields, &uses, e))
+		return -1;
+	told = str_contains(c->answer, "\"cpu_percent\":"); /* an older node says nothing of use */
+	if (!told)
+		t = table_make(a, "LOGIN|STATE|CREATED|ID");
+	for (size_t i = 0; i < all.n; i++) {
+		const struct limits *limit = &all.v[i].limits, *held = &uses.v[i].held;
+
+		table_row(&t, all.v[i].login, str_of(state_of(&all.v[i])));
+		if (told)
+			table_row(&t, use_text(a, held->containers, limit->containers, count_text), count_text(a, uses.v[i].running),
+				  use_text(a, held->memory, limit->memory, table_size), arena_printf(a, "%g", (double)uses.v[i].cpu_percent / 100),
+				  use_text(a, held->disk, limit->disk, table_size), use_text(a, held->addresses, limit->addresses, count_text));
+		table_row(&t, when(c, all.v[i].created.ns), all.v[i].id);
+	}
+	admin_report_table(c, &t);
+	return 0;
 }
 
 static struct str limit_text(struct admin *c, int64_t limit, struct str (*text)(struct arena *a, int64_t n))
@@ -129,6 +148,19 @@ static const char *grants_text(struct arena *a, const struct account *account)
 				      account->overcommit ? ", " GRANT_OVERCOMMIT : "");
 
 	return all.n ? all.p + strlen(", ") : "none";
+}
+
+/* They keep working when an SSH key of the account is replaced. */
+static void others_print(struct admin *c, const struct account_detail *d)
+{
+	struct table t = table_make(&c->arena, "  S3 KEY|USER|DESCRIPTION|ADDED");
+
+	for (const struct accesskey *k = d->access_keys.v; k < d->access_keys.v + d->access_keys.n; k++)
+		table_row(&t, arena_printf(&c->arena, "  %.*s", STR_ARG(k->id)), k->user, k->description, when(c, k->created.ns));
+	if (d->access_keys.n)
+		table_print(&t, stdout);
+	if (d->users.n)
+		printf("Users       %.*s\n", STR_ARG(table_clean(&c->arena, strs_join(&c->arena, &d->users, ' '))));
 }
 
 static int account_show(struct admin *c, char **word, struct err *e)
@@ -163,6 +195,7 @@ static int account_show(struct admin *c, char **word, struct err *e)
 		table_print(&t, stdout);
 	else
 		printf("Keys        none; triton key add %s FILE\n", word[0]);
+	others_print(c, &d);
 	return 0;
 }
 
@@ -283,10 +316,73 @@ static int account_deny(struct admin *c, char **word, struct err *e)
 	return grant_change(c, "DELETE", word, e);
 }
 
+static const char *counted(struct arena *a, int64_t n, const char *noun)
+{
+	return arena_printf(a, "%lld %s%s", (long long)n, noun, n == 1 ? "" : "s").p;
+}
+
+/* The account's state has changed even if this fails for the containers that it names. */
+static int suspension_change(struct admin *c, const char *login, bool suspend, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct suspension_progress done = { 0 };
+
+	c->http.stall_ms = -1;
+	if (!c->json && isatty(STDERR_FILENO))
+		fprintf(stderr, "%s the containers of %s...\n", suspend ? "Stopping" : "Starting", login);
+	if (admin_ask(c, "POST", admin_path(c, "/triton/v1/accounts/", login, suspend ? "/suspend" : "/resume"), suspension_progress_fields, &done, e))
+		return -1;
+	admin_report(c, "Account %s is %s: %s and %s %s.", login, suspend ? "suspended" : "resumed", counted(a, done.containers, "container"),
+		     counted(a, done.services, "service"), suspend ? "are stopped" : "start again");
+	fflush(stdout);
+	for (const struct pair *p = done.failed.v; !c->json && p < done.failed.v + done.failed.n; p++)
+		fprintf(stderr, "  %.*s: %.*s\n", STR_ARG(table_clean(a, p->key)), STR_ARG(table_clean(a, p->val)));
+	return done.failed.n ? err_set(e, EIO, "%s %s", counted(a, (int64_t)done.failed.n, "container"), suspend ? "may still run" : "did not start") : 0;
+}
+
+static int account_suspend(struct admin *c, char **word, struct err *e)
+{
+	return suspension_change(c, word[0], true, e);
+}
+
+static int account_resume(struct admin *c, char **word, struct err *e)
+{
+	return suspension_change(c, word[0], false, e);
+}
+
+static void data_print(struct arena *a, const struct account_detail *d)
+{
+	struct strs named = { d->volume_names.v, d->volume_names.n < NAMED_MAX ? d->volume_names.n : NAMED_MAX };
+
+	fprintf(stderr, "This deletes for good, with account %.*s:\n", STR_ARG(d->account.login));
+	if (d->containers)
+		fprintf(stderr, "  %s, with files and logs\n", counted(a, d->containers, "container"));
+	if (d->services)
+		fprintf(stderr, "  %s\n", counted(a, d->services, "service"));
+	if (d->volumes)
+		fprintf(stderr, "  %s, with snapshots: %.*s%s\n", counted(a, d->volumes, "volume"), STR_ARG(table_clean(a, strs_join(a, &named, ' '))),
+			named.n < d->volume_names.n ? " ..." : "");
+	if (d->held.objects)
+		fprintf(stderr, "  its objects and directories (%lld), which take %s\n", (long long)d->held.objects, table_size(a, d->held.storage).p);
+	if (d->images)
+		fprintf(stderr, "  %s\n", counted(a, d->images, "image"));
+	fprintf(stderr, "  its keys, users, networks, secrets and domains\n");
+}
+
+/* Where the removal will be refused, nothing is announced or asked. */
 static int account_rm(struct admin *c, char **word, struct err *e)
 {
+	struct account_detail d = { 0 };
+
+	if (admin_ask(c, "GET", admin_path(c, "/triton/v1/accounts/", word[0], ""), account_detail_fields, &d, e))
+		return -1;
+	if (!c->json && !str_is(d.account.login, OPERATOR_ACCOUNT) && (c->force || !(d.containers || d.services))) {
+		data_print(&c->arena, &d);
+		if (!c->yes && isatty(STDIN_FILENO) && isatty(STDERR_FILENO) && tty_confirm("Remove it?", e) == 0)
+			return err_set(e, ECANCELED, "account %s was not removed", word[0]);
+	}
 	c->http.stall_ms = -1;                        /* a million objects take minutes */
-	return account_change(c, "DELETE", word[0], "", "gone", e);
+	return account_change(c, "DELETE", word[0], c->force ? "?force=1" : "", "gone", e);
 }
 
 int tool_account(int argc, char **argv)
@@ -301,7 +397,9 @@ int tool_account(int argc, char **argv)
 		{ "operator", 2, account_operator, 0 },
 		{ "allow",   2, account_allow,   0 },
 		{ "deny",    2, account_deny,    0 },
-		{ "rm",      1, account_rm,      0 },
+		{ "suspend", 1, account_suspend, 0 },
+		{ "resume",  1, account_resume,  0 },
+		{ "rm",      1, account_rm,      ADMIN_TAKES_FORCE | ADMIN_TAKES_YES },
 		{ 0 }
 	};
 

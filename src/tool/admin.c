@@ -4,6 +4,7 @@
 #include "model/messages.h"
 #include "os/fd.h"
 #include "portable/client.h"
+#include "tool/act_as.h"
 #include "tool/applet.h"
 #include "tool/docker_context.h"
 #include "tool/managers.h"
@@ -59,7 +60,7 @@ static int use_profile(struct admin *c, struct err *e)
 	struct profile p;
 	struct url url;
 
-	if (profile_load(a, c->as, &p, e))
+	if (profile_load(a, c->as, &p, e) || (c->act_as && act_as_profile(a, &p, c->act_as, NULL, e)))
 		return -1;
 	if (url_parse(a, arena_printf(a, "https%.*s", STR_ARG(str_drop(p.docker_host, strlen("tcp")))), &url, e) ||
 	    !(c->identity = profile_identity(a, &p, &c->http.trust.ca_pem, e)))
@@ -79,10 +80,13 @@ int admin_choose(struct admin *c, struct err *e)
 		return err_set(e, ENOTSUP, "--run-dir" NEEDS_LINUX);
 	if (c->as && c->run_dir)
 		return err_set(e, EINVAL, "give either --as, to work remotely, or --run-dir, for an instance on this machine");
+	act_as_choose(c);
 	if (!c->as && !c->run_dir && choose_default(c, e))
 		return -1;
 	if (c->as)
 		return use_profile(c, e);
+	if (c->act_as)
+		return err_set(e, EPERM, "--act-as needs the SSH key of an operator's account; run `triton setup` with one, and choose it with --as");
 	c->http.unix_path = arena_printf(&c->arena, "%s/docker.sock", c->run_dir);
 	return 0;
 }
@@ -327,6 +331,10 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes no --dry-run", v->name);
 	if (c.give_up_objects && !(v->flags & ADMIN_TAKES_GIVE_UP_OBJECTS))
 		return usage(command, "%s takes no --give-up-objects", v->name);
+	if (c.yes && !(v->flags & ADMIN_TAKES_YES))
+		return usage(command, "%s takes no --yes", v->name);
+	if (c.at && !(v->flags & ADMIN_TAKES_AT))
+		return usage(command, "%s takes no --at", v->name);
 	if (c.all && !(v->flags & ADMIN_TAKES_ALL))
 		return usage(command, "%s takes no --all", v->name);
 	if (c.force && !(v->flags & ADMIN_TAKES_FORCE))

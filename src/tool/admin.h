@@ -12,10 +12,13 @@
 
 struct admin {                                        /* zeroed */
 	const char *run_dir, *as;                     /* after admin_choose(), exactly one is set */
+	const char *act_as;                           /* the account as which `as` acts (tool/act_as.h) */
 	const char *owner;                            /* --account of `triton fwrule` */
 	bool        json;                             /* print what the instance said, unchanged */
 	const char *key;                              /* --key FILE, where a command has it */
 	bool        operator_, force;                 /* --operator, --force, likewise */
+	bool        yes;                              /* --yes of `account rm` */
+	const char *at;                               /* of `network who` */
 	bool        all;                              /* --all, likewise */
 	bool        log;                              /* --log of `triton fwrule add` */
 	bool        move_data;                        /* --move-data, likewise */
@@ -47,6 +50,8 @@ struct admin {                                        /* zeroed */
 	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the account that docker uses or has a context for, or the only one)"), \
 	OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
 #define ADMIN_TARGET_OPTIONS(type) ADMIN_TARGET_AT(type, admin.run_dir, admin.as) /* for a struct with a member `admin` */
+#define ACT_AS_OPTION(type, act_as) \
+	OPTION_VALUE(type, act_as, "act-as", 0, "LOGIN", "for operators: work as this account, with its rights")
 #define ADMIN_OPTIONS \
 	ADMIN_TARGET_AT(admin, run_dir, as), \
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON")
@@ -75,6 +80,7 @@ enum admin_flag {
 	ADMIN_TAKES_RECEIVER = 1 << 27,
 	ADMIN_TAKES_KEEP_OLD = 1 << 14,
 	ADMIN_TAKES_ROLE = 1 << 12,
+	ADMIN_TAKES_YES = 1 << 9, ADMIN_TAKES_AT = 1 << 10,
 	ADMIN_TAKES_REMOVED = 1 << 20, ADMIN_TAKES_TO = 1 << 21,
 };
 
@@ -84,6 +90,12 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 
 /* Decides between the local socket and a profile of `triton setup`; connects to nothing. Every request calls it. */
 int admin_choose(struct admin *c, struct err *e);
+
+/* After admin_choose(), remotely: the account that the requests are about. */
+static inline const char *admin_account(const struct admin *c)
+{
+	return c->act_as ? c->act_as : c->as;
+}
 
 /* After a request: the node that has answered, as DOCKER_HOST would name it. */
 struct str admin_endpoint(struct admin *c);

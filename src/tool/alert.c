@@ -32,6 +32,7 @@ const struct option alert_options[] = {
 	             "add: the time between heartbeats (default 1m)"),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	ADMIN_OPTIONS,
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };
 

@@ -43,6 +43,7 @@ const struct option audit_options[] = {
 	             "the newest N lines, or all (default: 100; with --since, all)"),
 	OPTION_SWITCH(audit_command, admin.json, "json", 0, "print a JSON object a line"),
 	ADMIN_TARGET_OPTIONS(audit_command),
+	ACT_AS_OPTION(audit_command, admin.act_as),
 	OPTION_END,
 };
 

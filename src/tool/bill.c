@@ -24,13 +24,15 @@ struct bill_command {
 };
 
 const struct option bill_options[] = {
-	OPTION_VALUE(bill_command, account, "account", 0, "LOGIN", "only this account"),
+	OPTION_VALUE(bill_command, account, "account", 0, "LOGIN",
+	             "only this account; a removed one is also found by its id"),
 	OPTION_VALUE(bill_command, month, "month", 0, "MONTH", "a month, such as 2026-11"),
 	OPTION_VALUE(bill_command, from, "from", 0, "DAY", "the first day, such as 2026-11-15"),
 	OPTION_VALUE(bill_command, to, "to", 0, "DAY", "the day after the last (default tomorrow)"),
 	OPTION_SWITCH(bill_command, csv, "csv", 0, "print comma-separated values"),
 	OPTION_SWITCH(bill_command, admin.json, "json", 0, "print JSON"),
 	ADMIN_TARGET_OPTIONS(bill_command),
+	ACT_AS_OPTION(bill_command, admin.act_as),
 	OPTION_END,
 };
 

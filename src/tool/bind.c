@@ -19,6 +19,7 @@ const struct option bind_options[] = {
 	OPTION_SWITCH(admin, force, "force", 0, "remove it even if a container binds it"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_VALUE(admin, as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };
 

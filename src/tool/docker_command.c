@@ -1,7 +1,7 @@
 #include "tool/docker_command.h"
 
 #include "os/path.h"
-#include "tool/profile.h"
+#include "tool/act_as.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,6 +35,8 @@ int docker_command_aim(struct admin *c, struct err *e)
 	struct profile p = { 0 };
 
 	if (c->as && (snap_refuse(&c->arena, e) || profile_load(&c->arena, c->as, &p, e)))
+		return -1;
+	if (c->as && c->act_as && act_as_profile(&c->arena, &p, c->act_as, NULL, e))
 		return -1;
 	unsetenv("DOCKER_CONTEXT");
 	unsetenv("DOCKER_TLS");

@@ -54,6 +54,7 @@ const struct option door_options[] = {
 	OPTION_SWITCH(admin, follow, "follow", 'f', "log: wait for new requests"),
 	OPTION_VALUE(admin, tail, "tail", 'n', "N", "log: the last N requests (default 100)"),
 	ADMIN_OPTIONS,
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };
 

@@ -21,6 +21,7 @@ const char forward_usage[] =
 
 const struct option forward_options[] = {
 	OPTION_VALUE(admin, as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };
 
@@ -144,7 +145,7 @@ static int serve(struct admin *c, int64_t local, const char *name, int64_t port,
 			poll(p, 2, -1) > 0 && p[0].revents ? accept(listener, NULL, NULL) : -1;
 
 		if (client >= 0 && fork() == 0) {
-			struct admin own = { .as = c->as };
+			struct admin own = { .as = c->as, .act_as = c->act_as };
 
 			fd_close(&listener);
 			close(alive[1]);

@@ -33,6 +33,7 @@ const char fwrule_usage[] =
 
 const struct option fwrule_options[] = {
 	ACCOUNT_TARGET_AT(admin, run_dir, as),
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	OPTION_SWITCH(admin, log, "log", 0, "add: log the connections that the rule decides"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),

@@ -1,5 +1,6 @@
 /* `triton network`: the pools from which containers get an address of their own. */
 #include "base/clock.h"
+#include "model/address_use.h"
 #include "model/pool.h"
 #include "tool/commands.h"
 #include "tool/request.h"
@@ -23,6 +24,7 @@ const char network_usage[] =
 	"       triton network list\n"
 	"       triton network show NAME\n"
 	"       triton network remove NAME\n"
+	"       triton network who ADDRESS [--at TIME]   the accounts and containers that had it\n"
 	"\n"
 	"With an address pool, each new container that publishes a port gets its own\n"
 	"address on the LAN. Choose a range that no DHCP server gives out. The label\n"
@@ -30,6 +32,10 @@ const char network_usage[] =
 
 #define ADD_VALUE(member, value, help) \
 	OPTION_VALUE(network_flags, add.member, #member, 0, value, "add: " help)
+
+#define AT_OPTION(type, at)                     \
+	OPTION_VALUE(type, at, "at", 0, "TIME", \
+	             "who: at 2027-01-05T09:30:00Z, or 2h for two hours ago")
 
 const struct option network_options[] = {
 	ADD_VALUE(subnet, "CIDR", "the LAN, such as 192.0.2.0/24"),
@@ -46,6 +52,7 @@ const struct option network_options[] = {
 	              "add: on no LAN; only one node reaches it"),
 	OPTION_SWITCH(network_flags, add.is_default, "default", 0,
 	              "add: prefer it to earlier pools"),
+	AT_OPTION(network_flags, admin.at),
 	ADMIN_TARGET_OPTIONS(network_flags),
 	OPTION_SWITCH(network_flags, admin.json, "json", 0, "print JSON"),
 	OPTION_END,
@@ -157,6 +164,32 @@ static int network_remove(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+static int network_who(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "ACCOUNT|USED BY|FROM|UNTIL|ACCOUNT ID");
+	struct str target = admin_path(c, "/triton/v1/addresses/", word[0], "");
+	struct address_uses all = { 0 };
+
+	if (admin_get_list(c, c->at ? admin_query(c, target, "at", c->at) : target,
+	                   address_use_fields, &all, e))
+		return -1;
+	if (!all.n && !c->json)
+		return err_set(e, ENOENT,
+		               "no account is known to have had %s%s; only the addresses of pools "
+		               "are recorded, for %d days",
+		               word[0], c->at ? " at that time" : "", ADDRESS_USE_DAYS);
+	for (const struct address_use *use = all.v; use < all.v + all.n; use++) {
+		struct str holder = arena_printf(&c->arena, "%.*s %.*s", STR_ARG(use->kind),
+		                                 STR_ARG(use->name));
+
+		table_row(&t, use->account, use->kind.n ? holder : STR("several"),
+		          table_time(&c->arena, use->since.ns),
+		          or_else(table_time(&c->arena, use->until.ns), "now"), use->account_id);
+	}
+	admin_report_table(c, &t);
+	return 0;
+}
+
 static int split(struct arena *a, const char *list, struct strs *out, struct err *e)
 {
 	struct str rest = str_of(list), item;
@@ -238,11 +271,12 @@ static int network_add(struct network_flags *f, const char *name, struct err *e)
 
 int tool_network(int argc, char **argv)
 {
-	static const struct option plain[] = { ADMIN_OPTIONS, OPTION_END };
+	static const struct option plain[] = { AT_OPTION(admin, at), ADMIN_OPTIONS, OPTION_END };
 	static const struct admin_verb verbs[] = {
 		{ "list", 0, network_list, 0 },
 		{ "show", 1, network_show, 0 },
 		{ "remove", 1, network_remove, 0 },
+		{ "who", 1, network_who, ADMIN_TAKES_AT },
 		{ 0 },
 	};
 	auto_arena a = ARENA_INIT;
@@ -255,6 +289,8 @@ int tool_network(int argc, char **argv)
 	words = options_parse(network_options, "network", argc, word, &f, &e);
 	if (words == 0 || (words > 0 && strcmp(word[1], "add") != 0))
 		return admin_verbs("network", plain, verbs, argc, argv);
+	if (words == 2 && f.admin.at)
+		return usage_error("network", "add takes no --at");
 	if (words == 2)
 		return admin_finish(&f.admin, "network", network_add(&f, word[2], &e), &e);
 	return admin_misuse("network", e.msg);

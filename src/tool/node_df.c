@@ -9,9 +9,10 @@
 #define ANSWER_MS 600000
 
 static const char notes[] =
-	"\nRun docker as the account of that line. A removed container loses the files that\n"
-	"it has written outside its volumes, and a service replaces a removed task. If no\n"
-	"other node has room for a volume, delete files in it.\n"
+	"\nRun docker as the account of that line: eval \"$(triton env --act-as ACCOUNT)\".\n"
+	"A removed container loses the files that it has written outside its volumes, and\n"
+	"a service replaces a removed task. If no other node has room for a volume, delete\n"
+	"files in it.\n"
 	"`docker system df` shows an account's images, and `triton storage status` the\n"
 	"snapshots, logs and objects.";
 

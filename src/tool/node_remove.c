@@ -5,6 +5,7 @@
 #include "model/admin.h"
 #include "model/door.h"
 #include "model/node_removal.h"
+#include "tool/act_as.h"
 #include "tool/managers.h"
 #include "tool/tty.h"
 
@@ -189,33 +190,13 @@ static int explain_refusal(struct admin *c, const char *node)
 
 /* --- the account --- */
 
-static bool is_operator(const char *login)
-{
-	struct admin c = { .as = login };
-	struct err e;
-	int rc = admin_do(&c, "GET", STR("/triton/v1/nodes"), &e);
-
-	admin_finish(&c, "node", 0, &e);
-	return rc == 0;
-}
-
 /* An alert cannot know the accounts of the laptop on which its command is pasted. So if the default
  * account is no operator, one of the same data center takes its place. */
 static void operator_choose(struct admin *c)
 {
-	struct strs logins = profile_list(&c->arena);
-	struct admin usual = ADMIN_INIT;
-	struct err e;
-
-	if (c->as || c->run_dir || logins.n < 2)
+	if (c->as || c->run_dir)
 		return;
-	if (admin_choose(&usual, &e) == 0 && usual.as && !is_operator(usual.as))
-		for (size_t i = 0; !c->as && i < logins.n; i++)
-			if (str_eq(profile_ca(&c->arena, logins.v[i]),
-			           profile_ca(&c->arena, str_of(usual.as))) &&
-			    is_operator(logins.v[i].p))
-				c->as = logins.v[i].p;
-	admin_finish(&usual, "node", 0, &e);
+	operator_profile_choose(c);
 	if (c->as)
 		fprintf(stderr, "Using the operator's account %s.\n", c->as);
 }

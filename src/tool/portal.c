@@ -1,6 +1,7 @@
 /* `triton portal`. */
 #include "model/session.h"
 #include "os/subprocess.h"
+#include "tool/act_as.h"
 #include "tool/commands.h"
 #include "tool/request.h"
 
@@ -17,7 +18,7 @@
 #endif
 
 const char portal_usage[] =
-	"usage: triton portal [--as LOGIN] [--no-open] [--seconds N]\n"
+	"usage: triton portal [--as LOGIN] [--act-as LOGIN] [--no-open] [--seconds N]\n"
 	"       triton portal [--as LOGIN] --sign-out\n"
 	"\n"
 	"Prints a link that signs one browser tab in to the web portal for 12 hours, and\n"
@@ -35,6 +36,7 @@ const struct option portal_options[] = {
 	             "how long the link is valid (default 60, at most 600)"),
 	OPTION_SWITCH(portal_command, sign_out, "sign-out", 0, "end all sessions of this key"),
 	ACCOUNT_TARGET_AT(portal_command, admin.run_dir, admin.as),
+	ACT_AS_OPTION(portal_command, admin.act_as),
 	OPTION_SWITCH(portal_command, admin.json, "json", 0, "print JSON, and open nothing"),
 	OPTION_END,
 };
@@ -52,17 +54,47 @@ static void open_browser(char *url)
 		        strerror(e.code));
 }
 
-static int sign_in(struct portal_command *c, struct err *e)
+/* The session is the operator's own, and the page asks to act as the account with each request. */
+static const char *act_as_take(struct admin *c)
+{
+	const char *login;
+
+	act_as_choose(c);
+	login = c->act_as;
+	c->act_as = NULL;
+	return login;
+}
+
+static int act_as_check(struct admin *c, const char *login, struct err *e)
+{
+	if (admin_choose(c, e))
+		return -1;
+	if (!c->as)
+		return err_set(e, EPERM,
+		               "--act-as needs the SSH key of an operator's account; run `triton "
+		               "setup` with one, and choose it with --as");
+	return admin_do(c, "GET", admin_path(c, "/triton/v1/accounts/", login, ""), e);
+}
+
+static int sign_in(struct portal_command *c, const char *act_as, struct err *e)
 {
 	struct arena *a = &c->admin.arena;
 	struct str path = admin_path(&c->admin, "/triton/v1/portal?seconds=", c->seconds, "");
 	struct portal_link link = { 0 };
 
-	if (admin_ask(&c->admin, "POST", path, portal_link_fields, &link, e))
+	if ((act_as && act_as_check(&c->admin, act_as, e)) ||
+	    admin_ask(&c->admin, "POST", path, portal_link_fields, &link, e))
 		return -1;
 	if (!str_starts(link.url, STR("https://")))
 		return err_set(e, EPROTO, "the node's response has no https link");
-	admin_puts(c->admin.json ? c->admin.answer : table_clean(a, link.url));
+	if (act_as) {
+		link.url = arena_printf(a, "%.*s~%s", STR_ARG(link.url), act_as);
+		link.account = str_of(act_as);
+	}
+	if (c->admin.json)
+		admin_print_json(portal_link_fields, &link);
+	else
+		admin_puts(table_clean(a, link.url));
 	fflush(stdout);
 	if (c->admin.json)
 		return 0;
@@ -89,11 +121,13 @@ int tool_portal(int argc, char **argv)
 	struct portal_command c = { .admin = ADMIN_INIT };
 	struct err e = { 0 };
 	int words = options_parse(portal_options, "portal", argc, argv, &c, &e);
+	const char *act_as;
 
 	if (words)
 		return admin_misuse("portal",
 		                    words < 0 ? e.msg
 		                              : "it takes no arguments; see `triton help portal`");
+	act_as = act_as_take(&c.admin);
 	return admin_finish(&c.admin, "portal",
-	                    c.sign_out ? sign_out(&c.admin, &e) : sign_in(&c, &e), &e);
+	                    c.sign_out ? sign_out(&c.admin, &e) : sign_in(&c, act_as, &e), &e);
 }

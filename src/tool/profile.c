@@ -21,6 +21,7 @@ static const struct field profile_fields[] = {
 	FIELD(0, profile, cloudapi,    "cloudapi",    FIELD_REQUIRED),
 	FIELD(0, profile, docker_host, "docker_host", FIELD_REQUIRED),
 	FIELD(0, profile, key,         "key",         0),
+	FIELD(0, profile, key_file,    "key_file",    FIELD_OMIT_EMPTY),
 	FIELD(0, profile, manta,       "manta",       FIELD_OMIT_EMPTY),
 	FIELD(0, profile, managers,    "managers",    FIELD_OMIT_EMPTY),
 	FIELD_END
@@ -165,7 +166,7 @@ int profile_load(struct arena *a, const char *account, struct profile *p, struct
 	return 0;
 }
 
-static int file_replace(struct arena *a, const struct profile *p, const char *name, struct str text, struct err *e)
+int profile_file_replace(struct arena *a, const struct profile *p, const char *name, struct str text, struct err *e)
 {
 	const char *path = arena_printf(a, "%s/%s", p->dir.p, name).p;
 	const char *fresh = arena_printf(a, "%s/../../.setup.%d", p->dir.p, (int)getpid()).p;
@@ -186,7 +187,7 @@ int profile_update(struct arena *a, const struct profile *p, struct err *e)
 	profile_env(p, SHELL_SH, false, &env);
 	json_encode(&json, profile_fields, p);
 	buf_char(&json, '\n');
-	return file_replace(a, p, "env.sh", buf_as_str(&env), e) ?: file_replace(a, p, "setup.json", buf_as_str(&json), e);
+	return profile_file_replace(a, p, "env.sh", buf_as_str(&env), e) ?: profile_file_replace(a, p, "setup.json", buf_as_str(&json), e);
 }
 
 int64_t profile_age_s(struct arena *a, const struct profile *p)

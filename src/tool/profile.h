@@ -9,6 +9,7 @@
 
 struct profile {
 	struct str account, cloudapi, docker_host, key;    /* key: fingerprint of the SSH key that signed */
+	struct str key_file;                          /* where that key was, unless in the agent (tool/act_as.h) */
 	struct str dir;                               /* not stored: where the files are */
 	struct str manta;                             /* URL; empty: the data center named none */
 	struct strs managers;                         /* their Docker endpoints, for when `docker_host` is down (tool/managers.h) */
@@ -22,6 +23,7 @@ int profile_load(struct arena *a, const char *account, struct profile *p, struct
 
 /* Of one that was loaded: writes env.sh and setup.json again, each whole or not at all; and says how long ago that was last done. */
 int profile_update(struct arena *a, const struct profile *p, struct err *e);
+int profile_file_replace(struct arena *a, const struct profile *p, const char *name, struct str text, struct err *e); /* in p->dir */
 int64_t profile_age_s(struct arena *a, const struct profile *p);
 
 struct strs profile_list(struct arena *a);            /* the logins that are set up, sorted, NUL-terminated */

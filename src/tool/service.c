@@ -59,6 +59,7 @@ const struct option service_options[] = {
 	OPTION_VALUE(service_command, streams.since, "since", 0, "TIME",
 	             "logs: only since then, such as 10m"),
 	ADMIN_TARGET_OPTIONS(service_command),
+	ACT_AS_OPTION(service_command, admin.act_as),
 	OPTION_SWITCH(service_command, admin.json, "json", 0, "list, wait: print JSON"),
 	OPTION_END,
 };
@@ -191,7 +192,9 @@ static int attend(struct admin *c, struct str id, bool interactive, struct err *
 	static const struct field exit_fields[] = {
 		FIELD(0, task, exit_code, "StatusCode", FIELD_REQUIRED), FIELD_END
 	};
-	struct admin other = { .run_dir = c->run_dir, .as = c->as, .http.stall_ms = -1 };
+	struct admin other = {
+		.run_dir = c->run_dir, .as = c->as, .act_as = c->act_as, .http.stall_ms = -1
+	};
 	const char *path = arena_printf(&c->arena, "/containers/%s", id.p).p;
 	struct task ended = { 0 };
 	struct err ignored;

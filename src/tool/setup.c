@@ -311,6 +311,7 @@ static int setup(struct setup *s, int words, char **argv, struct err *e)
 		return -1;
 	s->profile.cloudapi = s->api.base;
 	s->profile.key = pubkey_sha256(&s->arena, s->key.by.pub);
+	s->profile.key_file = s->key.file;
 	try_docker(s);
 	tell_replaced(s);
 	if (profile_save(&s->arena, &s->profile, s->key_pem, s->cert_pem, s->api.ca_pem, e))

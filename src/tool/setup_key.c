@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -65,6 +66,7 @@ static int from_file(struct arena *a, const char *path, struct str file, struct 
 	if (rc)
 		return -1;
 	k->by = privkey_signer(&k->priv);
+	k->file = arena_str(a, str_of(realpath(path, (char[PATH_MAX]){ 0 })));
 	k->shown = arena_printf(a, "%.*s (%s)", STR_ARG(pubkey_sha256(a, &k->priv.pub)), path);
 	return 0;
 }

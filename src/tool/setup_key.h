@@ -10,6 +10,7 @@ struct setup_key {
 	struct agent   agent;                         /* in the agent */
 	struct signer  by;                            /* borrows from this struct: do not move it */
 	struct str     shown;                         /* "SHA256:... (/home/me/.ssh/id_ed25519)" */
+	struct str     file;                          /* absolute; empty: it is in the agent */
 	bool           silent;                        /* fail with ENOKEY rather than ask for a passphrase */
 };
 

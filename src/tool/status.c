@@ -29,6 +29,7 @@ struct status_command { struct admin admin; const char *node; };
 const struct option status_options[] = {
 	OPTION_VALUE(status_command, node, "node", 0, "NODE", "show the processes of this node"),
 	ADMIN_TARGET_OPTIONS(status_command),
+	ACT_AS_OPTION(status_command, admin.act_as),
 	OPTION_SWITCH(status_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
 };
@@ -108,11 +109,11 @@ static void raid_print(const struct node_statuses *nodes)
 static void problems_print(struct admin *c, const struct problems *all)
 {
 	struct arena *a = &c->arena;
-	struct str as = str_of(c->as && profile_list(a).n > 1 ? c->as : NULL);
+	struct str as = str_of(c->act_as || (c->as && profile_list(a).n > 1) ? admin_account(c) : NULL);
 
 	for (const struct problem *p = all->v; p < all->v + all->n; p++)
 		admin_puts(table_clean(a, arena_printf(a, "%-12.*s %s: %.*s", STR_ARG(p->severity), problem_subject(a, p).p,
-						       STR_ARG(remedy_add_flag(a, p->text, "triton ", "--as", as)))));
+						       STR_ARG(remedy_add_flag(a, p->text, "triton ", c->act_as ? "--act-as" : "--as", as)))));
 }
 
 static void losses_print(struct admin *c, const struct losses *all)

@@ -53,6 +53,7 @@ const struct option sync_options[] = {
 	OPTION_SWITCH(sync_command, quiet, "quiet", 'q', "print only errors"),
 	OPTION_SWITCH(sync_command, admin.json, "json", 0, "print one line of JSON per sync"),
 	OPTION_VALUE(sync_command, admin.as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	ACT_AS_OPTION(sync_command, admin.act_as),
 	OPTION_END,
 };
 
@@ -129,8 +130,8 @@ static void show_totals(const struct sync_command *c, const struct sync_totals *
 		             .p);
 	else if (!c->quiet)
 		printf("Sent %lld file%s (%.*s) to %s; %lld deleted, %lld unchanged.\n", files,
-		       files == 1 ? "" : "s", STR_ARG(table_size(&a, t->bytes)), c->admin.as,
-		       deleted, unchanged);
+		       files == 1 ? "" : "s", STR_ARG(table_size(&a, t->bytes)),
+		       admin_account(&c->admin), deleted, unchanged);
 	fflush(stdout);
 }
 

@@ -2,7 +2,7 @@
 
 #include "codec/json_tree.h"
 #include "image/change.h"
-#include "tool/profile.h"
+#include "tool/act_as.h"
 #include "tool/request.h"
 
 #include <errno.h>
@@ -25,6 +25,9 @@ int sync_choose_account(struct admin *c, struct err *e)
 	struct strs logins = profile_list(&c->arena);
 	struct profile p;
 
+	act_as_choose(c);
+	if (c->as)
+		return 0;
 	if (!certs || !*certs || !logins.n) {
 		if (profile_load(&c->arena, NULL, &p, e))
 			return -1;

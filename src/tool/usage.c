@@ -22,7 +22,7 @@ const char usage_usage[] =
 struct usage_command { struct admin admin; const char *account, *from, *to, *last; bool csv; };
 
 const struct option usage_options[] = {
-	OPTION_VALUE(usage_command, account, "account", 0, "NAME", "only this account"),
+	OPTION_VALUE(usage_command, account, "account", 0, "NAME", "only this account; a removed one is also found by its id"),
 	OPTION_VALUE(usage_command, last, "last", 0, "SPAN", "the last 24h, 30d, ..."),
 	OPTION_VALUE(usage_command, from, "from", 0, "TIME", "from this time..."),
 	OPTION_VALUE(usage_command, to, "to", 0, "TIME", "...to that one (default now)"),
@@ -63,12 +63,13 @@ static int times(struct usage_command *c, int64_t *from, int64_t *to, struct err
 
 static void csv_print(const struct usage_answer *u)
 {
-	puts("account,package,container_seconds,memory_mib_seconds,cpu_seconds,received_bytes,sent_bytes");
+	puts("account,package,container_seconds,memory_mib_seconds,cpu_seconds,received_bytes,sent_bytes,account_id");
 	for (size_t i = 0; i < u->totals.n; i++) {
 		const struct usage_line *l = &u->totals.v[i];
 
-		printf("%.*s,%.*s,%lld,%lld,%lld,%lld,%lld\n", STR_ARG(l->account), STR_ARG(l->package), (long long)l->container_seconds,
-		       (long long)l->memory_mib_seconds, (long long)l->cpu_seconds, (long long)l->received_bytes, (long long)l->sent_bytes);
+		printf("%.*s,%.*s,%lld,%lld,%lld,%lld,%lld,%.*s\n", STR_ARG(l->account), STR_ARG(l->package), (long long)l->container_seconds,
+		       (long long)l->memory_mib_seconds, (long long)l->cpu_seconds, (long long)l->received_bytes, (long long)l->sent_bytes,
+		       STR_ARG(l->account_id));
 	}
 }
 

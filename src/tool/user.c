@@ -45,6 +45,7 @@ const struct option user_options[] = {
 	OPTION_VALUE(user_flags, admin.owner, "account", 0, "LOGIN",
 	             "for operators: act on this account"),
 	ACCOUNT_TARGET_AT(user_flags, admin.run_dir, admin.as),
+	ACT_AS_OPTION(user_flags, admin.act_as),
 	OPTION_SWITCH(user_flags, admin.json, "json", 0, "print JSON"),
 	OPTION_END,
 };

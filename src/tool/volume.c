@@ -60,6 +60,7 @@ const char volume_usage[] =
 
 const struct option volume_options[] = {
 	ACCOUNT_TARGET_AT(admin, run_dir, as),
+	ACT_AS_OPTION(admin, act_as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	OPTION_SWITCH(admin, all, "all", 0, "for operators: list those of all accounts"),
 	OPTION_SWITCH(admin, removed.listed, "removed", 0, "list: show the removed volumes"),

@@ -40,6 +40,8 @@ static int show_session(struct req *r, struct err *e)
 	struct buf *out = reply_buf(r, SESSION_MAX);
 
 	json_printf(out, "{'account':'%.*s',", STR_ARG(p->login));
+	if (p->actor.n)
+		json_printf(out, "'actor':'%.*s',", STR_ARG(p->actor));
 	if (p->user.n)
 		json_printf(out, "'user':'%.*s',", STR_ARG(p->user));
 	json_printf(out, "'operator':%s,'datacenter':'%.*s','quorum':%s}",

@@ -38,9 +38,24 @@ submit() { # PHASES NAME...: sets JOB
 live() { manta "$JOB/live/$1" -f; }                        # REPORT
 job() { live status | jq -r "$1" | xargs; }                # FILTER
 outputs() { live out | while read -r o; do manta "$o" -f; done; }
+account_has() { admin account show ann --json | jq "$1"; } # FILTER
 finished() {
 	until_is 90 "done" job .state
 	is "$(containers)" "" "containers after the job"
+}
+
+test_a_job_waits_while_its_account_is_suspended() {
+	jobs_begin
+	echo text >input
+	put input
+	submit '{"type":"map","exec":"sleep 3; cat"}' input
+	until_is 30 1 account_has .running
+	admin account suspend ann
+	is "$(outcome "$JOB/live/status" | tail -c 3)" 403
+	until_is 30 0 account_has .containers
+	admin account resume ann
+	finished
+	is "$(outputs) $(job .stats.errors)" "text 0"
 }
 
 test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {

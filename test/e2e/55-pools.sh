@@ -31,6 +31,26 @@ test_the_walk_through_of_the_manual() {
 	is "$(timeout 40 bash -e "$TMP/script")" "$(grep -v '^\$ ' "$TMP/session")"
 }
 
+test_the_operator_learns_who_had_an_address() {
+	local earlier
+	holders() { pool who 192.0.2.50 --json "$@" | jq -r '.[] | "\(.account)/\(.name)"' | xargs; }
+	lan 50 50
+	as other docker create --name spam -p 25 busybox
+	earlier=$(date -u +%FT%T.%NZ)
+	sleep 1
+	as other docker rm spam
+	docker service create -d --no-resolve-image --name shop --replicas 0 -p 80:80 busybox
+	docker service rm shop
+	site web -p 80
+	has "$(holders)" "me/web me/shop other/spam"
+	is "$(holders --at "$earlier"), $(holders --at 2020-01-01)" "other/spam, "
+	has "$(pool who 192.0.2.50)" "me*container web*now*me*service shop"
+	refused "no account is known to have had 192.0.2.49" pool who 192.0.2.49
+	refused "not an IP address" pool who web
+	refused "not a time" pool who 192.0.2.50 --at noon
+	refused "not an operator" "$TRITON" network who 192.0.2.50 --as me
+}
+
 test_a_local_pool_is_closed_to_the_lan() {
 	trap pools_clear EXIT
 	pool add here --local --subnet 203.0.113.0/24 --range 203.0.113.9

@@ -308,6 +308,34 @@ async function administer(tab) {
   await tab.sees('tr', 'sick', 'exec_die');
 }
 
+async function manageAccounts(tab) {
+  const running = () => JSON.parse(asRoot('account', 'show', 'ann', '--json')).running;
+  asRoot('account', 'operator', 'bob', 'on');
+  await tab.page.goto(linkFor('bob'));
+  await tab.sees('aside', 'bob');
+  await tab.go('accounts');
+  await tab.sees('tr', 'ann', 'active', /\d\.\d\d/);
+  equal(await tab.act(['ann', 'Suspend']), 'triton account suspend ann');
+  await tab.sees('tr', 'ann', 'suspended');
+  equal(running(), 0);
+  await tab.go('accounts/ann');
+  await tab.open('Act as');
+  await tab.sees('.notice', 'You act as ann', 'bob');
+  await tab.sees('tr', 'web', 'stopped');
+  await tab.misses('nav a', 'Rack');
+  const other = await tab.another('instances');
+  await other.sees('.notice', 'You act as ann');
+  await other.page.close();
+  await tab.open('Back to bob');
+  await tab.act(['ann', 'Resume']);
+  await tab.sees('tr', 'ann', 'active');
+  ok(running() > 0);
+  await tab.page.goto(triton('portal', '--no-open', '--as', 'bob', '--act-as', 'cleo'));
+  await tab.sees('.notice', 'You act as cleo');
+  await tab.open('Back to bob');
+  await tab.sees('tr', 'cleo');
+}
+
 async function loseNodes(tab) {
   await tab.go('rack');
   await until(() => JSON.parse(asRoot('status', '--json')).state.voters === 3);
@@ -327,7 +355,7 @@ const long = (...steps) => process.env.TEST_LONG ? steps : [];
 const STEPS = [signIn, runInstance, followList, seeWhatIsWrong, leaveFailures,
   seeNothingOfOthers, manageResources,
   ...long(provisionSystem, pullImage, copyVolume), storeFiles, runJob, ...long(cancelJob),
-  operateService, manageAccessKeys, manageUsers, administer, loseNodes];
+  operateService, manageAccessKeys, manageUsers, administer, manageAccounts, loseNodes];
 
 // Few pixels, because they are drawn in software.
 withBrowser({ viewport: { width: 870, height: 400 } }, async (tab) => {

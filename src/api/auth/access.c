@@ -5,6 +5,7 @@
 #include "base/ip.h"
 #include "model/admin.h"
 #include "store/gate/judge.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -115,6 +116,57 @@ static int unknown(struct err *e)
 	return err_set(e, EACCES, "Invalid authorization credentials supplied");
 }
 
+int api_credential_resolve(struct view_txn *t, struct arena *a, struct credential *c, struct err *e)
+{
+	struct str prefix = key_prefix(a, KEY_FINGERPRINT, str_head(c->key, REF_MAX));
+	struct account_key key;
+	struct account holder = { 0 };
+	struct pair first;
+	int found = c->user.n || !c->account.n ? 1 : api_key_find(t, a, c, &key, e);
+
+	if (found || (found = view_first(t, prefix, prefix, &first, e)) <= 0)
+		return found < 0 ? -1 : 0;
+	if (view_get(t, a, key_make(a, KEY_ACCOUNT, str_drop(first.key, prefix.n)), account_fields,
+	             &holder, e) < 0)
+		return -1;
+	if (holder.operator_) {
+		c->act_as = c->account;
+		c->account = holder.login;
+	}
+	return 0;
+}
+
+/* An S3 key, a container's socket and root on a node have no `key`, and a user is no operator. */
+int api_act_as(struct view_txn *t, struct arena *a, struct str login, struct principal *p,
+               struct err *e)
+{
+	struct account *account = arena_new(a, struct account);
+	int found = 0;
+
+	if (!p->operator_ || !p->key.n)
+		return err_set(e, EPERM,
+		               "acting as another account needs an SSH key of an operator's "
+		               "account itself");
+	if (str_eq(login, p->login))
+		return 0;
+	if (account_login_check(login, NULL) == 0)
+		found = view_get(t, a, key_make(a, KEY_ACCOUNT, login), account_fields, account, e);
+	if (found < 0)
+		return -1;
+	if (!found)
+		return err_set(e, EPERM,
+		               "no account %.*s to act as; `triton account list` shows all",
+		               STR_ARG(str_head(login, 64)));
+	*p = (struct principal){
+		.login = account->login,
+		.actor = p->login,
+		.key = p->key,
+		.account = account,
+		.session = p->session,
+	};
+	return 0;
+}
+
 int api_authenticate(struct view_txn *t, struct arena *a, const struct credential *c,
                      struct principal *out, struct err *e)
 {
@@ -136,10 +188,10 @@ int api_authenticate(struct view_txn *t, struct arena *a, const struct credentia
 		return e->code == ENOENT ? unknown(e) : -1;
 	if (c->user.n && !str_eq(c->user, user.id) && !str_eq(c->user, user.name))
 		return unknown(e);
-	if (account->disabled)
-		return err_set(e, EPERM,
-		               "account %.*s is disabled; ask the operator of this data center",
-		               STR_ARG(account->login));
+	if (!account_is_open(account))
+		return err_set(e, EPERM, "account %.*s is %s; ask the operator of this data center",
+		               STR_ARG(account->login),
+		               account->suspended ? "suspended" : "disabled");
 	*out = (struct principal){
 		.login = account->login,
 		.key = key.fingerprint,
@@ -148,14 +200,25 @@ int api_authenticate(struct view_txn *t, struct arena *a, const struct credentia
 		.user = user.name,
 		.user_id = user.id,
 	};
+	if (c->act_as.n)
+		return api_act_as(t, a, c->act_as, out, e);
 	return user_ref.n ? roles_activate(t, a, &user, c->roles, out, e) : 0;
+}
+
+struct credential credential_of(const struct principal *p)
+{
+	if (p->actor.n)
+		return (struct credential){ .account = p->actor,
+			                    .key = p->key,
+			                    .act_as = p->login };
+	return (struct credential){ .account = p->login, .user = p->user_id, .key = p->key };
 }
 
 int api_reauthenticate(struct req *r, struct view_txn *t, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	const struct principal *p = who(r);
-	const struct credential c = { .account = p->login, .user = p->user_id, .key = p->key };
+	const struct credential c = credential_of(p);
 	struct principal now = { 0 };
 
 	if (api_authenticate(t, &a, &c, &now, e))

@@ -17,6 +17,7 @@ struct credential {
 	struct str user;    /* id or login. Empty: the key's owner, or without a key the account */
 	struct str key;     /* MD5 fingerprint; empty if the proof does not rest on an SSH key */
 	struct str roles;   /* names with commas; empty: the user's default roles */
+	struct str act_as;  /* login of another account, as which an operator acts; or empty */
 };
 
 /* The key that `c->key` names, here also by name or SHA256 fingerprint. A user's key has
@@ -24,12 +25,22 @@ struct credential {
 int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c,
                  struct account_key *out, struct err *e);
 
-/* EACCES: no such account, user or key. EPERM: the account is disabled, or the user is not in one
- * of `c->roles`. */
+/* For a proof that names only the account to use and a key, as the original clients send it: if
+ * that account lacks the key and an operator has it, `c` becomes the operator's, acting as it. */
+int api_credential_resolve(struct view_txn *t, struct arena *a, struct credential *c,
+                           struct err *e);
+
+/* EACCES: no such account, user or key. EPERM: the account is disabled or suspended, the user is
+ * not in one of `c->roles`, or api_act_as() refuses. */
 int api_authenticate(struct view_txn *t, struct arena *a, const struct credential *c,
                      struct principal *out, struct err *e);
+/* The one way to act as another account, which may be disabled or suspended. `p` gets the rights
+ * of that account and loses an operator's. EPERM, and `p` stays as it is. */
+int api_act_as(struct view_txn *t, struct arena *a, struct str login, struct principal *p,
+               struct err *e);
 /* The same by the connection's client certificate. EACCES. */
 int by_certificate(struct req *r, bool for_metrics, struct principal *p, struct err *e);
+struct credential credential_of(const struct principal *p); /* without its roles */
 /* For long requests: fails once the caller's key, user or account is gone. */
 int api_reauthenticate(struct req *r, struct view_txn *t, struct err *e);
 

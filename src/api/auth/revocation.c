@@ -38,7 +38,7 @@ static const struct field tag_use_fields[] = {
 };
 
 struct caller {
-	struct str login, account_id, user_id, key, access_key, session;
+	struct str login, actor, account_id, user_id, key, access_key, session;
 	struct str roles;  /* the active ones, as in struct credential */
 	struct str grants; /* see grants_of() */
 	struct tag_uses tags_used;
@@ -56,6 +56,7 @@ static const struct field caller_fields[] = {
 	FIELD(8, caller, grants, "grants", 0),
 	FIELD(9, caller, operator_, "operator", 0),
 	FIELD_LIST(10, caller, tags_used, "tags_used", 0, tag_use_fields, struct tag_use),
+	FIELD(11, caller, actor, "actor", 0),
 	FIELD_END,
 };
 
@@ -161,6 +162,7 @@ static void label_connection(struct req *r)
 	const struct principal *p = who(r);
 	struct caller c = {
 		.login = p->login,
+		.actor = p->actor,
 		.account_id = p->account->id,
 		.user_id = p->user_id,
 		.key = p->key,
@@ -237,7 +239,9 @@ static bool is_revoked(struct view *view, struct str label)
 
 	if (rec_decode(&a, label, caller_fields, &c, &e) || view_begin(view, &t, &e))
 		return false;
-	proof = (struct credential){ c.login, c.user_id, c.key, c.roles };
+	proof = credential_of(&(struct principal){
+		.login = c.login, .actor = c.actor, .user_id = c.user_id, .key = c.key });
+	proof.roles = c.roles;
 	if (api_authenticate(&t, &a, &proof, &now, &e))
 		return e.code == EACCES || e.code == EPERM;
 	if (!str_eq(now.account->id, c.account_id) || !str_eq(now.user_id, c.user_id))

@@ -38,15 +38,15 @@ static int key_added(struct view_txn *t, struct arena *a, const struct credentia
 	return found;
 }
 
-static int authenticate(struct req *r, struct str secret, bool is_link, struct principal *p,
-                        struct err *e)
+static int authenticate(struct req *r, struct str secret, bool is_link, struct str act_as,
+                        struct principal *p, struct err *e)
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct str login = session_secret_account(secret);
 	struct str record = STR_NONE;
 	struct portal_session s = { 0 };
-	struct credential owner = { .account = login };
+	struct credential owner = { .account = login, .act_as = act_as };
 	struct field_time added = { 0 };
 	int found = 0;
 
@@ -76,10 +76,24 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 
 int session_identify(struct req *r, struct principal *p, struct err *e)
 {
+	struct str secret, act_as;
+
+	str_cut(session_token(r), SESSION_ACT_AS, &secret, &act_as);
 	reply_header(r, "Cache-Control", STR("no-store"));
 	if (http_header_has(&r->head, PROTOCOL_HEADER, "triton"))
 		reply_header(r, PROTOCOL_HEADER, STR("triton"));
-	return authenticate(r, session_token(r), false, p, e);
+	return authenticate(r, secret, false, act_as, p, e);
+}
+
+/* A session is the operator's own, and would have an operator's rights. */
+static int actor_refuse(struct req *r, struct err *e)
+{
+	if (!who(r)->actor.n)
+		return 0;
+	return err_set(e, EPERM,
+	               "portal sessions belong to the operator's account; run `triton portal --as "
+	               "%.*s --act-as %.*s`",
+	               STR_ARG(who(r)->actor), STR_ARG(who(r)->login));
 }
 
 int session_link(struct req *r, struct str address, struct portal_link *link, struct err *e)
@@ -93,6 +107,8 @@ int session_link(struct req *r, struct str address, struct portal_link *link, st
 
 	if (session_token(r).n)
 		return err_set(e, EPERM, "a session cannot renew itself; run `triton portal`");
+	if (actor_refuse(r, e))
+		return -1;
 	if (!address.n)
 		return err_set(e, EINVAL,
 		               "this node has no portal: it was started with --cloudapi ''");
@@ -114,7 +130,8 @@ int session_begin(struct req *r, struct str secret, struct str *token, struct er
 	struct session_change in = { .link = hash_sha256_hex(&r->arena, secret) };
 
 	r->principal = arena_new(&r->arena, struct principal);
-	if (api_fresh(api_of(r), &r->arena, e) || authenticate(r, secret, true, r->principal, e))
+	if (api_fresh(api_of(r), &r->arena, e) ||
+	    authenticate(r, secret, true, STR_NONE, r->principal, e))
 		return -1;
 	*token = secret_new(r);
 	in.token = hash_sha256_hex(&r->arena, *token);
@@ -127,7 +144,7 @@ int session_end(struct req *r, struct err *e)
 
 	if (session_token(r).n)
 		in.token = hash_sha256_hex(&r->arena, session_token(r));
-	if (records_need(r, RECORDS_PORTAL, "the portal", e))
+	if (actor_refuse(r, e) || records_need(r, RECORDS_PORTAL, "the portal", e))
 		return -1;
 	return api_command(r, CMD_SESSION_END, session_change_fields, &in, NULL, NULL, e);
 }

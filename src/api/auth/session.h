@@ -6,6 +6,8 @@
 #include "api/api.h"
 #include "model/session.h"
 
+#define SESSION_ACT_AS '~' /* an operator sends TOKEN~LOGIN to act as that account */
+
 /* From X-Auth-Token, or a WebSocket's subprotocol "token.TOKEN". Empty if the request has none, or
  * has a signature or a client certificate. */
 struct str session_token(struct req *r);

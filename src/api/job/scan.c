@@ -3,6 +3,7 @@
 #include "api/job/jobs.h"
 
 #include "api/background.h"
+#include "api/handler.h"
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
@@ -49,6 +50,8 @@ static void scan_queues(struct api *api, struct view_txn *t, const struct job *j
 	struct str prefix = job_list_prefix(&a, j, JOB_QUEUES), from = prefix;
 	struct pair first;
 
+	if (account_is_suspended_in(t, j->account))
+		return;
 	while (view_first(t, prefix, from, &first, NULL) == 1) {
 		struct str queue, rest, name;
 

@@ -2,6 +2,7 @@
 #include "api/job/jobs.h"
 
 #include "api/auth/access.h"
+#include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 
@@ -31,7 +32,8 @@ int job_worker_check(struct job_worker *w, struct err *e)
 	if (api_view(w->r, &t, e) ||
 	    view_get(&t, &a, job_key(&a, w->job.account, w->job.id), job_fields, &j, e) < 0)
 		return -1;
-	if (!j.id.n || job_has_ended(&j) || !job_queue_is_ours(api_of(w->r), &t, w->queue))
+	if (!j.id.n || job_has_ended(&j) || account_is_suspended_in(&t, j.account) ||
+	    !job_queue_is_ours(api_of(w->r), &t, w->queue))
 		return err_set(e, ECANCELED, "the task has ended");
 	w->job.heartbeats = j.heartbeats;
 	w->checked_ms = clock_mono_ms();
@@ -47,6 +49,18 @@ int job_creator(struct job_worker *w, struct arena *a, struct principal *out, st
 	auto_view t = { 0 };
 
 	return api_view(w->r, &t, e) ? -1 : api_authenticate(&t, a, &c, out, e);
+}
+
+static int owner_check(struct job_worker *w, struct str login, struct err *e)
+{
+	struct account owner = { 0 };
+
+	if (api_get(w->r, key_make(&w->r->arena, KEY_ACCOUNT, login), account_fields, &owner, e) <
+	    0)
+		return -1;
+	if (account_is_open(&owner))
+		return 0;
+	return err_set(e, EPERM, "the public objects of %.*s are not served", STR_ARG(login));
 }
 
 /* Looks up an input or an asset with the rights that the job's creator has now. */
@@ -67,7 +81,7 @@ static int input_find(struct job_worker *w, struct objects o, struct str path, s
 	if (object_path_parse(o.a, path, &p, e) || object_stat(o, path, obj, e))
 		return -1;
 	if (object_path_in(&p, "public"))
-		return 0;
+		return owner_check(w, p.login, e);
 	if (job_creator(w, o.a, &caller, e))
 		return -1;
 	q.user = caller.user;
@@ -311,8 +325,10 @@ static int failure_handle(struct job_worker *w, const struct job_item *task, con
 		.message = str_of(why->msg),
 	};
 
-	/* The command may still be running. */
-	if (why->code == ECANCELED || job_container_remove(w, e))
+	/* A suspension has stopped its container, which is no fault of the task. Or the command may
+	 * still be running. */
+	w->checked_ms = 0;
+	if (why->code == ECANCELED || job_worker_check(w, e) || job_container_remove(w, e))
 		return -1;
 	if (why->code == EINPROGRESS || (is_outage(why) && failing_ms < OUTAGE_MS))
 		return 1;

@@ -221,8 +221,8 @@ static int prepare(struct req *r, struct watch *w, const struct alert_receiver *
 	for (size_t i = 0; i < silences.n; i++)
 		strs_add(&r->arena, &silenced, silences.v[i].name);
 	if (to->heartbeat)
-		return !owner.disabled && clock_mono_ms() >= w->beat_ms;
-	if (owner.disabled || strs_has(&silenced, to->name))
+		return account_is_open(&owner) && clock_mono_ms() >= w->beat_ms;
+	if (!account_is_open(&owner) || strs_has(&silenced, to->name))
 		return 0;
 	if (w->delivery.report.sequence != report.sequence + 1)
 		delivery_drop(&w->delivery); /* it was recorded, or another node has led */
@@ -266,7 +266,7 @@ static bool wants_quorum_alerts(struct req *r, const struct alert_receiver *to)
 	             &owner, &e) < 0)
 		return false;
 	((struct principal *)r->principal)->operator_ = owner.operator_;
-	return owner.operator_ && !owner.disabled && !FIND_BY(&silences, name, to->name) &&
+	return owner.operator_ && account_is_open(&owner) && !FIND_BY(&silences, name, to->name) &&
 	       !FIND_BY(&silences, name, STR(PROBLEM_NO_QUORUM));
 }
 

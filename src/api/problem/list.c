@@ -1,6 +1,7 @@
 #include "api/problem/list.h"
 
 #include "api/auth/resource.h"
+#include "api/handler.h"
 #include "api/problem/cache.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
@@ -99,6 +100,8 @@ static bool needs_data(const struct problem *p)
 void problem_report(struct problem_search *s, struct problem p)
 {
 	if ((s->account.n && !str_eq(s->account, p.account)) || problem_is_of_paused_backups(s, &p))
+		return;
+	if (str_is(p.kind, "service") && account_is_suspended_in(s->t, p.account))
 		return;
 	if (s->restoring && needs_data(&p)) {
 		p.text = STR(

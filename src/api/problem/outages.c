@@ -2,6 +2,7 @@
  * that is starting, so a client can wait for it. */
 #include "api/problems.h"
 
+#include "api/handler.h"
 #include "api/service/services.h"
 #include "store/restored.h"
 #include "store/view_records.h"
@@ -35,7 +36,7 @@ int services_down_read(struct view_txn *t, struct arena *a, struct status *out, 
 		struct service_counts n;
 		struct tasks tasks;
 
-		if (s.removed || mode_is_job(s.spec.mode))
+		if (s.removed || mode_is_job(s.spec.mode) || account_is_suspended_in(t, s.account))
 			continue;
 		if (service_tasks(&all.a, t, &s, &tasks, e))
 			return -1;

@@ -38,6 +38,8 @@ int clientcert_read(struct arena *a, struct str der, int64_t now, struct clientc
 		return -1;
 	out->login = c->subject_cn;
 	out->by_key = !str_eq(c->issuer, c->subject);
+	if (str_starts(c->subject_ou, STR(X509_ACTOR)))
+		out->actor = str_drop(c->subject_ou, strlen(X509_ACTOR));
 	out->metrics_only = (c->eku & (EKU_DOCKER | EKU_METRICS)) == EKU_METRICS;
 	if (out->login.n == 0)
 		return err_set(e, EINVAL, "client certificate names no account (common name)");
@@ -75,7 +77,7 @@ int clientcert_account(struct arena *a, struct str der, int64_t now, clientcert_
 
 	if (clientcert_read(a, der, now, out, e))
 		return -1;
-	line = find(ctx, a, out->login, out->md5);
+	line = find(ctx, a, out->actor.n ? out->actor : out->login, out->md5);
 	if (line.n == 0)
 		return err_set(e, EKEYREJECTED, "client certificate belongs to no key of an account");
 	if (pubkey_parse_line(a, line, &key, NULL, e))

@@ -13,6 +13,7 @@ struct clientcert {
 	bool        by_key;                           /* form (b) */
 	bool        metrics_only;                     /* every other API must refuse it */
 	struct str  login;                            /* the account it claims (subject CN) */
+	struct str  actor;                            /* the operator whose key has signed it, if it names one (X509_ACTOR) */
 	struct str  md5;                              /* "aa:bb:...": the account key to look up */
 };
 

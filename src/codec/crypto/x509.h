@@ -80,7 +80,11 @@ int x509_make_worker(struct arena *a, const struct x509 *ca, const struct privke
 /* A Docker client certificate, form (b): a fresh key signed by the account's SSH key; issuer CN=MD5:<base64>, subject CN=login. */
 int x509_make_client(struct arena *a, struct str login, const struct pubkey *key, const struct signer *account_key,
 	int64_t now, int days, struct str *der, struct err *e);
-/* The same for EKU_DOCKER or EKU_METRICS. */
+/* Form (b) for the operator `actor`, who acts as `login`: the subject also has OU=X509_ACTOR<actor>. */
+#define X509_ACTOR "operator:"
+int x509_make_acting(struct arena *a, struct str actor, struct str login, const struct pubkey *key, const struct signer *account_key,
+	int64_t now, int64_t not_after, struct str *der, struct err *e);
+/* As x509_make_client(), for EKU_DOCKER or EKU_METRICS. */
 int x509_make_client_for(struct arena *a, unsigned purpose, struct str login, const struct pubkey *key, const struct signer *account_key,
 	int64_t now, int days, struct str *der, struct err *e);
 

@@ -262,17 +262,27 @@ int x509_make_client(struct arena *a, struct str login, const struct pubkey *key
 	return x509_make_client_for(a, EKU_DOCKER, login, key, account_key, now, days, der, e);
 }
 
-int x509_make_client_for(struct arena *a, unsigned purpose, struct str login, const struct pubkey *key, const struct signer *account_key,
-			 int64_t now, int days, struct str *der, struct err *e)
+static int make_client(struct arena *a, struct x509_spec s, const struct signer *account_key, int64_t now, struct str *der, struct err *e)
 {
 	uint8_t md5[16];
 
 	pubkey_md5_raw(account_key->pub, md5);
-	struct x509_spec s = {
-		.key = key, .subject_cn = login, .eku = EKU_CLIENT | purpose,
-		.issuer_cn = arena_printf(a, "MD5:%.*s", STR_ARG(base64_encode(a, str_make(md5, 16)))),
-		.not_before = now - BACKDATE, .not_after = now + days * 86400ll,
-	};
-
+	s.eku |= EKU_CLIENT;
+	s.issuer_cn = arena_printf(a, "MD5:%.*s", STR_ARG(base64_encode(a, str_make(md5, 16))));
+	s.not_before = now - BACKDATE;
 	return x509_make(a, &s, account_key, der, e);
+}
+
+int x509_make_client_for(struct arena *a, unsigned purpose, struct str login, const struct pubkey *key, const struct signer *account_key,
+			 int64_t now, int days, struct str *der, struct err *e)
+{
+	return make_client(a, (struct x509_spec){ .key = key, .subject_cn = login, .eku = purpose, .not_after = now + days * 86400ll },
+			   account_key, now, der, e);
+}
+
+int x509_make_acting(struct arena *a, struct str actor, struct str login, const struct pubkey *key, const struct signer *account_key,
+		     int64_t now, int64_t not_after, struct str *der, struct err *e)
+{
+	return make_client(a, (struct x509_spec){ .key = key, .subject_cn = login, .subject_ou = arena_printf(a, X509_ACTOR "%.*s", STR_ARG(actor)),
+			   .eku = EKU_DOCKER, .not_after = not_after }, account_key, now, der, e);
 }

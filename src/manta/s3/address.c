@@ -119,7 +119,7 @@ int s3_bucket_find(struct s3 *s, struct str caller, struct err *e)
 		found = view_get(&t, s->o.a, key_make(s->o.a, KEY_ACCOUNT, login), account_fields,
 		                 &owner, e);
 	view_end(&t);
-	if (found <= 0 || owner.disabled)
+	if (found <= 0 || !account_is_open(&owner))
 		return found < 0 ? -1 : 0;
 	s->owner_id = owner.id;
 	return bucket_stat(s, login, e);

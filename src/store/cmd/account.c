@@ -155,7 +155,7 @@ COMMAND(cmd_account_rm)
 	if (account_load(c, login, &a, e) || services_forget_account(c, login, e) || txn_keys(c->t, c->a, key_prefix(c->a, "c", login, STR_NONE), 1, &keys, e))
 		return -1;
 	if (keys.n)
-		return err_set(e, EBUSY, "account %.*s still has containers; remove them first, with `docker rm -f` as that account", STR_ARG(login));
+		return err_set(e, EBUSY, "account %.*s still has containers; `triton account rm %.*s --force` removes them too", STR_ARG(login), STR_ARG(login));
 	more = drop_things(c, login, e);
 	if (!more)
 		more = jobs_forget_account(c, login, e);

@@ -76,9 +76,9 @@ int services_forget_account(struct command_env *c, struct str login, struct err 
 		return -1;
 	if (any.n)
 		return err_set(e, EBUSY,
-		               "account %.*s still has services; remove them first, with `docker "
-		               "service rm` as that account",
-		               STR_ARG(login));
+		               "account %.*s still has services; `triton account rm %.*s --force` "
+		               "removes them too",
+		               STR_ARG(login), STR_ARG(login));
 	return txn_del(c->t, key_make(c->a, KEY_SWARM, login), e);
 }
 

@@ -208,7 +208,6 @@ static int container_resume(struct step *s, struct str id, struct err *e)
 		return err_set(e, why.code, "%s", why.msg);
 	*c->event_n = events;
 	refused.error = arena_str(c->a, str_of(why.msg));
-	pairs_add(c->a, &s->progress.failed, refused.name, refused.error);
 	return txn_undo(c->t, mark, e) ?: container_save(c, &refused, e);
 }
 

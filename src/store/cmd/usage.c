@@ -1,6 +1,7 @@
 /* Totals of usage: what nodes say of their containers, added up by account and hour, and after some days by day. Nodes propose, so
  * that nobody has to gather: the number of a roll-up makes it count once, and what is old goes with what is new, a little more
- * of it each time. Keys begin with the period: the oldest come first, whoever's they are. */
+ * of it each time. Keys begin with the period: the oldest come first, whoever's they are. They end with LOGIN/ID, or with
+ * the login alone for containers that carry no id of their account. */
 #include "store/cmd.h"
 
 #include "base/clock.h"
@@ -36,13 +37,13 @@ static struct str day_key(struct command_env *c, struct str hour, struct str acc
 /* An hour that cannot be, by the leader's clock, is the present one: nothing is lost because a node's clock is wrong. */
 static struct str key_of(struct command_env *c, const struct usage_row *r)
 {
-	struct str hour = r->hour;
+	struct str hour = r->hour, account = r->account_id.n ? arena_printf(c->a, "%.*s/%.*s", STR_ARG(r->account), STR_ARG(r->account_id)) : r->account;
 
 	if (!usage_period_is(hour, USAGE_HOUR) || str_cmp(hour, hour_at(c, 1)) > 0 || str_cmp(hour, hour_at(c, -24 * USAGE_DAYS_KEPT)) < 0)
 		hour = hour_at(c, 0);
 	if (str_cmp(hour, hour_at(c, -USAGE_HOURS_KEPT)) < 0)
-		return day_key(c, hour, r->account);
-	return key_make(c->a, "Y", hour, r->account, STR_NONE);
+		return day_key(c, hour, account);
+	return key_make(c->a, "Y", hour, account, STR_NONE);
 }
 
 static int rows_add(struct command_env *c, const struct usage_rows *rows, struct err *e)
@@ -52,6 +53,8 @@ static int rows_add(struct command_env *c, const struct usage_rows *rows, struct
 
 		if (account_login_check(r->account, e))
 			return -1;
+		if (r->account_id.n && !account_is_id(r->account_id))
+			return err_set(e, EINVAL, "an account's id is a UUID");
 		if (r->part.package.n > PACKAGE_NAME_MAX)
 			return err_set(e, EINVAL, "a package's name of %zu bytes", r->part.package.n);
 		if (total_add(c, key_of(c, r), &r->part, 1, e))

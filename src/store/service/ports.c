@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "model/listeners.h"
 #include "model/project.h"
+#include "store/address_use.h"
 #include "store/drbd_volume.h"
 #include "store/pool.h"
 #include "store/service/backend.h"
@@ -78,7 +79,7 @@ static int own_release(struct command_env *c, const struct own_address *own, str
 		return 0;
 	if (pool_load(c, own->pool, &p, e))
 		return -1;
-	return txn_del(c->t, key_make(c->a, KEY_ADDRESS, p.id, own->ip), e);
+	return address_holder_set(c, &p, own->ip, STR_NONE, e);
 }
 
 static int own_take(struct command_env *c, struct service_endpoint *now, struct err *e)
@@ -100,7 +101,7 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 		               "address %.*s is already in use; leave out " LABEL_ADDRESS
 		               " to get a free one",
 		               STR_ARG(own->ip));
-	return txn_put_raw(c->t, key, service_holder(c->a, now), e);
+	return address_holder_set(c, &p, own->ip, service_holder(c->a, now), e);
 }
 
 /* Its clients would be looked for on that network, not behind the gateway. */

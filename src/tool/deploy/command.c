@@ -55,6 +55,7 @@ const struct option deploy_options[] = {
 	OPTION_SWITCH(deploy, admin.json, "json", 0, "print the plan and the outcome as JSON"),
 	OPTION_VALUE(deploy, admin.as, "as", 0, "LOGIN",
 	             "the account (default: docker's, or the last one set up)"),
+	ACT_AS_OPTION(deploy, admin.act_as),
 	OPTION_END,
 };
 

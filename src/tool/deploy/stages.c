@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "model/binds.h"
+#include "tool/act_as.h"
 #include "tool/docker_context.h"
 #include "tool/sync.h"
 #include "tool/tty.h"
@@ -27,6 +28,7 @@ int deploy_account_choose(struct admin *c, struct err *e)
 {
 	struct strs logins = profile_list(&c->arena);
 
+	act_as_choose(c);
 	for (size_t i = 0; i < logins.n && !c->as; i++)
 		if (docker_uses_login(&c->arena, logins.v[i]))
 			c->as = logins.v[i].p;

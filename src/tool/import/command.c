@@ -43,6 +43,7 @@ const struct option import_options[] = {
 	              "let containers have the options for operators"),
 	OPTION_SWITCH(command, admin.json, "json", 0, "print one line of JSON per application"),
 	OPTION_VALUE(command, admin.as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	ACT_AS_OPTION(command, admin.act_as),
 	OPTION_END,
 };
 
@@ -128,9 +129,9 @@ static int confirm(const struct command *c, const struct import *im, struct err 
 	fflush(stdout);
 	if (c->dry_run || c->yes || !ready)
 		return 0;
-	answer = tty_confirm(
-		TEXT("Import these into the account %s, and stop them at the source?", c->admin.as),
-		e);
+	answer = tty_confirm(TEXT("Import these into the account %s, and stop them at the source?",
+	                          admin_account(&c->admin)),
+	                     e);
 	if (answer < 0)
 		return err_set(e, ENOTTY, "there is no terminal to ask on; add --yes");
 	return answer ? 0 : err_set(e, ECANCELED, "nothing was changed");

@@ -36,6 +36,7 @@ const struct option project_options[] = {
 	OPTION_SWITCH(project_call, deploy.admin.json, "json", 0, "print JSON"),
 	OPTION_VALUE(project_call, deploy.admin.as, "as", 0, "LOGIN",
 	             "the account (default: docker's, or the last one set up)"),
+	ACT_AS_OPTION(project_call, deploy.admin.act_as),
 	OPTION_END,
 };
 

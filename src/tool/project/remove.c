@@ -45,7 +45,7 @@ static void plan_show(struct project_call *c)
 	deploy_say(d,
 	           "This removes %s from account %s, with its releases, images, logs and one-off "
 	           "containers:",
-	           d->project.name, d->admin.as);
+	           d->project.name, admin_account(&d->admin));
 	part_show(c, "services", "Services", services);
 	part_show(c, "hosts", "Host names", words_of(d->a, json_at(c->shown, "hosts")));
 	part_show(c, "volumes", "Data", volumes);

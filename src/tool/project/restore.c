@@ -90,8 +90,8 @@ static void plan_show(struct restore *r)
 	struct deploy *d = r->d;
 	struct plan code = release_plan(d->a, &d->stack, r->release, true);
 
-	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name, d->admin.as,
-	           json_text(r->order, "source"));
+	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name,
+	           admin_account(&d->admin), json_text(r->order, "source"));
 	deploy_say(d, "  Code: release %lld%s", (long long)d->release,
 	           code.changes ? "" : ", which runs now");
 	for (const struct step *step = code.steps.v; step < code.steps.v + code.steps.n; step++)

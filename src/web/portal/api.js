@@ -14,6 +14,9 @@ export class ApiError extends Error {
 }
 
 const token = () => sessionStorage.getItem('token') ?? '';
+/** The account as which an operator works in this tab, or ''. */
+export const actingAs = () => sessionStorage.getItem('act-as') ?? '';
+const credential = () => actingAs() ? `${token()}~${actingAs()}` : token();
 export const hasToken = () => token() !== '';
 export const isNewTab = () => sessionStorage.getItem('token') === null;
 
@@ -29,7 +32,7 @@ export function segment(name) {
  * @param {RequestInit & {headers?: Values}} [init]
  */
 export async function request(path, init = {}) {
-  const headers = { ...init.headers, 'X-Auth-Token': token() };
+  const headers = { ...init.headers, 'X-Auth-Token': credential() };
   const response = await fetch(path, { ...init, headers, credentials: 'omit' }).catch(() => {
     throw new ApiError(0, `${location.host} does not respond`);
   });
@@ -84,7 +87,7 @@ export const upload = (path, file, progress, headers = {}) => new Promise((resol
   const xhr = new XMLHttpRequest();
   xhr.open('PUT', path);
   xhr.responseType = 'json';
-  for (const [name, value] of Object.entries({ ...headers, 'X-Auth-Token': token() }))
+  for (const [name, value] of Object.entries({ ...headers, 'X-Auth-Token': credential() }))
     xhr.setRequestHeader(name, value);
   xhr.upload.onprogress = (e) => progress(`${file.name}: ${Math.floor(100 * e.loaded / e.total)}%`);
   xhr.onloadend = () => xhr.status && xhr.status < 300 ? resolve()
@@ -102,11 +105,21 @@ export function download(name, content) {
 
 /** The subprotocols are the only header of a WebSocket that a page can set. @param {string} path */
 export const socket = (path) =>
-  new WebSocket(`wss://${location.host}${path}`, ['triton', `token.${token()}`]);
+  new WebSocket(`wss://${location.host}${path}`, ['triton', `token.${credential()}`]);
 
-/** @param {string} secret from a login link */
-export async function signIn(secret) {
+/** @param {string} link the end of a login link: its secret, and perhaps ~LOGIN to act as */
+export async function signIn(link) {
+  const [secret, login = ''] = link.split('~');
   sessionStorage.setItem('token', (await post(SESSION, { secret })).token);
+  sessionStorage.setItem('act-as', login);
+}
+
+/** Loads the portal anew, so that nothing of the other account stays on it.
+ * @param {string} login empty: the operator's own account again */
+export function actAs(login) {
+  sessionStorage.setItem('act-as', login);
+  history.replaceState(null, '', login ? location.pathname : '#/accounts');
+  location.reload();
 }
 
 // The tabs of one origin pass a token to each other, so that a link can open in a new one.
@@ -123,21 +136,24 @@ function forgetSession() {
 }
 
 tabs.addEventListener('message', ({ data }) => {
-  if (data.wanted && hasToken()) tabs.postMessage({ offer: token(), lastUsed });
+  if (data.wanted && hasToken()) tabs.postMessage({ offer: token(), login: actingAs(), lastUsed });
   if (data.ended && data.ended === token()) forgetSession();
 });
 
 /** Takes the session of the tab that was used last. Never resolves if there is none.
  * @returns {Promise<void>} */
 export const borrowSession = () => new Promise((resolve) => {
-  let best = { offer: '', lastUsed: 0 };
+  let best = { offer: '', login: '', lastUsed: 0 };
   const asking = new AbortController();
   tabs.addEventListener('message', ({ data }) => {
     if (!data.offer) return;
     if (data.lastUsed > best.lastUsed) best = data;
     setTimeout(() => {
       asking.abort();
-      if (isNewTab()) sessionStorage.setItem('token', best.offer);
+      if (isNewTab()) {
+        sessionStorage.setItem('token', best.offer);
+        sessionStorage.setItem('act-as', best.login ?? '');
+      }
       resolve();
     }, OFFERS_MS);
   }, { signal: asking.signal });
@@ -147,6 +163,7 @@ export const borrowSession = () => new Promise((resolve) => {
 
 /** The tabs forget the token even if the data center cannot revoke it now. */
 export async function signOut() {
+  sessionStorage.removeItem('act-as');
   await remove(SESSION).catch(() => {});
   tabs.postMessage({ ended: token() });
   forgetSession();

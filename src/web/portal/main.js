@@ -1,6 +1,7 @@
 // Signing in, navigation, and the frame around every page. A page's module loads on first use.
 import {
-  ADMIN, SESSION, borrowSession, get, hasStatus, hasToken, isNewTab, signIn, signOut,
+  ADMIN, SESSION, actAs, actingAs, borrowSession, get, hasStatus, hasToken, isNewTab, signIn,
+  signOut,
 } from './api.js';
 import { icon } from './icons.js';
 import {
@@ -146,6 +147,9 @@ function Frame({ session, error, path: [name, ...path] }) {
       ${error ? notice('bad', 'No connection.', `${error.message}. This page keeps trying.`)
         : !session.quorum && notice('bad', 'No quorum.', `This node cannot reach a majority of the
           voters. Nothing can be changed until they are back, and what you see may be old.`)}
+      ${session.actor && notice('warn', `You act as ${session.account}.`, [
+        `Its audit log names ${session.actor} for each change. `,
+        button(`Back to ${session.actor}`, () => actAs(''))])}
       ${page && h(Content, { key: `${page[0]}/${path[0]}`, page, session, path })}
     </main>`;
 }
@@ -155,7 +159,10 @@ function App({ path }) {
   /** @type {Load<Session>} */
   const { data, error } = useGet(SESSION);
   const ended = hasStatus(error, 401, 403);
-  useEffect(() => { if (ended) endSession(); }, [ended]);
+  useEffect(() => {
+    if (ended && actingAs()) actAs(''); // the operator's own session may still be good
+    else if (ended) endSession();
+  }, [ended]);
   if (ended) return welcome(error?.message);
   return data ? h(Frame, { session: data, error, path }) : loaded({ error }, () => null);
 }

@@ -9,6 +9,8 @@ interface Load<T> { data?: T; error?: Error }
 
 interface Session {
   account: string; user?: string; operator: boolean; datacenter: string; quorum: boolean;
+  /** The operator who acts as this account. */
+  actor?: string;
 }
 
 /** `path` is what follows the page's name in the address. */

@@ -32,7 +32,7 @@ export function tone(state) {
   if (/^(running|up|active|enabled|healthy|done|ready|connected|successful)$/.test(state))
     return 'good';
   if (/^(failed|offline|lost|unreachable|dead|out of memory|exited \d+)$/.test(state)) return 'bad';
-  return /ing$|^(paused|unhealthy|drained|queued|shutting down)$/.test(state) ? 'warn' : 'idle';
+  return /ing$|^(paused|suspended|unhealthy|drained|queued|shutting down)$/.test(state) ? 'warn' : 'idle';
 }
 
 /** @param {string} state @param {string} [kind] */

@@ -1,4 +1,7 @@
 /* Totals of usage: counted once, hours become days, days end. */
+#define containers api_containers                     /* the store has a struct of that name too */
+#include "admin/admin.h"
+#undef containers
 #include "codec/rec.h"
 #include "unit/store/fixture.h"
 
@@ -126,4 +129,49 @@ TEST(an_account_and_day_take_a_few_hundred_bytes)
 	v[1] = v[2] = v[0];
 	rec_encode(&b, usage_total_fields, &t);
 	CHECK(b.n < 300);
+}
+
+static struct api api;
+
+static int64_t seconds_of(const char *account)
+{
+	struct listener listener = { .ctx = &api };
+	struct req r = { .listener = &listener };
+	struct usage_answer u;
+	int64_t sum = 0;
+
+	pairs_add(&r.arena, &r.query, STR("to"), STR("2026-12-01"));
+	REQUIRE_OK(usage_read(&r, str_of(account), 0, &u, &f.e), f.e);
+	for (size_t i = 0; i < u.totals.n; i++)
+		sum += u.totals.v[i].container_seconds;
+	arena_release(&r.arena);
+	return sum;
+}
+
+static void account_add(const char *login, bool usage_by_id)
+{
+	struct account a = { .login = str_of(login), .id = STR("00000000-0000-4000-8000-000000000001"), .created = { NOON }, .usage_by_id = usage_by_id };
+	struct txn t;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put(&t, key_make(&f.a, KEY_ACCOUNT, a.login), account_fields, &a, &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+}
+
+TEST(totals_of_earlier_releases_count_for_the_account_that_had_the_login_then)
+{
+	open_node(RECORDS_SUSPENSION);
+	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e) ?: db_ready(&f.db, &f.e), f.e);
+	REQUIRE(api.view = view_open(test_dir(), 1000, &f.e));
+	REQUIRE_OK(put_rows(1, 1, "2026-11-28T11", "bob"), f.e);
+	REQUIRE_OK(put_rows(2, 1, "2026-11-28T12", "bob"), f.e);
+	CHECK_INT(seconds_of("bob"), 120);            /* it is removed */
+	account_add("bob", false);                    /* by an earlier release */
+	CHECK_INT(seconds_of("bob"), 60);
+	CHECK_INT(seconds_of("00000000-0000-4000-8000-000000000001"), 60);
+	account_add("bob", true);
+	CHECK_INT(seconds_of("bob"), 0);
+	CHECK_INT(seconds_of(""), 120);
+	view_close(api.view);
+	fixture_close(&f);
 }

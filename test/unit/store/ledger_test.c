@@ -57,7 +57,7 @@ static struct str begin(int64_t records)
 
 static struct bill bill_of(int64_t day)
 {
-	struct bill_query q = { STR("alice"), f.operator_, month_of(day), f.now_ns };
+	struct bill_query q = { STR("alice"), f.operator_, month_of(day), f.now_ns, STR_NONE };
 	auto_view t = { 0 };
 	struct bill b;
 

@@ -1,18 +1,22 @@
-// Accounts, with their limits and keys.
+// Accounts, with what they use and owe, their limits and their keys.
 import { actionButton, deleteButton } from '../action.js';
-import { ADMIN, post, put, remove, segment } from '../api.js';
+import { ADMIN, actAs, get, post, put, remove, segment } from '../api.js';
 import { KEY_FIELD, Keys } from '../keys.js';
 import { h } from '../lib.js';
-import { useGet } from '../load.js';
+import { useGet, useLoad } from '../load.js';
 import { loadedTable } from '../table.js';
 import { bytes, flags, number, sh } from '../text.js';
-import { badge, card, heading, href, link, loaded, muted, tiles, time } from '../ui.js';
+import { badge, button, card, heading, href, link, loaded, muted, tiles } from '../ui.js';
 
 /**
  * @typedef {Record<string, number>} Limits
- * @typedef {{login: string, operator: boolean, disabled: boolean, created: string,
+ * @typedef {{login: string, id: string, operator: boolean, disabled: boolean, suspended?: boolean,
  *   limits: Limits}} Account
+ * @typedef {Account & {held: Limits, running: number, cpu_percent: number}} Row
+ * @typedef {{currency: string, lines: {account_id: string, amount: string}[] | null}} Bill
  */
+
+const BILL_MS = 60_000; // between two readings, each of which adds up all containers
 
 const LIMITS = [
   { name: 'containers', label: 'Instances', format: number },
@@ -40,11 +44,33 @@ const ADD = {
 };
 
 /** @param {Account} a */
-const badges = (a) =>
-  [badge(a.disabled ? 'disabled' : 'active'), ' ', a.operator && badge('operator', 'info')];
+const stateOf = (a) => a.suspended ? 'suspended' : a.disabled ? 'disabled' : 'active';
+
+/** @param {Account} a */
+const badges = (a) => [badge(stateOf(a)), ' ', a.operator && badge('operator', 'info')];
+
+/** @param {Account} account */
+function suspensionButton({ login, suspended }) {
+  const label = suspended ? 'Resume' : 'Suspend', verb = label.toLowerCase();
+  return login !== 'operator' && actionButton(label, {
+    title: `${label} ${login}`,
+    text: suspended ? 'Its keys work again, and what ran before the suspension starts.'
+      : `All that it runs or serves stops, and its keys are rejected. It keeps its data and its
+        addresses.`,
+    danger: !suspended,
+    command: () => sh`triton account ${verb} ${login}`,
+    async run() {
+      const { failed } = await post(`${ADMIN}/accounts/${segment(login)}/${verb}`);
+      const reasons = Object.entries(failed ?? {}).map((entry) => entry.join(': ')).join('; ');
+      if (reasons) throw new Error(`The account is ${suspended ? 'resumed' : 'suspended'}, but not
+        all of its containers have followed. ${reasons}`);
+    },
+  });
+}
 
 /** @param {Account} account @param {string} path */
-function accountButtons({ login, limits, disabled, operator }, path) {
+function accountButtons(account, path) {
+  const { login, limits, disabled, operator } = account;
   const toggle = disabled ? 'Enable' : 'Disable', rank = operator ? 'Demote' : 'Promote';
   return [
     actionButton('Set limits', {
@@ -66,19 +92,23 @@ function accountButtons({ login, limits, disabled, operator }, path) {
       command: () => sh`triton account ${toggle.toLowerCase()} ${login}`,
       run: () => post(`${path}/${toggle.toLowerCase()}`),
     }),
+    suspensionButton(account),
     deleteButton(`account ${login}`, 'All that it stores is lost. It must have no instances.',
       sh`triton account rm ${login}`,
       () => remove(path).then(() => location.assign(href('accounts')))),
   ];
 }
 
-/** @param {{login: string}} props */
-function Detail({ login }) {
+/** @param {{login: string, session: Session}} props */
+function Detail({ login, session }) {
   const path = `${ADMIN}/accounts/${segment(login)}`;
   /** @type {Load<{account: Account, held: Limits}>} */
   const detail = useGet(path);
   return loaded(detail, ({ account, held }) => [
     heading([login, badges(account)], [link('Accounts', 'accounts'), ` / ${login}`],
+      // Root on a node signs in to the account "operator", and has no key to act with.
+      session.account !== login && session.account !== 'operator' &&
+        button('Act as', () => actAs(login)),
       accountButtons(account, path)),
     tiles(...LIMITS.map(/** @returns {[string, View, View]} */ ({ name, label, format }) => [
       label, format(held[name]),
@@ -88,26 +118,42 @@ function Detail({ login }) {
   ]);
 }
 
+/** Adds up each account's lines in the currency's smallest unit, which is exact.
+ * @param {Bill} [bill] @returns {Map<string, string>} by account id */
+function totals(bill) {
+  const lines = bill?.lines ?? [], units = new Map();
+  const decimals = lines[0]?.amount.split('.')[1]?.length ?? 0;
+  for (const { account_id: id, amount } of lines)
+    units.set(id, (units.get(id) ?? 0) + Number(amount.replace('.', '')));
+  return new Map([...units].map(([id, n]) => [id, (n / 10 ** decimals).toFixed(decimals)]));
+}
+
 function List() {
-  /** @type {Load<Account[]>} */
-  const accounts = useGet(`${ADMIN}/accounts`);
-  /** @type {import('../table.js').Column<Account>[]} */
-  const limits = LIMITS.map(({ name, label, format }) => [
-    `>Max ${label.toLowerCase()}`, (a) => a.limits[name],
-    (a) => a.limits[name] ? format(a.limits[name]) : muted('no limit')]);
+  /** @type {[Load<Row[]>, Load<Bill>]} */
+  const [accounts, bill] =
+    [useGet(`${ADMIN}/accounts`), useLoad(() => get(`${ADMIN}/bill`), '', BILL_MS)];
+  const owed = totals(bill.data);
+  /** @type {import('../table.js').Column<Row>[]} */
+  const [instances, memory, ...others] = LIMITS.map(({ name, label, format }) => [
+    `>${label}`, (a) => a.held[name],
+    (a) => [format(a.held[name]), a.limits[name] > 0 && muted(` of ${format(a.limits[name])}`)]]);
   return [
-    heading('Accounts', 'Tenants and their limits. Each sees only what it owns.',
+    heading('Accounts', 'What each tenant uses now, its limits, and its bill for this month.',
       actionButton('Add account', ADD, 'primary')),
     card('', loadedTable(accounts, {
       columns: [
         ['Login', (a) => a.login, (a) => link(a.login, 'accounts', a.login)],
-        ['State', (a) => a.disabled ? 'disabled' : a.operator ? 'operator' : 'active', badges],
-        ...limits,
-        ['Created', (a) => Date.parse(a.created), (a) => time(a.created)],
+        ['State', (a) => `${stateOf(a)}${a.operator ? ' operator' : ''}`, badges],
+        instances, memory,
+        ['>CPUs', (a) => a.cpu_percent, (a) => String(a.cpu_percent / 100)],
+        ...others,
+        ['>Bill so far', (a) => Number(owed.get(a.id) ?? 0),
+          (a) => owed.has(a.id) && `${owed.get(a.id)} ${bill.data?.currency}`],
       ],
+      actions: suspensionButton,
     })),
   ];
 }
 
 /** @param {PageProps} props */
-export default ({ path: [login] }) => login ? h(Detail, { login }) : h(List, {});
+export default ({ path: [login], session }) => login ? h(Detail, { login, session }) : h(List, {});
