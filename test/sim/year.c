@@ -429,6 +429,8 @@ static void run(const void *argument)
 	check_compose_project();
 	check_projects();
 	check_promises();
+	if (self.seed % 4 == 1)
+		check_suspension();
 	if (self.seed % 4 == 0)
 		check_rebalancing();
 	check_scaling();

@@ -22,6 +22,7 @@
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
  *   year_scale.c      a service follows its load, and does not oscillate
+ *   year_suspension.c nothing of a suspended account runs, and all of it resumes
  *   year_coverage.c   the seeds together send every command, and each trait meets each event */
 #ifndef SIM_YEAR_H
 #define SIM_YEAR_H
@@ -335,6 +336,10 @@ void check_promises(void);
 
 void check_remedies(void); /* in a copy, in which one fault lasts */
 void check_recovery(void);
+
+/* --- year_suspension.c --- */
+
+void check_suspension(void); /* in a copy */
 
 /* --- year_scale.c --- */
 

@@ -383,27 +383,6 @@ static void administer_owner(struct target at)
 		year_fail("an account with services could be removed");
 }
 
-/* A host that is cut off or down stops its containers when it is back. */
-static void suspend_owner(struct target at)
-{
-	struct suspension_progress progress = { .more = true };
-	struct containers all = { 0 };
-
-	(void)at;
-	while (progress.more && OPERATOR_SENDS(CMD_ACCOUNT_SUSPEND, by_name, { STR(OWNER) })) {
-		progress.more = false;
-		RESULT(suspension_progress, progress);
-	}
-	year_wait(SUSPENSION_GRACE_S + year_roll(60));
-	READ_ALL(KEY_CONTAINER "/" OWNER, container, all);
-	EACH_IN (c, all)
-		if (host_is_working(host_named(c->node)) && host_is_open(host_named(c->node)) &&
-		    c->want == WANT_RUNNING)
-			year_fail("container %.*s of a suspended account is to run",
-			          STR_ARG(c->name));
-	OPERATOR_SENDS(CMD_ACCOUNT_RESUME, account_resume, { STR(OWNER), .impatient = true });
-}
-
 /* The neighbour's volume has the name of the owner's. */
 static void life_of_account(struct target at)
 {
@@ -412,8 +391,6 @@ static void life_of_account(struct target at)
 
 	OPERATOR_SENDS(CMD_ACCOUNT_PUT, account_put, { .account.login = STR(NEIGHBOUR) });
 	told(year_send(NULL, NEIGHBOUR, CMD_VOLUME_CREATE, volume_fields, &namesake));
-	OPERATOR_SENDS(CMD_ACCOUNT_SUSPEND, by_name, { STR(NEIGHBOUR) });
-	OPERATOR_SENDS(CMD_ACCOUNT_EMPTY, by_name, { STR(NEIGHBOUR) });
 	while (left.more && OPERATOR_SENDS(CMD_ACCOUNT_RM, by_name, { STR(NEIGHBOUR) })) {
 		left.more = false;
 		RESULT(removal, left);
@@ -487,25 +464,14 @@ static void demote_and_promote(struct target at)
 }
 
 const struct year_event year_chores[] = {
-	YEAR_EVENT(tag_and_remove_image, ON_APP),
-	YEAR_EVENT(build_image, ON_APP),
-	YEAR_EVENT(publish_image, ON_ALL),
-	YEAR_EVENT(tidy_disk, ON_HOST),
-	YEAR_EVENT(run_or_remove_plain, ON_APP),
-	YEAR_EVENT(use_task, ON_APP),
-	YEAR_EVENT(life_of_container, ON_ALL),
-	YEAR_EVENT(life_of_instance, ON_ALL),
-	YEAR_EVENT(life_of_volume, ON_HOST),
-	YEAR_EVENT(change_networks, ON_ALL),
-	YEAR_EVENT(change_firewall, ON_ALL),
-	YEAR_EVENT(change_config, ON_ALL),
-	YEAR_EVENT(administer_owner, ON_ALL),
-	YEAR_EVENT(life_of_account, ON_APP),
-	YEAR_EVENT(life_of_user, ON_APP),
-	YEAR_EVENT(change_packages, ON_ALL),
-	YEAR_EVENT(change_pools, ON_ALL),
-	YEAR_EVENT(change_door, ON_ALL),
-	YEAR_EVENT(demote_and_promote, ON_HOST),
-	YEAR_EVENT(suspend_owner, ON_ALL),
-	{ 0 },
+	YEAR_EVENT(tag_and_remove_image, ON_APP), YEAR_EVENT(build_image, ON_APP),
+	YEAR_EVENT(publish_image, ON_ALL),        YEAR_EVENT(tidy_disk, ON_HOST),
+	YEAR_EVENT(run_or_remove_plain, ON_APP),  YEAR_EVENT(use_task, ON_APP),
+	YEAR_EVENT(life_of_container, ON_ALL),    YEAR_EVENT(life_of_instance, ON_ALL),
+	YEAR_EVENT(life_of_volume, ON_HOST),      YEAR_EVENT(change_networks, ON_ALL),
+	YEAR_EVENT(change_firewall, ON_ALL),      YEAR_EVENT(change_config, ON_ALL),
+	YEAR_EVENT(administer_owner, ON_ALL),     YEAR_EVENT(life_of_account, ON_APP),
+	YEAR_EVENT(life_of_user, ON_APP),         YEAR_EVENT(change_packages, ON_ALL),
+	YEAR_EVENT(change_pools, ON_ALL),         YEAR_EVENT(change_door, ON_ALL),
+	YEAR_EVENT(demote_and_promote, ON_HOST),  { 0 },
 };
