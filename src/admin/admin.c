@@ -14,6 +14,7 @@
 #include "model/admin.h"
 #include "model/grant.h"
 #include "model/service.h"
+#include "model/tenancy.h"
 #include "sched/limits.h"
 #include "store/view_records.h"
 
@@ -98,7 +99,10 @@ int admin_account_add(struct req *r, struct err *e)
 	    (q.key.n && admin_keys_parse(r, q.login, q.key, &keys, e)))
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
-	if (limits_read(r, &q.limits, &in.account.limits, e) || api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
+	if (records_need(r, RECORDS_TENANTS, "", &(struct err){ 0 }) == 0) /* the leader then fills in what is not stated */
+		in.account.limits = LIMITS_UNSTATED;
+	if (limits_read(r, &q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) ||
+	    api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
 	if (q.key.n && admin_keys_add(r, &keys, e)) {
 		struct err ignored;                   /* nothing half made: the account goes again */
@@ -237,6 +241,17 @@ int admin_account_limit(struct req *r, struct err *e)
 	if (api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, account_fields, &now, e))
 		return -1;
 	return reply(r, 200, account_fields, &now, e);
+}
+
+int admin_default_limits(struct req *r, struct err *e)
+{
+	struct limits_request q = { 0 };
+	struct account_limit in = { .limits = LIMITS_UNSTATED };
+
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || records_need(r, RECORDS_TENANTS, "a default limit", e) ||
+	    api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, NULL, NULL, e))
+		return -1;
+	return admin_datacenter_show(r, e);
 }
 
 int admin_keys(struct req *r, struct err *e)

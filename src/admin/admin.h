@@ -20,7 +20,7 @@ endpoint_fn admin_port_check;
 endpoint_fn admin_problems, admin_node_promote, admin_node_demote;
 int admin_accounts(struct req *r, struct err *e), admin_account_add(struct req *r, struct err *e), admin_account_show(struct req *r, struct err *e),
 	admin_account_rm(struct req *r, struct err *e), admin_account_disable(struct req *r, struct err *e),
-	admin_account_enable(struct req *r, struct err *e), admin_account_limit(struct req *r, struct err *e),
+	admin_account_enable(struct req *r, struct err *e), admin_account_limit(struct req *r, struct err *e), admin_default_limits(struct req *r, struct err *e),
 	admin_account_grant(struct req *r, struct err *e),
 	admin_keys(struct req *r, struct err *e), admin_key_add(struct req *r, struct err *e),
 	admin_nodes(struct req *r, struct err *e), admin_node_show(struct req *r, struct err *e), admin_node_update(struct req *r, struct err *e),

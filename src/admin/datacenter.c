@@ -11,8 +11,20 @@
 #include "model/volume_default.h"
 #include "model/write_tracking.h"
 #include "store/door_source.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
+
+static void tenancy_show(const struct tenancy *t, const struct nodes *nodes,
+                         struct datacenter_settings *out)
+{
+	out->tenants = t->on ? STR("on") : STR("off");
+	out->block_outgoing = tenancy_block(t);
+	out->public_only = tenancy_is_public_only(t) ? STR("on") : STR("off");
+	out->price = t->price.n ? t->price : STR("none");
+	out->default_limits = LIMITS_UNSTATED;
+	tenancy_limits_fill(t, nodes, &out->default_limits);
+}
 
 int admin_datacenter_show(struct req *r, struct err *e)
 {
@@ -20,10 +32,13 @@ int admin_datacenter_show(struct req *r, struct err *e)
 	struct datacenter_settings out = { 0 };
 	struct cluster dc = { 0 };
 	struct nodes nodes = { 0 };
+	struct tenancy tenancy;
 	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) || view_cluster(&t, a, &dc, e) < 0 || view_nodes(&t, a, &nodes, e))
+	if (api_view(r, &t, e) || view_cluster(&t, a, &dc, e) < 0 || view_nodes(&t, a, &nodes, e) ||
+	    tenancy_read(&t, a, &tenancy, e))
 		return -1;
+	tenancy_show(&tenancy, &nodes, &out);
 	out.door_source =
 		door_source_is_private(&t) ? STR(DOOR_SOURCE_PRIVATE) : STR(DOOR_SOURCE_UPLINK);
 	view_get_raw(&t, a, STR(KEY_REBALANCE), &out.rebalance, NULL);
@@ -67,6 +82,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
 	    (in.default_snapshot.n && dc.records < RECORDS_DEFAULT_SNAPSHOTS) ||
 	    (in.track_writes.n && dc.records < RECORDS_PATCHES) ||
+	    (settings_are_for_tenants(&in) && dc.records < RECORDS_TENANTS) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
 		return err_set(e, EPERM, "this setting " MSG_UPGRADE_UNFINISHED);
 	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))

@@ -117,6 +117,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/authority/finish",           admin_authority_finish, ADMIN, "" },
 	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
 	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },
+	{ POST,   "/triton/v1/datacenter/limits",          admin_default_limits,  ADMIN, "" },
 	{ GET,    "/triton/v1/ports/{protocol}/{port}",    admin_port_check,      0, "address", "listmachines" },
 	{ GET,    "/triton/v1/door",                       admin_door_status,     0, "", "listmachines" },
 	{ GET,    "/triton/v1/door/log",                   admin_door_log,        0, "name", "getdoorlog" },

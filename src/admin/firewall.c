@@ -29,6 +29,7 @@ int admin_choose_account(struct req *r, struct err *e)
 		         L("account", who(r)->login), L("key", who(r)->key), L("for", login),
 		         L("method", r->head.method), L("path", str_head(r->head.path, 200)));
 	*p = *who(r);
+	p->chooser = p->login;
 	p->login = login;
 	r->principal = p;
 	return 0;

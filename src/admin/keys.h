@@ -13,6 +13,9 @@ int admin_keys_parse(struct req *r, struct str login, struct str text, struct ke
  * when one belongs to another account. Blocks. */
 int admin_keys_add(struct req *r, struct keys_added *k, struct err *e);
 
+/* In a data center for tenants, adds to `k` what the owner of the keys needs to connect. */
+int admin_keys_invite(struct req *r, struct str login, struct keys_added *k, struct err *e);
+
 /* 201 with one JSON object: the members of `object`, then those of `k`. */
 int admin_keys_reply(struct req *r, const struct field *f, const void *object,
                      const struct keys_added *k, struct err *e);

@@ -71,7 +71,8 @@ static int command_send(struct req *r, struct ipc_call *c, struct err *e)
 
 int api_command(struct req *r, int cmd, const struct field *f, const void *in, const struct field *of, void *out, struct err *e)
 {
-	struct command_call call = { .cmd = (uint32_t)cmd, .account = who(r)->login, .actor = who(r)->actor, .operator_ = who(r)->operator_,
+	struct command_call call = { .cmd = (uint32_t)cmd, .account = who(r)->login, .operator_ = who(r)->operator_,
+				     .actor = who(r)->actor.n ? who(r)->actor : who(r)->chooser,
 				     .request_id = str_of(r->id), .payload = rec_encode_arena(&r->arena, f, in) };
 	struct command_done done = { 0 };
 	struct ipc_call c = { .op = OP_COMMAND, .in_fields = command_call_fields, .in = &call, .out_fields = command_done_fields,

@@ -43,6 +43,7 @@ enum endpoint_flag {                                  /* of struct endpoint */
 struct principal {
 	struct str login;
 	struct str actor;                             /* login of the operator who acts as this account, and whose `key` it is; else empty */
+	struct str chooser;                           /* login of the operator who has named this account, and keeps its own rights; else empty */
 	struct str key;                               /* MD5 fingerprint of the key behind a client certificate */
 	bool       operator_, local;                  /* local: root on the unix socket */
 	bool       stale;                             /* local or STALE_OK: no quorum confirmed what this request reads */

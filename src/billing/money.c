@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#define PRICE_PER_GIB_END 15000 /* a package of 64 TiB then has nine digits */
+
 #define PRICE_DIGITS   9
 #define PRICE_DECIMALS 6
 
@@ -50,6 +52,21 @@ struct str amount_format(struct arena *a, int64_t amount, int64_t decimals)
 	if (!decimals)
 		return arena_printf(a, "%lld", (long long)amount);
 	return arena_printf(a, "%lld.%0*lld", amount / unit, (int)decimals, amount % unit);
+}
+
+int price_parse_per_gib(struct str text, int64_t *price, struct err *e)
+{
+	if (price_parse(text, price, e))
+		return -1;
+	if (*price >= PRICE_PER_GIB_END * INT64_C(1000000))
+		return err_set(e, EINVAL, "the price of a GiB-hour must be below %d",
+		               PRICE_PER_GIB_END);
+	return 0;
+}
+
+int64_t price_of_memory(int64_t per_gib, int64_t bytes)
+{
+	return (int64_t)(((__int128)per_gib * bytes + (1 << 29)) >> 30);
 }
 
 struct str price_format(struct arena *a, int64_t price)

@@ -6,6 +6,9 @@
 
 /* A decimal with at most nine digits before the point and six after it. EINVAL. */
 int price_parse(struct str text, int64_t *price, struct err *e);
+/* The same for the price of a GiB-hour, which must leave room for the largest package. */
+int price_parse_per_gib(struct str text, int64_t *price, struct err *e);
+int64_t price_of_memory(int64_t per_gib, int64_t bytes); /* rounds half up */
 struct str price_format(struct arena *a, int64_t price);
 struct price_text price_describe(struct arena *a, struct str package, const struct price *p);
 

@@ -1,12 +1,14 @@
 #include "boot/conf.h"
 
 #include "base/ip.h"
+#include "billing/money.h"
 #include "codec/crypto/keyfile.h"
 #include "codec/crypto/sha256.h"
 #include "codec/hex.h"
 #include "codec/text.h"
 #include "model/account.h"
 #include "model/image.h"
+#include "model/pool.h"
 #include "model/token.h"
 
 #include <ctype.h>
@@ -112,6 +114,28 @@ static bool is_range(struct str s)
 	return str_cut(s, '-', &first, &last) && conf_is_ipv4(first) && conf_is_ipv4(last);
 }
 
+static bool is_yes_or_no(struct str s)
+{
+	return str_is(s, "yes") || str_is(s, "no");
+}
+
+/* `triton datacenter set` says on and off. */
+static struct str canonical_switch(struct arena *a, struct str s)
+{
+	s = arena_lower(a, s);
+	return str_is(s, "on") ? STR("yes") : str_is(s, "off") ? STR("no") : s;
+}
+
+static bool is_price(struct str s)
+{
+	return price_parse_per_gib(s, &(int64_t){ 0 }, NULL) == 0;
+}
+
+static bool is_currency(struct str s)
+{
+	return currency_parse(s, &(struct currency){ 0 }, NULL) == 0;
+}
+
 static bool is_peer(struct str s)
 {
 	struct str host, port;
@@ -171,6 +195,9 @@ static const struct setting {
 	{ KEY(token), 1, NULL, is_token, "the whole token that `triton token` printed" },
 	{ KEY(authority), 1, arena_lower, digest_is, "sha256: and 64 hexadecimal digits" },
 	{ KEY(pool), 1, NULL, is_range, "a range without blanks, such as 10.0.0.100-10.0.0.199" },
+	{ KEY(tenants), 1, canonical_switch, is_yes_or_no, "yes or no" },
+	{ KEY(price), 1, NULL, is_price, "the price of a GiB-hour with a point, such as 0.02" },
+	{ KEY(currency), 1, NULL, is_currency, "three capital letters, such as EUR" },
 	{ KEY(account), 1, arena_lower, is_login,
 	  "2 to 32 letters and digits, the first a letter" },
 	{ KEY(ssh), 1, arena_lower, is_ssh, "yes, no or shell" },
@@ -278,6 +305,33 @@ static int parse_line(struct arena *a, struct str line, struct strs *seen, struc
 	return conf_set(a, c, key, value, e);
 }
 
+/* Without tenants, a bad pool is only a warning: installed machines may have one in their file. */
+static int tenants_check(const struct conf *c, struct err *e)
+{
+	struct pool pool = { .name = STR("lan"),
+		             .range = str_of(c->pool),
+		             .gateway = str_of(c->gateway) };
+	char subnet[IP_TEXT_MAX + 4];
+	struct pool_range range[2];
+	struct ip first, last;
+	struct cidr own;
+
+	if (!*c->price != !*c->currency)
+		return err_set(e, EINVAL, "price and currency go together");
+	if (strcmp(c->tenants, "yes") != 0 || !*c->pool)
+		return 0;
+	if (!pool_range_ends(pool.range, &first, &last))
+		return err_set(e, EINVAL, "the last address of pool comes before its first");
+	if (!*c->datacenter || !cidr_parse(str_of(c->address), &own))
+		return 0;
+	pool.subnet = cidr_format(cidr_network(own), subnet);
+	if (pool_parse(&pool, range, e))
+		return err_wrap(e, "pool does not fit address %s", c->address);
+	if (pool_range_index(range, own.ip) >= 0)
+		return err_set(e, EINVAL, "pool includes the machine's own address");
+	return 0;
+}
+
 int conf_parse(struct arena *a, struct str file, struct strs ids, struct conf *c, struct err *e)
 {
 	struct conf others = conf_empty(), *target = c;
@@ -305,7 +359,7 @@ int conf_parse(struct arena *a, struct str file, struct strs ids, struct conf *c
 		return err_set(e, EINVAL,
 		               "triton.conf: a bond needs both bond = MODE and several MAC "
 		               "addresses in interface");
-	return 0;
+	return tenants_check(c, e) ? err_wrap(e, "triton.conf") : 0;
 }
 
 struct str conf_format(struct arena *a, const struct conf *c)

@@ -48,6 +48,16 @@ static void add_pool(struct arena *a, const struct conf *c, const struct lease *
 		            e.msg);
 }
 
+static int add_settings(struct arena *a, const struct conf *c, struct err *e)
+{
+	if (!strcmp(c->tenants, "yes") && RUN(a, e, TRITON, "datacenter", "set", "tenants", "on"))
+		return -1;
+	if (*c->price && (RUN(a, e, TRITON, "billing", "currency", c->currency) ||
+	                  RUN(a, e, TRITON, "datacenter", "set", "price", c->price)))
+		return -1;
+	return 0;
+}
+
 static void mark_stick(struct arena *a, const struct conf *c, const struct lease *l)
 {
 	const char *fragment = strchr(file_value(a, URL_FILE), '#');
@@ -64,6 +74,7 @@ static void mark_stick(struct arena *a, const struct conf *c, const struct lease
 static int store_settings(struct arena *a, struct conf c, const struct lease *l, struct err *e)
 {
 	c.token = c.erase = c.disk = "";
+	c.tenants = c.price = c.currency = ""; /* the state has them */
 	c.encrypt = file_exists(CRYPT_DEVICE) ? "tpm"
 	                                      : ""; /* an older system does not know the setting */
 	c.name = file_value(a, "/proc/sys/kernel/hostname");
@@ -86,7 +97,7 @@ static int finish_installation(struct arena *a, struct err *e)
 	if (conf_load(a, CONF_FILE, &c, e))
 		return -1;
 	if (first && !file_exists(DATA_DIR "/joined")) {
-		if (add_account(a, &c, e))
+		if (add_account(a, &c, e) || add_settings(a, &c, e))
 			return -1;
 		if (*c.pool)
 			add_pool(a, &c, &l);

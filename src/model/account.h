@@ -16,7 +16,7 @@ struct account {
 	bool       disabled;                          /* keys are refused, containers keep running */
 	bool       suspended;                         /* keys are refused, and nothing runs (model/suspension.h) */
 	bool       usage_by_id;                       /* all its containers carry its id, so usage without an id is a former account's */
-	bool       net_admin, nesting, overcommit;    /* grants (model/grant.h) */
+	bool       net_admin, nesting, overcommit, unfiltered; /* grants (model/grant.h) */
 	struct field_time created;
 	struct field_time updated;                    /* of the next two; 0: never */
 	struct pairs contact;                         /* CloudAPI's email, companyName... */

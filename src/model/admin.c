@@ -22,6 +22,10 @@ const struct field key_request_fields[] = { FIELD(1, key_request, key, "key", FI
 const struct field keys_added_fields[] = {
 	FIELD_LIST(1, keys_added, keys, "keys", 0, account_key_fields, struct account_key),
 	FIELD(2, keys_added, warnings, "warnings", 0),
+	FIELD(3, keys_added, cloudapi, "cloudapi", FIELD_OMIT_EMPTY),
+	FIELD(4, keys_added, ca_fingerprint, "ca_fingerprint", FIELD_OMIT_EMPTY),
+	FIELD(5, keys_added, client, "client", FIELD_OMIT_EMPTY),
+	FIELD(6, keys_added, domain, "domain", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field account_detail_fields[] = {
@@ -128,6 +132,7 @@ static const struct field no_content_fields[] = {
 	FIELD_END
 };
 const struct field status_fields[] = {
+	FIELD(177, status, tenants, "tenants", FIELD_OMIT_EMPTY),
 	FIELD(20, status, quorum,    "quorum",     0),
 	FIELD(1, status, datacenter, "datacenter", 0),
 	FIELD(2, status, docker,     "docker",     0),

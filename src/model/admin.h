@@ -23,7 +23,11 @@ struct account_request { struct str login, key; bool operator_; struct limits_re
 extern const struct field account_request_fields[];
 struct key_request { struct str key; };
 extern const struct field key_request_fields[];
-struct keys_added { struct account_keys keys; struct strs warnings; }; /* further members of the responses to both */
+struct keys_added {                                   /* further members of the responses to both */
+	struct account_keys keys;
+	struct strs warnings;
+	struct str cloudapi, ca_fingerprint, client, domain; /* with tenants: how the key's owner connects, and its name at the door */
+};
 extern const struct field keys_added_fields[];
 struct account_use {                                  /* further members of an account in the list */
 	struct limits held;
@@ -92,6 +96,7 @@ struct status {
 	struct losses losses;
 	struct strs services_down;                    /* ACCOUNT/NAME of those that should have a running task, and have none */
 	bool services_lack_images;                    /* the image of one of those has no content */
+	bool tenants;                                 /* the switch of model/tenancy.h */
 	bool rotating;                                /* a rotation of the CA is unfinished */
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

@@ -19,6 +19,11 @@ const struct field datacenter_settings_fields[] = {
 	FIELD(215, datacenter_settings, pending, "pending", FIELD_OMIT_EMPTY),
 	FIELD(240, datacenter_settings, default_snapshot, "default_snapshot", FIELD_OMIT_EMPTY),
 	FIELD(250, datacenter_settings, track_writes, "track_writes", FIELD_OMIT_EMPTY),
+	FIELD(251, datacenter_settings, tenants, "tenants", FIELD_OMIT_EMPTY),
+	FIELD(252, datacenter_settings, block_outgoing, "block_outgoing", FIELD_OMIT_EMPTY),
+	FIELD(253, datacenter_settings, public_only, "public_registries_only", FIELD_OMIT_EMPTY),
+	FIELD(254, datacenter_settings, price, "price", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(255, datacenter_settings, default_limits, "default_limits", 0, limits_fields),
 	FIELD_END,
 };
 

@@ -3,6 +3,7 @@
 #ifndef MODEL_FAILOVER_H
 #define MODEL_FAILOVER_H
 
+#include "model/account.h"
 #include "model/image.h"
 
 #define LABEL_ON_PARTITION "com.triton.on-partition"
@@ -49,8 +50,16 @@ struct datacenter_settings {
 	struct str rebalance;             /* "on" or "off"; to set, "": as it is */
 	struct str track_writes;          /* likewise */
 	struct str default_snapshot;      /* model/volume_default.h; to set, "": as it is */
+	/* model/tenancy.h; to set, "": as it is */
+	struct str tenants, block_outgoing, public_only, price;
+	struct limits default_limits; /* shown */
 };
 extern const struct field datacenter_settings_fields[];
+
+static inline bool settings_are_for_tenants(const struct datacenter_settings *s)
+{
+	return s->tenants.n || s->block_outgoing.n || s->public_only.n || s->price.n;
+}
 
 /* Key O/<node>/<container>: addresses that an instance on a lost node may still be using. */
 struct stale_instance {

@@ -1,7 +1,7 @@
 /* Grants: what an operator allows an ordinary account beyond the default, all of it inside the
  * container's own namespaces. net-admin gives NET_ADMIN, /dev/net/tun and more sysctls. nesting
  * gives that and what a container runtime needs (runtime/nesting.h). overcommit is about sizes
- * instead: see model/sizing.h. */
+ * instead: see model/sizing.h. unfiltered lifts what model/tenancy.h closes. */
 #ifndef MODEL_GRANT_H
 #define MODEL_GRANT_H
 
@@ -11,6 +11,7 @@
 #define GRANT_NET_ADMIN  "net-admin"
 #define GRANT_NESTING    "nesting"
 #define GRANT_OVERCOMMIT "overcommit"
+#define GRANT_UNFILTERED "unfiltered"
 #define TUN_DEVICE       "/dev/net/tun"
 #define FUSE_DEVICE      "/dev/fuse"
 

@@ -209,6 +209,7 @@ const struct field node_fields[] = {
 	FIELD(19, node, records, "records", 0),
 	FIELD(20, node, hostname, "hostname", 0),
 	FIELD(21, node, other_ips, "other_ips", 0),
+	FIELD(155, node, subnets, "subnets", FIELD_OMIT_EMPTY),
 	FIELD(269, node, unreachable, "unreachable", FIELD_NO_JSON),
 	FIELD_LIST(270, node, taken_ports, "taken_ports", FIELD_NO_JSON, taken_port_fields, struct taken_port),
 	FIELD(25, node, mtu,     "mtu",     0),

@@ -148,6 +148,7 @@ struct node {
 	int64_t    records;                           /* what its build knows (base/version.h); 0: 1 */
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
 	struct strs other_ips;                        /* that the machine has besides `address`: containers are kept from them, too */
+	struct strs subnets;                          /* of all its addresses (model/outgoing.h) */
 	struct strs unreachable;                      /* ids of nodes that are up, and that it cannot connect to */
 	struct taken_ports taken_ports;
 	int64_t    memory_reserve;                    /* of `memory`: for the kernel and triton, never for containers */

@@ -37,6 +37,7 @@
 #include "model/service_endpoint.h"
 #include "model/session.h"
 #include "model/shutdown.h"
+#include "model/tenancy.h"
 #include "model/usage.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
@@ -161,6 +162,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_BILLING, "billing",  billing_fields,     sizeof(struct billing), 0 },
 	{ "e/", "event",           event_fields,       sizeof(struct event), 0 },
 	{ "m/cluster", "cluster",  cluster_fields,     sizeof(struct cluster), 0 },
+	{ KEY_TENANCY, "tenancy",  tenancy_fields,     sizeof(struct tenancy), 0 },
 	{ "m/", "meta",            NULL, 0, 0 },
 	{ NULL, NULL, NULL, 0, 0 }
 };

@@ -28,12 +28,14 @@
 #define EFFECT_STOPPED     "stopped"
 #define EFFECT_EMPTIED     "emptied" /* it goes on without its files */
 #define EFFECT_ROLLED_BACK "rolled-back"
+#define EFFECT_DAMAGED     "damaged"
 
 /* Values of loss.cause. */
 #define CAUSE_NODE_LOST    "node-lost"
 #define CAUSE_NODE_REMOVED "node-removed"
 #define CAUSE_OPERATOR     "operator"
-#define CAUSE_DATACENTER   "datacenter" /* it needed room, or was restored or recovered */
+#define CAUSE_DATACENTER \
+	"datacenter" /* it needed room, moved files, or was restored or recovered */
 
 struct loss {
 	struct str id, account;

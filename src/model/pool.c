@@ -145,6 +145,14 @@ static const char *range_problem(struct str text, struct pool_range *r)
 	return pool_range_index(r, r->gateway) >= 0 ? "includes the gateway" : NULL;
 }
 
+bool pool_range_ends(struct str text, struct ip *first, struct ip *last)
+{
+	struct str from, to;
+
+	return str_cut(text, '-', &from, &to) && ip_parse(from, first) && ip_parse(to, last) &&
+	       first->family == 4 && last->family == 4 && ip_v4(*first) <= ip_v4(*last);
+}
+
 static int parse_range(const char *six, struct str text, struct pool_range *r, struct err *e)
 {
 	const char *problem = range_problem(text, r);

@@ -36,6 +36,8 @@ struct pool_range {
 
 /* Checks a pool and parses its IPv4 and IPv6 range. EINVAL names the flag at fault. */
 int pool_parse(const struct pool *p, struct pool_range out[2], struct err *e);
+/* Parses "FIRST-LAST" of IPv4 before the subnet is known. */
+bool pool_range_ends(struct str text, struct ip *first, struct ip *last);
 int64_t pool_range_index(const struct pool_range *r, struct ip ip); /* -1: not in it */
 size_t pool_range_blocks(const struct pool_range *r, struct cidr out[POOL_BLOCKS_MAX]);
 

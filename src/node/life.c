@@ -21,6 +21,7 @@
 #include "node/interrupted.h"
 #include "node/lease.h"
 #include "node/net/net.h"
+#include "node/net/outgoing.h"
 #include "node/pool.h"
 #include "node/recover.h"
 #include "node/net/remotes.h"
@@ -663,6 +664,7 @@ void life_scan(struct node_role *n)
 	if (!encryption_sync(n, &t))
 		return;
 	firewall_sync(n, &t);
+	outgoing_sync(n, &t);
 	watchdog_sync(n, &t);
 	cloudapi_port_sync(n, &t);
 	drbd_volumes_sync(n, &t);

@@ -25,7 +25,10 @@
 #include "node/lease.h"
 #include "node/life.h"
 #include "node/net/link_shares.h"
+#include "model/outgoing.h"
 #include "node/net/net.h"
+#include "node/net/outgoing.h"
+#include "store/tenancy.h"
 #include "node/pool.h"
 #include "node/recover.h"
 #include "node/net/remotes.h"
@@ -177,6 +180,24 @@ static int other_ips(struct node_role *n, struct arena *a, struct strs *out, str
 	return 0;
 }
 
+static struct strs own_subnets(struct arena *a)
+{
+	auto_netlink nl = NETLINK_INIT;
+	struct addr_infos all = { 0 };
+	struct strs out = { 0 };
+	char text[IP_TEXT_MAX + 4];
+
+	if (netlink_open(&nl, -1, NULL) == 0)
+		addr_list(&nl, a, &all, NULL);
+	for (size_t i = 0; i < all.n && out.n < NODE_SUBNETS_MAX; i++) {
+		struct str subnet = cidr_format(cidr_network(all.v[i].cidr), text);
+
+		if (address_class_of_ip(all.v[i].cidr.ip) <= ADDRESS_PRIVATE && outgoing_is_lan(all.v[i].cidr) && !strs_has(&out, subnet))
+			strs_add(a, &out, arena_str(a, subnet));
+	}
+	return out;
+}
+
 static bool data_is_encrypted(const struct node_role *n, struct arena *a)
 {
 	auto_fd root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -195,7 +216,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	struct node in;
 
 	if (ips.n == NODE_OTHER_IPS_MAX)
-		log_warn("this node tells no more of its addresses; close further ones to containers by a rule (docs/networking/networks.md)", L("told", ips.n));
+		log_warn("this node tells no more of its addresses; close further ones to containers with block-outgoing (docs/operating/tenants.md)", L("told", ips.n));
 	uname(&u);
 	sysinfo(&mem);
 	statvfs(n->data_path, &fs);
@@ -204,6 +225,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.accelerator = vm_accelerator(), .drbd = drbd_volumes_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
+	in.subnets = own_subnets(&a);
 	in.unreachable = connectivity_unreachable(&a);
 	in.taken_ports = balance_taken_ports();
 	in.nests = cgroups_can_delegate(&n->rt.cgroups);
@@ -239,13 +261,15 @@ void node_record_refresh(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct node told = { 0 };
-	struct strs ips = { 0 }, unreachable = connectivity_unreachable(&a);
+	struct strs ips = { 0 }, unreachable = connectivity_unreachable(&a), subnets = own_subnets(&a);
+	struct tenancy tenancy;
 	struct err e;
 
 	if (n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
-	    other_ips(n, &a, &ips, &e))
+	    other_ips(n, &a, &ips, &e) || tenancy_read(t, &a, &tenancy, &e))
 		return;
 	if (balance_taken_ports_are(told.taken_ports) &&
+	    (str_is(tenancy_block(&tenancy), OUTGOING_NONE) || strs_eq(&subnets, &told.subnets)) &&
 	    (n->alone ? any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips) /* only its new networks care */
 	              : strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
 		return;
@@ -394,6 +418,7 @@ static void sweep(struct loop_timer *t)
 	if (n->registered && view_begin(n->view, &now, &e) == 0) {
 		recover_sweep(n, &now);
 		firewall_sweep(n, &now);
+		outgoing_sweep(n, &now);
 		balance_sweep(n);
 		copies_sweep(n, &now);
 		tidy_sweep(n, &now);

@@ -7,6 +7,7 @@
 #include "overlay/balance.h"
 #include "overlay/door_source.h"
 #include "overlay/fast_path.h"
+#include "overlay/outgoing.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -499,7 +500,7 @@ int overlay_remove_all(struct overlay *o, struct err *e)
 	while (o->nnet)
 		if (overlay_network_remove(o, str_of(o->net[0].id), e))
 			return -1;
-	if (fast_path_remove(o, e))
+	if (fast_path_remove(o, e) || overlay_outgoing_set(o, &(struct overlay_outgoing){ 0 }, true, e))
 		return -1;
 	if (unlinkat(o->dir, FORWARD_MARK, 0) && errno != ENOENT)
 		return err_sys(e, "remove netns/" FORWARD_MARK);

@@ -85,6 +85,7 @@ struct overlay {
 	struct nft_elems stores[2];                   /* and in RULES_STORES */
 	bool        nodes_known;                      /* they hold those and no others */
 	struct { bool known, is_private; } door_source; /* door_source.h */
+	uint64_t    outgoing_seen;                    /* digest of what outgoing.c has applied; 0: not known */
 };
 
 #define DIGEST_START 14695981039346656037u            /* of no ports at all */

@@ -6,6 +6,7 @@
 #include "model/sizing.h"
 #include "model/vm.h"
 #include "store/service/service.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 
@@ -150,9 +151,16 @@ int booking_hand_over(struct command_env *c, const struct container *gone, struc
 
 int booking_suggest_grant(struct command_env *c, const struct container *ct, struct err *e)
 {
+	struct tenancy tenancy;
+
 	if (ct->booking.overcommits || !ct->resources.memory || container_is_vm(ct) ||
 	    container_is_door(ct))
 		return -1;
+	if (tenancy_load(c, &tenancy, &(struct err){ 0 }) == 0 && tenancy.on)
+		return err_set(e, e->code,
+		               "%s. Remove containers that you no longer need, stopped "
+		               "ones too, or ask the operator for more room",
+		               arena_cstr(c->a, str_of(e->msg)));
 	return err_set(e, e->code,
 	               "%s. Each container reserves its whole package, unless an operator runs "
 	               "`triton account allow %.*s " GRANT_OVERCOMMIT "`",

@@ -11,8 +11,8 @@ struct command_env {
 	struct txn   *t;
 	struct arena *a;                              /* lives until the reply was sent */
 	struct str    account;                        /* the caller's login */
-	struct str    actor;                          /* login of the operator who acts as `account`; else empty */
-	bool          operator_;                      /* the caller is an operator; never with an actor */
+	struct str    actor;                          /* login of the operator who acts as `account` or has named it; else empty */
+	bool          operator_;                      /* the caller is an operator */
 	bool          from_node;                      /* sent by this machine's node or serve role, not for a client */
 	bool          from_worker;                    /* the link's node is one; `account`, `actor` and the flags above are only its claims */
 	struct str    node;                           /* id of the node whose role or client asks */

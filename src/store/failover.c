@@ -4,6 +4,7 @@
 #include "store/removed.h"
 #include "store/service/task.h"
 #include "store/sites.h"
+#include "store/tenancy.h"
 
 #include "model/listeners.h"
 #include "model/volume_default.h"
@@ -69,11 +70,12 @@ COMMAND(cmd_datacenter_set)
 	    (q->keep_removed.n && keep_removed_set(c, q->keep_removed, e)) ||
 	    (q->default_snapshot.n && default_snapshot_set(c, q->default_snapshot, e)) ||
 	    (q->track_writes.n && track_writes_set(c, q->track_writes, e)) ||
-	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
+	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || tenancy_set(c, q, e) ||
+	    cluster_load(c, &dc, e))
 		return -1;
-	if ((q->on_partition.n ||
-	     !(q->cloudapi_port || q->door_source.n || q->encryption.n || q->rebalance.n ||
-	       q->keep_removed.n || q->default_snapshot.n || q->track_writes.n)) &&
+	if ((q->on_partition.n || !(q->cloudapi_port || q->door_source.n || q->encryption.n ||
+	                            q->rebalance.n || q->keep_removed.n || q->default_snapshot.n ||
+	                            q->track_writes.n || settings_are_for_tenants(q))) &&
 	    on_partition_check("on-partition", q->on_partition, e))
 		return -1;
 	if (q->cloudapi_port && q->cloudapi_port != dc.cloudapi_port) {

@@ -1,12 +1,14 @@
 /* `triton account`: the tenants of the data center. */
 #include "tool/admin.h"
 #include "tool/commands.h"
+#include "tool/invite.h"
 #include "tool/verbs.h"
 #include "tool/request.h"
 #include "tool/tty.h"
 
 #include "codec/json.h"
 #include "model/admin.h"
+#include "model/failover.h"
 #include "model/grant.h"
 #include "model/problem.h"
 #include "model/suspension.h"
@@ -22,6 +24,7 @@ const char account_usage[] =
 	"       triton account list              what each uses now, and its limits\n"
 	"       triton account show LOGIN\n"
 	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N] [--storage SIZE] [--objects N]\n"
+	"       triton account limit --default [...]   shows or changes the limits of new accounts\n"
 	"       triton account disable LOGIN     its keys are refused; containers run on\n"
 	"       triton account enable LOGIN\n"
 	"       triton account suspend LOGIN     its keys are refused, and all that it runs or serves is stopped; data and addresses stay\n"
@@ -30,6 +33,7 @@ const char account_usage[] =
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
 	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
 	"       triton account allow LOGIN overcommit  as with Docker, a limit reserves nothing, and without one a container may use its whole node\n"
+	"       triton account allow LOGIN unfiltered  the settings block-outgoing and public-registries-only do not hold for it\n"
 	"       triton account deny LOGIN GRANT        containers lose it at their next start; those that nest are killed\n"
 	"       triton account domain add LOGIN DOMAIN   the door serves this name, and those below it, for the account\n"
 	"       triton account domain remove LOGIN DOMAIN\n"
@@ -48,6 +52,7 @@ const struct option account_options[] = {
 	OPTION_VALUE(admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
 	OPTION_VALUE(admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
 	OPTION_VALUE(admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),
+	OPTION_SWITCH(admin, defaults, "default", 0, "limit: for accounts that are added from now on"),
 	OPTION_SWITCH(admin, force, "force", 0, "rm: also remove its containers and services"),
 	OPTION_SWITCH(admin, yes, "yes", 'y', "rm: do not ask"),
 	ADMIN_OPTIONS,
@@ -76,6 +81,41 @@ static struct limits_request limits_given(const struct admin *c)
 		str_of(c->limits.storage), str_of(c->limits.objects) };
 }
 
+static struct str count_text(struct arena *a, int64_t n)
+{
+	return arena_printf(a, "%lld", (long long)n);
+}
+
+static const char *limit_shown(struct admin *c, int64_t limit, struct str (*text)(struct arena *a, int64_t n))
+{
+	return limit ? text(&c->arena, limit).p : "none";
+}
+
+static void limits_print(struct admin *c, const char *heading, const struct limits *l)
+{
+	printf("%s: containers %s, memory %s, disk %s, addresses %s, storage %s, objects %s.\n", heading, limit_shown(c, l->containers, count_text),
+	       limit_shown(c, l->memory, table_size), limit_shown(c, l->disk, table_size), limit_shown(c, l->addresses, count_text),
+	       limit_shown(c, l->storage, table_size), limit_shown(c, l->objects ?: OBJECTS_PER_ACCOUNT, count_text));
+}
+
+/* A node says how to connect only in a data center for tenants. */
+static int tenant_print(struct admin *c, struct str answer, struct err *e)
+{
+	struct keys_added k = { 0 };
+	struct account a = { 0 };
+
+	if (json_decode(&c->arena, answer, account_fields, &a, e) || json_decode(&c->arena, answer, keys_added_fields, &k, e))
+		return -1;
+	if (!k.cloudapi.n || a.operator_)
+		return 0;
+	limits_print(c, "Its limits", &a.limits);
+	if (k.domain.n)
+		printf("Its sites may use %.*s and the names below it.\n", STR_ARG(table_clean(&c->arena, k.domain)));
+	if (c->key)
+		printf("\nSend the tenant what follows.\n\n%s", invite_text(c, (struct invitee){ a.login, k.cloudapi, k.ca_fingerprint, k.client }));
+	return 0;
+}
+
 static int account_add(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
@@ -96,12 +136,11 @@ static int account_add(struct admin *c, char **word, struct err *e)
 		printf("Account %s is there, with the key of %s.\n", word[0], c->key);
 	else
 		printf("Account %s is there. It needs a key before it can be used: triton key add %s FILE\n", word[0], word[0]);
+	if (!c->json && tenant_print(c, answer, e))
+		return -1;
+	if (q.limits.disk.n && !str_is(q.limits.disk, "none"))
+		missing_quotas_warn(c);
 	return 0;
-}
-
-static struct str count_text(struct arena *a, int64_t n)
-{
-	return arena_printf(a, "%lld", (long long)n);
 }
 
 static struct str use_text(struct arena *a, int64_t held, int64_t limit, struct str (*text)(struct arena *a, int64_t n))
@@ -144,8 +183,8 @@ static struct str limit_text(struct admin *c, int64_t limit, struct str (*text)(
 
 static const char *grants_text(struct arena *a, const struct account *account)
 {
-	struct str all = arena_printf(a, "%s%s%s", account->net_admin ? ", " GRANT_NET_ADMIN : "", account->nesting ? ", " GRANT_NESTING : "",
-				      account->overcommit ? ", " GRANT_OVERCOMMIT : "");
+	struct str all = arena_printf(a, "%s%s%s%s", account->net_admin ? ", " GRANT_NET_ADMIN : "", account->nesting ? ", " GRANT_NESTING : "",
+				      account->overcommit ? ", " GRANT_OVERCOMMIT : "", account->unfiltered ? ", " GRANT_UNFILTERED : "");
 
 	return all.n ? all.p + strlen(", ") : "none";
 }
@@ -233,13 +272,38 @@ static int limits_warn(struct admin *c, const char *login, struct err *e)
 	return 0;
 }
 
+static bool states_any(const struct limits_request *q)
+{
+	return q->containers.n || q->memory.n || q->disk.n || q->addresses.n || q->storage.n || q->objects.n;
+}
+
+static int default_limits(struct admin *c, const struct limits_request *q, struct err *e)
+{
+	struct datacenter_settings now = { 0 };
+
+	if ((states_any(q) ? admin_send(c, "POST", STR("/triton/v1/datacenter/limits"), limits_request_fields, q, e)
+			   : admin_do(c, "GET", STR("/triton/v1/datacenter"), e)) || admin_decode(c, datacenter_settings_fields, &now, e))
+		return -1;
+	if (c->json)
+		admin_print_json(limits_fields, &now.default_limits);
+	else
+		limits_print(c, "New accounts get these limits", &now.default_limits);
+	if (q->disk.n && now.default_limits.disk)
+		missing_quotas_warn(c);
+	return 0;
+}
+
 static int account_limit(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
 	struct limits_request q = limits_given(c);
 	struct str answer;
 
-	if (!q.containers.n && !q.memory.n && !q.disk.n && !q.addresses.n && !q.storage.n && !q.objects.n)
+	if (c->defaults == (word[0] != NULL))
+		return err_set(e, EINVAL, "name either an account, or --default for the accounts that are added later");
+	if (c->defaults)
+		return default_limits(c, &q, e);
+	if (!states_any(&q))
 		return err_set(e, EINVAL, "say --containers, --memory or --disk, or --addresses, --storage or --objects; `triton account show %s` shows the limits that it has", word[0]);
 	json_encode(&body, limits_request_fields, &q);
 	if (admin_call(c, "POST", admin_path(c, "/triton/v1/accounts/", word[0], "/limits"), buf_as_str(&body), &answer, e))
@@ -249,6 +313,8 @@ static int account_limit(struct admin *c, char **word, struct err *e)
 	fflush(stdout);
 	if (limits_warn(c, word[0], e))
 		fprintf(stderr, "Warning: the limit is set, but see `triton status` for what no longer fits: %s\n", e->msg);
+	if (q.disk.n && !str_is(q.disk, "none"))
+		missing_quotas_warn(c);
 	return 0;
 }
 
@@ -391,7 +457,7 @@ int tool_account(int argc, char **argv)
 		{ "add",     1, account_add,     ADMIN_TAKES_KEY | ADMIN_TAKES_OPERATOR | ADMIN_TAKES_LIMITS },
 		{ "list",    0, account_list,    0 },
 		{ "show",    1, account_show,    0 },
-		{ "limit",   1, account_limit,   ADMIN_TAKES_LIMITS },
+		{ "limit",   0, account_limit,   ADMIN_TAKES_LIMITS | ADMIN_TAKES_DEFAULT | ADMIN_OPTIONAL_WORD },
 		{ "disable", 1, account_disable, 0 },
 		{ "enable",  1, account_enable,  0 },
 		{ "operator", 2, account_operator, 0 },

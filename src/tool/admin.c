@@ -331,6 +331,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes no --dry-run", v->name);
 	if (c.give_up_objects && !(v->flags & ADMIN_TAKES_GIVE_UP_OBJECTS))
 		return usage(command, "%s takes no --give-up-objects", v->name);
+	if (c.defaults && !(v->flags & ADMIN_TAKES_DEFAULT))
+		return usage(command, "%s takes no --default", v->name);
 	if (c.yes && !(v->flags & ADMIN_TAKES_YES))
 		return usage(command, "%s takes no --yes", v->name);
 	if (c.at && !(v->flags & ADMIN_TAKES_AT))

@@ -17,6 +17,7 @@ struct admin {                                        /* zeroed */
 	bool        json;                             /* print what the instance said, unchanged */
 	const char *key;                              /* --key FILE, where a command has it */
 	bool        operator_, force;                 /* --operator, --force, likewise */
+	bool        defaults;                         /* --default of `account limit` */
 	bool        yes;                              /* --yes of `account rm` */
 	const char *at;                               /* of `network who` */
 	bool        all;                              /* --all, likewise */
@@ -72,6 +73,7 @@ enum admin_flag {
 	ADMIN_TAKES_MOVE_DATA = 1 << 19,
 	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,
 	ADMIN_TAKES_PRICE = 128,
+	ADMIN_TAKES_DEFAULT = 1 << 11,
 	ADMIN_TAKES_LOG = 1 << 15,
 	ADMIN_TAKES_DOOR = 1 << 23,
 	ADMIN_TAKES_ALONE = 1 << 17,

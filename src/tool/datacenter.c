@@ -3,6 +3,7 @@
 #include "model/audit_syslog.h"
 #include "model/encryption.h"
 #include "model/failover.h"
+#include "model/outgoing.h"
 #include "model/removed_volume.h"
 #include "model/volume_default.h"
 #include "tool/commands.h"
@@ -17,6 +18,10 @@
 
 const char datacenter_usage[] =
 	"usage: triton datacenter show\n"
+	"       triton datacenter set tenants on|off\n"
+	"       triton datacenter set block-outgoing LIST|none\n"
+	"       triton datacenter set public-registries-only on|off\n"
+	"       triton datacenter set price AMOUNT|none\n"
 	"       triton datacenter set on-partition keep|stop\n"
 	"       triton datacenter set encryption on|off\n"
 	"       triton datacenter set rebalance on|off\n"
@@ -28,6 +33,19 @@ const char datacenter_usage[] =
 	"       triton datacenter set certificate NAME|none\n"
 	"       triton datacenter set door-source private|uplink\n"
 	"       triton datacenter rotate [--keep-old] [--force]\n"
+	"\n"
+	"tenants: the data center hosts strangers. New accounts get limits, encryption is turned\n"
+	"on if all nodes can, and the status says which promise to tenants does not hold. Until\n"
+	"you set them yourself, the next two settings follow this one.\n"
+	"\n"
+	"block-outgoing: to what containers cannot connect: servers (the nodes' own subnets),\n"
+	"subnets, and ports. With tenants it is " OUTGOING_DEFAULT ".\n"
+	"\n"
+	"public-registries-only: pulls, log drivers and alerts go only to public addresses.\n"
+	"Neither of the two holds for operators, or for accounts with the grant unfiltered.\n"
+	"\n"
+	"price: for one GiB of memory and hour. It prices every package, also those that are\n"
+	"added later: from today, or from tomorrow if the package has a price already.\n"
 	"\n"
 	"on-partition: what happens to reschedulable containers whose node has no leader.\n"
 	"  keep   They keep running. Across a network partition, two instances may run.\n"
@@ -93,6 +111,14 @@ static int fetch(struct admin *c, const struct datacenter_settings *change,
 	return 0;
 }
 
+static void tenancy_print(struct arena *a, const struct datacenter_settings *now)
+{
+	printf("tenants       %.*s\n", STR_ARG(now->tenants));
+	printf("block-outgoing %.*s\n", STR_ARG(table_clean(a, now->block_outgoing)));
+	printf("public-registries-only %.*s\n", STR_ARG(now->public_only));
+	printf("price         %.*s\n", STR_ARG(now->price));
+}
+
 static void print(struct admin *c, const struct datacenter_settings *now)
 {
 	if (c->json) {
@@ -120,6 +146,8 @@ static void print(struct admin *c, const struct datacenter_settings *now)
 		printf("default-snapshot %.*s\n", STR_ARG(now->default_snapshot));
 	if (now->track_writes.n)
 		printf("track-writes  %.*s\n", STR_ARG(now->track_writes));
+	if (now->tenants.n)
+		tenancy_print(&c->arena, now);
 	if (now->cloudapi_port)
 		printf("cloudapi-port %d\n", (int)now->cloudapi_port);
 	if (now->pending.n)
@@ -139,8 +167,22 @@ static int datacenter_show(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+/* The leader checks these. NULL for another name. */
+static struct str *tenancy_setting(const char *name, struct datacenter_settings *in)
+{
+	return strcmp(name, "tenants") == 0                  ? &in->tenants
+	       : strcmp(name, "block-outgoing") == 0         ? &in->block_outgoing
+	       : strcmp(name, "public-registries-only") == 0 ? &in->public_only
+	       : strcmp(name, "price") == 0                  ? &in->price
+	                                                     : NULL;
+}
+
 static int parse_setting(char **word, struct datacenter_settings *in, struct err *e)
 {
+	if (tenancy_setting(word[0], in)) {
+		*tenancy_setting(word[0], in) = str_of(word[1]);
+		return *word[1] ? 0 : err_set(e, EINVAL, "%s needs a value", word[0]);
+	}
 	if (strcmp(word[0], "on-partition") == 0) {
 		in->on_partition = str_of(word[1]);
 		return on_partition_check(word[0], in->on_partition, e);
@@ -176,7 +218,8 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		return err_set(
 			e, EINVAL,
 			"there is no setting \"%.40s\"; use on-partition, encryption, door-source, "
-			"rebalance, keep-removed, track-writes, "
+			"rebalance, keep-removed, track-writes, tenants, block-outgoing, "
+			"public-registries-only, price, "
 			"default-snapshot, cloudapi-port, audit-syslog or certificate",
 			word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||
@@ -256,7 +299,12 @@ static int datacenter_set(struct admin *c, char **word, struct err *e)
 		return audit_syslog_set(c, word[1], e) ? -1 : datacenter_show(c, word, e);
 	if (strcmp(word[0], "certificate") == 0)
 		return door_certificate_set(c, word[1], e);
-	if (parse_setting(word, &in, e) || fetch(c, &in, &now, e))
+	if (parse_setting(word, &in, e) ||
+	    (settings_are_for_tenants(&in) && fetch(c, NULL, &now, e)))
+		return -1;
+	if (settings_are_for_tenants(&in) && !now.tenants.n)
+		return err_set(e, ENOTSUP, "that node runs an older release of triton; upgrade it");
+	if (fetch(c, &in, &now, e))
 		return -1;
 	if (in.cloudapi_port)
 		await_move(c, &now);
@@ -265,6 +313,8 @@ static int datacenter_set(struct admin *c, char **word, struct err *e)
 	if (in.encryption.n)
 		rc = await_switch(c, in.encryption, &now, e);
 	print(c, &now);
+	if (str_is(in.tenants, "on"))
+		tenant_problems_warn(c);
 	return rc;
 }
 

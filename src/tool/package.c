@@ -1,6 +1,7 @@
 /* `triton package`: the sizes that containers can have. */
 #include "tool/admin.h"
 #include "tool/commands.h"
+#include "tool/verbs.h"
 #include "tool/table.h"
 #include "tool/verbs.h"
 
@@ -130,6 +131,7 @@ static int package_price(struct admin *c, char **word, struct err *e)
 		printf("From %.*s 00:00 UTC, %s costs %.*s per hour running and %.*s stopped.\n%s",
 		       STR_ARG(p.from), word[0], STR_ARG(p.running), STR_ARG(p.stopped),
 		       c->price.from ? "" : "To include today, add --from today.\n");
+	missing_prices_warn(c);
 	return 0;
 }
 

@@ -1,9 +1,7 @@
 /* `triton user`: keys with limited rights, for colleagues and for CI. */
 #include "model/user.h"
 #include "tool/commands.h"
-#include "tool/invitation.h"
-#include "tool/managers.h"
-#include "tool/profile.h"
+#include "tool/invite.h"
 #include "tool/request.h"
 #include "tool/verbs.h"
 
@@ -50,63 +48,18 @@ const struct option user_options[] = {
 	OPTION_END,
 };
 
-/* A guess, quoted for the shell. ssh-keygen puts its default files, id_TYPE, into ~/.ssh. */
-static struct str private_key_of(struct arena *a, struct str public_path)
-{
-	const struct str suffix = STR(".pub");
-	struct str name = str_drop(public_path, (size_t)(str_rfind(public_path, '/') + 1));
-	bool in_ssh = str_starts(name, STR("id_")) ||
-	              str_ends(str_head(public_path, public_path.n - name.n), STR(".ssh/"));
-
-	if (!str_ends(name, suffix))
-		return STR("PRIVATE_KEY");
-	return arena_printf(a, "%s%s", in_ssh ? "~/.ssh/" : "",
-	                    shell_quote(a, str_head(name, name.n - suffix.n)).p);
-}
-
-/* The address by which the caller reaches the data center is likelier to work than the node's. */
-static struct invitation invitation_of(struct admin *c, const struct user_summary *user)
-{
-	struct profile own = { 0 };
-	struct err none;
-
-	if (!c->as || profile_load(&c->arena, c->as, &own, &none))
-		own.cloudapi = user->cloudapi;
-	managers_fetch(&c->http, &c->arena, &own.managers);
-	return invitation_make(&c->arena, own.cloudapi, own.managers, user->ca_fingerprint);
-}
-
-/* An older node names no platform, and hands out no program. */
-static const char *download_text(struct arena *a, const struct invitation *in, struct str platform)
-{
-	if (!platform.n)
-		return "";
-	return arena_printf(a, "On %s, this line installs ~/.local/bin/triton:\n  %s\n",
-	                    arena_cstr(a, table_clean(a, platform)), invitation_download(a, in).p)
-	        .p;
-}
-
 static int add(struct admin *c, struct user_request *q, struct err *e)
 {
-	struct arena *a = &c->arena;
 	struct user_summary user = { 0 };
-	struct str key = private_key_of(a, str_of(c->key)), url;
-	struct invitation in;
 
 	if (key_file_read(c, c->key, &q->key, e) ||
 	    admin_send(c, "POST", admin_query(c, STR(ROUTE), "account", c->owner),
 	               user_request_fields, q, e) ||
 	    admin_decode(c, user_summary_fields, &user, e))
 		return -1;
-	in = invitation_of(c, &user);
-	url = shell_quote(a, invitation_url(a, &in));
-	admin_report(c,
-	             "User %.*s has the role %.*s. %sTo connect, run this with the path of the "
-	             "private key:\n"
-	             "  triton setup -k %.*s -a %.*s %.*s\n"
-	             "  eval \"$(triton env)\"\n%s",
-	             STR_ARG(user.name), STR_ARG(q->role), download_text(a, &in, user.client),
-	             STR_ARG(key), STR_ARG(user.account), STR_ARG(url),
+	admin_report(c, "User %.*s has the role %.*s. %s%s", STR_ARG(user.name), STR_ARG(q->role),
+	             invite_text(c, (struct invitee){ user.account, user.cloudapi,
+	                                              user.ca_fingerprint, user.client }),
 	             q->hosts.n ? host_caveat : "");
 	return 0;
 }

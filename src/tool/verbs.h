@@ -28,6 +28,12 @@ int key_file_read(struct admin *c, const char *path, struct str *text, struct er
 int key_response_read(struct admin *c, struct str response, struct account_keys *added,
                       struct err *e);
 
+/* --- tenants.c: warnings of what will not hold. They never fail a command that has worked --- */
+
+void tenant_problems_warn(struct admin *c);
+void missing_quotas_warn(struct admin *c);
+void missing_prices_warn(struct admin *c);
+
 /* --- io_weights.c --- */
 
 /* One line for each cause. Silent about nodes that did not report. */

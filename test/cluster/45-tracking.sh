@@ -94,6 +94,7 @@ a_move_finds_an_untracked_change() {
 	wait $move
 	until_ok 20 test -e "$C/1/data/tracking-failed"
 	has "$(operator volume list --removed)" moved
+	has "$(operator status --json | jq -r '.losses[] | "\(.name) \(.effect): \(.text)"')" "db damaged: after the move"
 }
 
 test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {

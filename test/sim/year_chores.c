@@ -376,6 +376,10 @@ static void administer_owner(struct target at)
 		CMD_ACCOUNT_GRANT, grant_change,
 		{ .login = STR(OWNER), .grant = STR(GRANT_OVERCOMMIT), .allow = year_roll(2) });
 	OPERATOR_SENDS(CMD_ACCOUNT_LIMIT, account_limit, { STR(OWNER), { .containers = 100 } });
+	OPERATOR_SENDS(CMD_DATACENTER_SET, datacenter_settings,
+	               { .tenants = STR("on"), .price = STR("0.02") });
+	/* These nodes have no quotas, which would be a problem that lasts. */
+	OPERATOR_SENDS(CMD_DATACENTER_SET, datacenter_settings, { .tenants = STR("off") });
 	OWNER_SENDS(CMD_ACCOUNT_UPDATE, account_update, { .default_network = year.network });
 	told(year_send(NULL, OWNER, CMD_KEY_ADD, account_key_fields, &key));
 	told(year_send(NULL, OWNER, CMD_KEY_RM, account_key_fields, &key));

@@ -28,6 +28,7 @@ static const struct problem_type {
 		size_t size;
 	} records;
 	bool for_accounts; /* implied by `check_record`; other types are for operators only */
+	bool for_tenants;  /* it is none unless the data center hosts tenants */
 } types[] = {
 	{ PROBLEM_NODE_DOWN, .find = find_down_nodes },
 	{ "disk", .check_node = check_node_disk },
@@ -43,6 +44,12 @@ static const struct problem_type {
 	{ "door", .find = find_closed_doors },
 	{ "door-image", .find = find_old_door_image },
 	{ "ca", .find = find_expiring_ca },
+	{ "quotas", .check_node = check_node_quotas, .for_tenants = true },
+	{ "io-shares", .check_node = check_node_io_shares, .for_tenants = true },
+	{ "limits", .find = find_unlimited_accounts, .for_tenants = true },
+	{ "price", .find = find_unpriced_packages, .for_tenants = true },
+	{ "memory", .find = find_reserved_memory, .for_tenants = true },
+	{ "pool", .find = find_missing_pool, .for_tenants = true },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
 	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },
 	{ "container", .find = find_container_problems, .for_accounts = true },
@@ -250,6 +257,7 @@ static int search(struct req *r, const struct status *dc, struct problems *out, 
 	s.restoring = backup.restoring.n;
 	for (const struct problem_type *type = types; type->name; type++)
 		if ((dc || type->check_record || type->for_accounts) &&
+		    (!type->for_tenants || (dc && dc->tenants)) &&
 		    search_type_or_recall(&s, type, e))
 			return -1;
 	view_end(&t);

@@ -9,6 +9,7 @@
 #include "model/node_kind.h"
 #include "model/shutdown.h"
 #include "store/image_census.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -27,9 +28,12 @@ static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struc
 	struct arena *a = &r->arena;
 	struct nodes nodes = { 0 };
 	struct cluster dc = { 0 };
+	struct tenancy tenancy;
 
-	if (view_nodes(t, a, &nodes, e) || view_cluster(t, a, &dc, e) < 0)
+	if (view_nodes(t, a, &nodes, e) || view_cluster(t, a, &dc, e) < 0 ||
+	    tenancy_read(t, a, &tenancy, e))
 		return -1;
+	s->tenants = tenancy.on;
 	s->encryption = encryption_state(&dc);
 	s->encryption_problems = encryption_problems(a, &dc, &nodes);
 	s->nodes = (struct node_statuses){ arena_new_n(a, struct node_status, nodes.n), nodes.n };

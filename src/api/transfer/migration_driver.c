@@ -254,8 +254,10 @@ static int finish(struct driver *d, struct err *e)
 		rc = transfer_await_start(d->r, stops.v[i].key,
 		                          i < d->m.containers.n ? "has moved" : "was stopped",
 		                          until_ms, &why);
-	if (d->checks && check_patched(d, &why))
+	if (d->checks && check_patched(d, &why)) {
+		step(d, "damaged", why.msg, &(struct err){ 0 });
 		rc = -1;
+	}
 	log_info("data moved to another node", L("account", d->m.account), L("name", d->m.name),
 	         L("node", d->m.target_name), L("checked", d->checks));
 	return step(d, "next", rc ? why.msg : NULL, e);

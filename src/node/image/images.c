@@ -13,6 +13,7 @@
 #include "model/messages.h"
 #include "node/handlers.h"
 #include "node/image/parts.h"
+#include "node/net/outgoing.h"
 #include "node/report.h"
 #include "node/start_steps.h"
 #include "node/thaw.h"
@@ -243,7 +244,7 @@ static int start_job(struct node_role *n, struct image_job *job, struct err *e)
 	j->paused = job->call->paused;
 	j->made = job->kind == IMAGE_LOAD || job->kind == IMAGE_IMPORT || job->kind == IMAGE_COMMIT;
 	job->owned = &layers;
-	job->is_private_ok = n->private_registries;
+	job->is_private_ok = outgoing_allows_private(n, job->call->account);
 	job->done = job_done;
 	job->ctx = j;
 	if (image_host_start(n->images, job, e)) {

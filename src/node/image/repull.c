@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "node/handlers.h"
+#include "node/net/outgoing.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
 #include "store/restored.h"
@@ -82,7 +83,7 @@ static int pull(struct repull *p, struct view_txn *t, struct err *e)
 		.progress = -1,
 		.input = -1,
 		.owned = &image.layers,
-		.is_private_ok = p->n->private_registries,
+		.is_private_ok = outgoing_allows_private(p->n, p->tag.account),
 		.done = pulled,
 		.ctx = p,
 	};

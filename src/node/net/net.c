@@ -1,5 +1,6 @@
 /* Networks of this node's containers: made when a container needs them, wired in the operation child. */
 #include "node/net/net.h"
+#include "node/net/outgoing.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -224,6 +225,7 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 	o.masks_clients = *self && dc.records < RECORDS_CLIENT_ADDRESS;
 	rc = overlay_network_ensure(n->overlay, &o, e);
 	if (!had && overlay_network_ensured(n->overlay, id)) { /* also when only its ports failed: nobody comes here again */
+		outgoing_network_added();
 		network_to_dns(n, net.id, net.account);
 		net_changed(n, net.account);
 		balance_network_added();
@@ -245,7 +247,7 @@ int net_prepare(struct node_role *n, struct view_txn *t, const struct container 
 		if (overlay_bridge_choose(n->overlay, c->endpoints.v[i].network_id, map_count(&n->members, c->endpoints.v[i].network_id) + deferred_netns_count(), e))
 			return -1;
 	}
-	return 0;
+	return outgoing_prepare(n, t, e);
 }
 
 static int plan_endpoint(const struct container *c, const struct endpoint_settings *from, char ifname[16], struct overlay_endpoint *ep,

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "node/net/outgoing.h"
 #include "base/rand.h"
 #include "image/address.h"
 #include "ipc/sandbox.h"
@@ -276,7 +277,7 @@ static int start(struct node_role *n, struct local *l, struct sender *s, int64_t
 void logs_forward(struct local *l)
 {
 	struct node_role *n = l->n;
-	struct sender s = { .container = &l->rec, .private_ok = n->private_registries };
+	struct sender s = { .container = &l->rec };
 	auto_arena a = ARENA_INIT;
 	int64_t last_ns;
 	struct err e;
@@ -284,6 +285,7 @@ void logs_forward(struct local *l)
 	l->forwarded = true;
 	if (log_dest_parse(&l->rec.host.log_config, &s.dest, &e) || s.dest.driver < LOG_SYSLOG)
 		return;
+	s.private_ok = outgoing_allows_private(n, l->account);
 	s.who = speaker(&a, l);
 	s.sent = sent_open(n, &a, l->id, &last_ns);
 	if (start(n, l, &s, last_ns, &e))

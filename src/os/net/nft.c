@@ -287,10 +287,15 @@ void nft_oif(struct nft *n, enum nft_cmp c, const char *name)
 	interface(n, NFT_META_OIFNAME, c, name);
 }
 
-void nft_between(struct nft *n, const char *set)
+void nft_iif_in(struct nft *n, const char *set)
 {
 	meta(n, NFT_META_IIFNAME, SLOT(0));
 	lookup(n, NFT_IS, set, false);
+}
+
+void nft_between(struct nft *n, const char *set)
+{
+	nft_iif_in(n, set);
 	meta(n, NFT_META_OIFNAME, SLOT(0));
 	lookup(n, NFT_IS, set, false);
 }

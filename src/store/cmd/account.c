@@ -10,6 +10,7 @@
 #include "store/removed.h"
 #include "store/cmd/object.h"
 #include "store/service/task.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 
@@ -48,7 +49,7 @@ COMMAND(cmd_account_put)
 {
 	struct account *a = &((struct account_put *)in)->account;
 
-	if (operators_only(c, e) || account_login_check(a->login, e) || limits_heeded(c, &a->limits, e))
+	if (operators_only(c, e) || account_login_check(a->login, e) || tenancy_limit_account(c, a, e) || limits_heeded(c, &a->limits, e))
 		return -1;
 	if (txn_has(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE)))
 		return err_set(e, EEXIST, "account %.*s exists", STR_ARG(a->login));
@@ -213,6 +214,8 @@ COMMAND(cmd_account_limit)
 	const struct account_limit *q = in;
 	struct account a = { 0 };
 
+	if (!q->login.n)                              /* those of new accounts */
+		return operators_only(c, e) ?: tenancy_set_limits(c, &q->limits, e);
 	if (operators_only(c, e) || account_load(c, q->login, &a, e))
 		return -1;
 	if (q->limits.containers >= 0)

@@ -7,6 +7,7 @@
 #include "store/project/project.h"
 #include "store/service/backend.h"
 #include "store/cmd.h"
+#include "store/disk_share.h"
 #include "store/deployed.h"
 #include "store/failover.h"
 #include "store/ledger.h"
@@ -97,11 +98,12 @@ static int package_one(void *ctx, struct str key, struct str val)
 
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e)
 {
+	const struct resources had = ct->resources;
 	struct package_list l = { .c = c };
 
 	if (txn_scan(c->t, STR("p/"), STR_NONE, package_one, &l, e) < 0)
 		return -1;
-	return sizing_resources(c->a, &l.all, ct, out, e);
+	return sizing_resources(c->a, &l.all, ct, out, e) ?: disk_share_apply(c, ct, &had, out, e);
 }
 
 /* `docker ps` shows and filters by the package; a package by its label says the memory, too. So does one that a reservation has raised, since

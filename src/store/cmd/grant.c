@@ -112,6 +112,7 @@ COMMAND(cmd_account_grant)
 		{ GRANT_NET_ADMIN, RECORDS_NET_ADMIN, &a.net_admin },
 		{ GRANT_NESTING, RECORDS_NESTING, &a.nesting },
 		{ GRANT_OVERCOMMIT, RECORDS_OVERCOMMIT, &a.overcommit },
+		{ GRANT_UNFILTERED, RECORDS_TENANTS, &a.unfiltered },
 		{ 0 },
 	}, *grant = grants;
 
@@ -121,7 +122,8 @@ COMMAND(cmd_account_grant)
 		grant++;
 	if (!grant->name)
 		return err_set(e, EINVAL,
-		               "there is no grant \"%.*s\"; use net-admin, nesting or overcommit",
+		               "there is no grant \"%.*s\"; use net-admin, nesting, overcommit or "
+		               "unfiltered",
 		               STR_ARG(str_head(q->grant, 40)));
 	if (records_require(c, grant->records, "this grant", e))
 		return -1;

@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/drbd_volume.h"
+#include "store/loss.h"
 #include "store/node_volume.h"
 #include "store/project/gather.h"
 #include "store/removed.h"
@@ -334,6 +335,19 @@ static int step_hold(struct command_env *c, struct migration *m, const struct se
 	return m->waiting.n ? 0 : group_hold(c, m, true, e);
 }
 
+/* Whoever has ordered the move need not be the owner of its files. */
+static int step_damaged(struct command_env *c, const struct migration *m, struct err *e)
+{
+	struct loss l = { .account = m->account,
+		          .kind = m->volume.n ? STR("volume") : STR("container"),
+		          .name = m->name,
+		          .effect = STR(EFFECT_DAMAGED),
+		          .cause = STR(CAUSE_DATACENTER),
+		          .text = m->error };
+
+	return losses_record(c, &(struct losses){ &l, 1 }, e);
+}
+
 static int step(struct command_env *c, struct migration *m, const struct migration_step *q,
                 struct err *e)
 {
@@ -353,6 +367,8 @@ static int step(struct command_env *c, struct migration *m, const struct migrati
 		pause_end(c, m);
 		return 0;
 	}
+	if (str_is(action, "damaged") && m->switched)
+		return step_damaged(c, m, e);
 	if (str_is(action, "fail") && !m->switched) {
 		phase_end(c, m, "failed", "failed");
 		return group_hold(c, m, false, e);

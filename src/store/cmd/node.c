@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/encryption.h"
 #include "model/listeners.h"
+#include "model/outgoing.h"
 #include "store/service/backend.h"
 #include "store/address_handover.h"
 #include "store/booking.h"
@@ -382,6 +383,7 @@ COMMAND(cmd_node_register)
 	n->memory_reserve = at_most(n->memory_reserve, (uint64_t)n->memory / 2);
 	n->disk = at_most(n->disk, 1ull << 52);
 	n->other_ips.n = (size_t)at_most((int64_t)n->other_ips.n, NODE_OTHER_IPS_MAX);
+	n->subnets.n = (size_t)at_most((int64_t)n->subnets.n, NODE_SUBNETS_MAX);
 	n->unreachable.n = (size_t)at_most((int64_t)n->unreachable.n, NODE_UNREACHABLE_MAX);
 	n->taken_ports.n = (size_t)at_most((int64_t)n->taken_ports.n, NODE_TAKEN_PORTS_MAX);
 	n->availability = old.availability;           /* who it is and what operators said of it stays */

@@ -2,6 +2,7 @@
 #include "codec/rec.h"
 #include "model/package.h"
 #include "store/cmd.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 
@@ -21,7 +22,7 @@ COMMAND(cmd_package_add)
 		return err_set(e, EEXIST, "package %.*s exists", SHOWN(p->name));
 	p->id = alloc_uuid(c);
 	*result = rec_encode_arena(c->a, package_fields, p);
-	return txn_put(c->t, key, package_fields, p, e);
+	return txn_put(c->t, key, package_fields, p, e) ?: tenancy_price_package(c, p, e);
 }
 
 COMMAND(cmd_package_remove)

@@ -1,6 +1,7 @@
 /* The steps that make the data center usable: accounts, the door, and this laptop's profiles. */
 #include "tool/install/install.h"
 
+#include "base/domain.h"
 #include "base/find.h"
 #include "base/ip.h"
 #include "codec/crypto/ca_bundle.h"
@@ -74,8 +75,11 @@ static int key_send(struct install *i, const struct step *step, struct err *e)
 		return host_call(i, i->manager, ARGV("with_input", key, "key", "add", l->name, "-"),
 		                 NULL, e);
 	return host_call(i, i->manager,
-	                 ARGV(l->is_operator ? "operator_add" : "account_add", l->name, key), NULL,
-	                 e);
+	                 ARGV(l->is_operator              ? "operator_add"
+	                      : install_is_for_tenants(i) ? "tenant_add"
+	                                                  : "account_add",
+	                      l->name, key),
+	                 NULL, e);
 }
 
 static struct str key_fingerprint(struct install *i, const struct login *l)
@@ -114,10 +118,11 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 		                            : "delete its file to get a new one");
 	if (!has)
 		plan_add(i, (struct step){ .run = account_add, .login = l },
-		         there            ? "give the %s account %s the key %s"
-		         : l->is_operator ? "add the %s account %s, with the key %s"
-		                          : "add the %s account %s, with the key %s, and allow it "
-		                            "to overcommit memory, as Docker does",
+		         there ? "give the %s account %s the key %s"
+		         : l->is_operator || install_is_for_tenants(i)
+		                 ? "add the %s account %s, with the key %s"
+		                 : "add the %s account %s, with the key %s, and allow it "
+		                   "to overcommit memory, as Docker does",
 		         kind, l->name, key_exists ? l->setup.key.shown.p : l->key);
 	return 0;
 }
@@ -363,8 +368,8 @@ static int operator_by_key(struct install *i, struct err *e)
 	return 0;
 }
 
-/* Whoever has set this machine up by hand keeps those accounts, and gets no others unasked. A name
- * stays NULL then. */
+/* Whoever has set this machine up by hand keeps those accounts, and gets no others unasked. Nor
+ * does a provider get an ordinary one. A name stays NULL then. */
 static int logins_choose(struct install *i, struct err *e)
 {
 	const char *own_operator = login_in_use(i, true), *own_ordinary = login_in_use(i, false);
@@ -373,7 +378,8 @@ static int logins_choose(struct install *i, struct err *e)
 
 	i->operator_.name = i->flags.operator_ ?: own_operator;
 	i->ordinary.name = i->flags.account ?: own_ordinary;
-	if (!i->ordinary.name && (!by_hand || i->flags.operator_ || i->flags.domain))
+	if (!i->ordinary.name && !install_is_for_tenants(i) &&
+	    (!by_hand || i->flags.operator_ || i->flags.domain))
 		i->ordinary.name = ORDINARY_LOGIN;
 	if (by_hand)
 		return 0;
@@ -460,10 +466,39 @@ static int domain_add(struct install *i, const struct step *step, struct err *e)
 	                    i->flags.domain);
 }
 
+static int domain_share(struct install *i, const struct step *step, struct err *e)
+{
+	(void)step;
+	return manager_call(i, NULL, e, "door", "enable", "--domain", i->flags.domain);
+}
+
+static void plan_shared_domain(struct install *i)
+{
+	const struct pairs *owners = &i->dc.domains.domains;
+	struct str domain = str_of(i->flags.domain);
+
+	for (const struct pair *p = owners->v; p < owners->v + owners->n; p++)
+		if (host_in_domain(p->key, domain) || host_in_domain(domain, p->key))
+			install_fail(
+				i, NULL,
+				"%.*s belongs to account %.*s, so tenants cannot share %s; give "
+				"--domain another name",
+				STR_ARG(p->key), STR_ARG(p->val), i->flags.domain);
+	if (i->dc.door.domain.n && !str_eq(i->dc.door.domain, domain))
+		install_warn(i, NULL, "the accounts lose their names below %.*s",
+		             STR_ARG(i->dc.door.domain));
+	if (!str_eq(i->dc.door.domain, domain))
+		plan_add(i, (struct step){ .run = domain_share },
+		         "let every account use LOGIN.%s and the names below it", i->flags.domain);
+}
+
+/* A domain that the ordinary account has from an earlier run stays its own. */
 static void plan_door(struct install *i)
 {
 	const struct host *first = i->manager ?: i->hosts.v;
 	struct str owner = pairs_value(&i->dc.domains.domains, i->flags.domain);
+	bool is_shared =
+		install_is_for_tenants(i) && !(i->ordinary.name && str_is(owner, i->ordinary.name));
 
 	if (!i->dc.door.enabled && !door_image_is_at_hand(i, first))
 		install_fail(
@@ -471,34 +506,39 @@ static void plan_door(struct install *i)
 			"--domain needs the door's image, triton-door-%.*s.tar.gz; give --from "
 			"the folder that has it (`make images`, or a release)",
 			STR_ARG(host_fact(first, "arch")));
-	if (owner.n && !str_is(owner, i->ordinary.name))
+	if (!is_shared && owner.n && !str_is(owner, i->ordinary.name))
 		install_fail(i, NULL, "%s belongs to account %.*s; give --account %.*s",
 		             i->flags.domain, STR_ARG(owner), STR_ARG(owner));
 	if (!i->dc.door.enabled)
 		plan_add(i, (struct step){ .run = door_enable },
 		         "open the door at ports 80 and 443, by which you accept the terms of %s",
 		         i->dc.door.acme.n ? arena_cstr(i->a, i->dc.door.acme) : "Let's Encrypt");
-	if (!owner.n)
+	if (is_shared)
+		plan_shared_domain(i);
+	else if (!owner.n)
 		plan_add(i, (struct step){ .run = domain_add, .login = &i->ordinary },
 		         "let %s use %s and the names below it", i->ordinary.name, i->flags.domain);
 }
 
-int plan_access(struct install *i, struct err *e)
+static int plan_ordinary(struct install *i, struct err *e)
 {
-	size_t before;
+	size_t before = i->plan.n;
 
-	if (logins_choose(i, e) || plan_images(i, e) ||
-	    (i->operator_.name && plan_login(i, &i->operator_, e)))
-		return -1;
-	if (!i->ordinary.name)
-		return 0;
-	before = i->plan.n;
 	if (plan_login(i, &i->ordinary, e))
 		return -1;
 	if (runs_quietly(ARGV("docker", "context", "ls")) &&
 	    (i->plan.n > before || !context_is_current(i)))
 		plan_add(i, (struct step){ .run = context_make }, "make the Docker context %s",
 		         context_of(i));
+	return 0;
+}
+
+int plan_access(struct install *i, struct err *e)
+{
+	if (logins_choose(i, e) || plan_images(i, e) ||
+	    (i->operator_.name && plan_login(i, &i->operator_, e)) ||
+	    (i->ordinary.name && plan_ordinary(i, e)))
+		return -1;
 	if (i->flags.domain)
 		plan_door(i);
 	return 0;

@@ -14,6 +14,8 @@
 const char install_usage[] =
 	"usage: triton install [-k KEY] [--domain NAME] [--backup DEST] [--alert URL] "
 	"USER@HOST...\n"
+	"       triton install --tenants [--pool FIRST-LAST] [--price AMOUNT --currency CODE] "
+	"USER@HOST...\n"
 	"       triton install --remove NODE[,NODE] [--force] USER@HOST...\n"
 	"       triton install --restore SOURCE --backup-key FILE USER@HOST...\n"
 	"\n"
@@ -29,6 +31,10 @@ const char install_usage[] =
 	"--data-disk gives new nodes quotas, and short pauses for snapshots of large\n"
 	"databases. It formats an empty device, such as /dev/sdb. With the word file, or\n"
 	"file:100g, it takes a part of the root disk instead, where writes are slower.\n"
+	"\n"
+	"--tenants makes a data center for people who do not know each other: see\n"
+	"`triton help datacenter`. Its new nodes need --data-disk, and with --domain every\n"
+	"account gets the name LOGIN.NAME.\n"
 	"\n"
 	"--remove retires or replaces nodes; name all servers that still run, and any new\n"
 	"ones. A living node's data moves, a dead node's is restored, and a lost quorum is\n"
@@ -49,6 +55,13 @@ const struct option install_options[] = {
 	             "the folder with the release's files (default: that of this program)"),
 	OPTION_VALUE(install_flags, data_disk, "data-disk", 0, "DEVICE",
 	             "keep new nodes' data on XFS: on this empty device, or in a file[:SIZE]"),
+	OPTION_SWITCH(install_flags, tenants, "tenants", 0,
+	              "host strangers: limit new accounts, and keep them off your LAN"),
+	OPTION_VALUE(install_flags, pool, "pool", 0, "FIRST-LAST",
+	             "free addresses of the servers' LAN, one for each container with a port"),
+	OPTION_VALUE(install_flags, price, "price", 0, "AMOUNT",
+	             "what one GiB of memory costs per hour"),
+	OPTION_VALUE(install_flags, currency, "currency", 0, "CODE", "of --price, such as EUR"),
 	OPTION_VALUE(install_flags, backup, "backup", 0, "DEST",
 	             "back up to there, now and every day"),
 	OPTION_VALUE(install_flags, backup_key, "backup-key", 0, "FILE",
@@ -96,7 +109,7 @@ static int flags_check(struct install *i, struct err *e)
 		return err_set(e, EINVAL, "--give-up-objects goes with --remove");
 	if (f->data_disk && data_disk_parse(f->data_disk, &i->data_disk, e))
 		return -1;
-	if (safeguards_check_flags(i, e))
+	if (safeguards_check_flags(i, e) || tenants_check_flags(i, e))
 		return -1;
 	if (f->domain && door_name_parse(i->a, str_of(f->domain), &domain, e))
 		return err_wrap(e, "--domain");

@@ -131,16 +131,34 @@ static void mention_unused(struct install *i, struct host *h)
 	h->disks_are_listed = true;
 }
 
+/* Only a new node can get a data disk, so this cannot wait for the status. */
+static void check_quotas(struct install *i, struct host *h)
+{
+	struct pairs found = ask(i, h, ARGV("quota_survey"));
+
+	if (str_is(pairs_value(&found, "quotas"), "impossible"))
+		install_warn(i, h,
+		             "its kernel has no XFS with quotas, so one tenant can fill its disk; "
+		             "remedy: boot your distribution's kernel, and give --data-disk");
+	else if (!str_is(pairs_value(&found, "quotas"), "on"))
+		install_fail(i, h,
+		             "tenants need disk quotas; remedy: give --data-disk with an empty "
+		             "device, or --data-disk file for a part of the root disk");
+}
+
 static void check_new_disk(struct install *i, struct host *h)
 {
 	const struct data_disk_wish *wish = &i->data_disk;
-	struct pairs found = ask(i, h, ARGV("disk_inspect", source_of(i)));
+	struct pairs found = ask(
+		i, h,
+		ARGV("disk_inspect", source_of(i), install_is_for_tenants(i) ? "may-install" : ""));
 	struct str path = table_clean(i->a, pairs_value(&found, "path"));
 	int64_t room = bytes_of(pairs_value(&found, "bytes"));
 	int64_t bytes = wish->device ? room : data_file_size(wish->file_bytes, room);
 
 	h->new_disk =
 		(struct new_disk){ .wanted = true, .path = path, .room = room, .bytes = bytes };
+	h->new_disk.needs_tools = pairs_value(&found, "installer").n;
 	for (size_t k = 0; k < found.n; k++)
 		if (str_is(found.v[k].key, "obstacle"))
 			install_fail(i, h, "%.*s", STR_ARG(found.v[k].val));
@@ -208,6 +226,8 @@ void checks_data_disks(struct install *i)
 			(i->flags.data_disk ? check_new_disk : mention_unused)(i, h);
 		else if (i->flags.data_disk && has_data_disk(h))
 			check_kept_disk(i, h);
+		if (is_empty && !i->flags.data_disk && install_is_for_tenants(i))
+			check_quotas(i, h);
 	}
 	if (i->flags.data_disk)
 		report_old_nodes(i);
@@ -222,12 +242,20 @@ static int disk_make(struct install *i, const struct step *step, struct err *e)
 	return host_call(i, step->host, ARGV("disk_make", source_of(i), bytes), NULL, e);
 }
 
+static int tools_install(struct install *i, const struct step *step, struct err *e)
+{
+	return host_call(i, step->host, ARGV("xfsprogs_install"), NULL, e);
+}
+
 void plan_data_disk(struct install *i, struct host *h)
 {
 	const struct step step = { .run = disk_make, .host = h };
 	const struct new_disk *d = &h->new_disk;
 	struct str data = table_clean(i->a, host_fact(h, "data"));
 
+	if (d->needs_tools)
+		plan_add(i, (struct step){ .run = tools_install, .host = h },
+		         "install the package xfsprogs");
 	if (d->wanted && i->data_disk.device)
 		plan_add(i, step,
 		         "format the empty device %.*s (%s) with XFS, and mount it at %.*s",

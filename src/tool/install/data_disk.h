@@ -21,6 +21,7 @@ int64_t data_file_size(int64_t stated_bytes, int64_t free_bytes);
 /* The one that a host is to get. */
 struct new_disk {
 	bool wanted;
+	bool needs_tools; /* it lacks xfsprogs, which a step installs */
 	struct str path;
 	int64_t room, bytes; /* that there are to be had; that it takes */
 };

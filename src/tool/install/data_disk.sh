@@ -95,9 +95,29 @@ how_to_free() { # DEVICE
 	fi
 } 2>/dev/null
 
+# Prints the package manager that can bring mkfs.xfs, if that is missing.
+xfsprogs_installer() {
+	have mkfs.xfs || for installer in apt-get dnf zypper; do
+		! have $installer || { echo $installer && return; }
+	done
+}
+
+# XFS has the file xqm if it is loaded and was built with quotas.
+quota_survey() {
+	dir=$DATA
+	while [ ! -e "$dir" ]; do dir=$(dirname "$dir"); done
+	if findmnt --noheadings --output OPTIONS --target "$dir" | grep -qw prjquota; then
+		echo quotas=on
+	elif grep -qw xfs /proc/filesystems; then
+		[ -e /proc/fs/xfs/xqm ] || echo quotas=impossible
+	else
+		modprobe --dry-run xfs 2>/dev/null || echo quotas=impossible
+	fi
+}
+
 # Prints a line for each reason against it.
-disk_obstacles() { # SOURCE
-	have mkfs.xfs || echo "--data-disk needs mkfs.xfs; remedy: install the package xfsprogs"
+disk_obstacles() { # SOURCE [INSTALLER]
+	have mkfs.xfs || [ "${2:-}" ] || echo "--data-disk needs mkfs.xfs; remedy: install the package xfsprogs"
 	grep -qw xfs /proc/filesystems || modprobe --dry-run xfs 2>/dev/null ||
 		echo "its kernel has no XFS; remedy: install the kernel's modules, or leave out --data-disk"
 	if has_own_mount; then
@@ -119,9 +139,11 @@ disk_obstacles() { # SOURCE
 }
 
 # Prints the obstacles, or else how many bytes there are to be had.
-disk_inspect() { # SOURCE
+disk_inspect() { # SOURCE [MAY_INSTALL]
 	disk_names
-	disk_obstacles "$1" | sed 's/^/obstacle=/' | grep . && return
+	installer=$([ -z "${2:-}" ] || xfsprogs_installer)
+	disk_obstacles "$1" "$installer" | sed 's/^/obstacle=/' | grep . && return
+	echo "installer=$installer"
 	if [ "$1" = file ]; then
 		echo "path=$IMAGE"
 		echo "bytes=$(($(free_kib "${IMAGE%/*}/") * 1024 + $(stat -c '%b * %B' "$IMAGE" 2>/dev/null || echo 0)))"
@@ -132,6 +154,15 @@ disk_inspect() { # SOURCE
 }
 
 # --- changing ---
+
+xfsprogs_install() {
+	export DEBIAN_FRONTEND=noninteractive
+	said=$(case $(xfsprogs_installer) in
+		(apt-get) apt-get -qq update || :; apt-get -qq -o DPkg::Lock::Timeout=120 install xfsprogs ;;
+		(dnf) dnf --quiet --assumeyes install xfsprogs ;;
+		(zypper) zypper --quiet --non-interactive install xfsprogs ;;
+		esac 2>&1) || fail "the package xfsprogs cannot be installed: $(echo "$said" | tail -n 1)"
+}
 
 save() { mkdir -p "${1%/*}" && cat >"$1" && sync "$1" "${1%/*}"; } # FILE <TEXT
 

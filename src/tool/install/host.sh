@@ -60,7 +60,8 @@ status() { triton status --json | grep .; } # also without a quorum
 unreadable_objects() { triton storage check --json | grep .; }
 
 operator_add() { with_input "$2" account add "$1" --key - --operator; } # LOGIN KEY
-account_add() { with_input "$2" account add "$1" --key - && triton account allow "$1" overcommit; }
+tenant_add() { with_input "$2" account add "$1" --key -; }
+account_add() { tenant_add "$@" && triton account allow "$1" overcommit; }
 
 # survey() prints the notes among its facts. They go with the node's data.
 note() { [ ! -e "$DATA/ca/cert.pem" ] || echo "$1" >>"$DATA/install-notes"; } # NAME=VALUE
@@ -114,6 +115,11 @@ survey() {
 	done
 	disk_survey
 	[ ! -e "$DATA/install-notes" ] || cat "$DATA/install-notes"
+}
+
+lan_survey() {
+	ip -4 -oneline address show scope global | awk '{ print "address=" $4 }'
+	ip -4 route show default | sed -n 's/.*via \([0-9.]*\).*/gateway=\1/p'
 }
 
 container_with_port() { # PORT

@@ -13,6 +13,7 @@
 #include "model/migration.h"
 #include "model/node_address.h"
 #include "model/node_removal.h"
+#include "model/pool.h"
 #include "model/storage_report.h"
 #include "os/subprocess.h"
 #include "tool/install/data_disk.h"
@@ -104,7 +105,8 @@ struct install {
 	struct install_flags {
 		const char *key, *domain, *account, *operator_, *from, *data_disk;
 		const char *remove, *restore, *backup, *backup_key, *alert;
-		bool yes, force, give_up_objects, json;
+		const char *pool, *price, *currency;
+		bool yes, force, give_up_objects, json, tenants;
 	} flags;
 	FILE *out;          /* for people */
 	struct str release; /* of this program: release_name() */
@@ -118,6 +120,7 @@ struct install {
 	struct backup_schedule schedule;
 	struct data_disk_wish data_disk;
 	struct unused_disks unused_disks;
+	struct pool pool; /* of --pool, on the hosts' LAN */
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
 	bool has_new_nodes, has_new_addresses;
@@ -287,6 +290,13 @@ const char *backup_key_path(struct install *i);
  * argument is the destination. EACCES: the key is wrong. */
 int host_call_with_key(struct install *i, struct host *h, const char *const *call,
                        struct str *output, struct err *e);
+
+/* --- tenants.c --- */
+
+int tenants_check_flags(struct install *i, struct err *e);
+bool install_is_for_tenants(const struct install *i); /* by the flag, or since an earlier run */
+void checks_pool(struct install *i);
+int plan_tenants(struct install *i, struct err *e);
 
 /* --- public_address.c --- */
 

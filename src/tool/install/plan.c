@@ -54,7 +54,7 @@ static int plan_changes(struct install *i, struct err *e)
 	if (i->plan_is_partial)
 		return 0;
 	plan_public_addresses(i);
-	return plan_access(i, e) ?: plan_safeguards(i, e);
+	return plan_tenants(i, e) ?: plan_access(i, e) ?: plan_safeguards(i, e);
 }
 
 static int plan_choose(struct install *i, struct err *e)
@@ -84,5 +84,7 @@ int install_plan(struct install *i, struct err *e)
 		checks_data_disks(i);
 	if (!i->failures.n)
 		checks_machines(i);
+	if (!i->failures.n)
+		checks_pool(i);
 	return i->failures.n ? 0 : plan_choose(i, e);
 }

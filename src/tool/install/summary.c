@@ -54,6 +54,9 @@ static struct strs domains_of(struct install *i)
 
 	if (i->flags.domain)
 		strs_add(i->a, &all, str_of(i->flags.domain));
+	if (doors_change && i->dc.door.enabled && i->dc.door.domain.n &&
+	    !strs_has(&all, i->dc.door.domain))
+		strs_add(i->a, &all, i->dc.door.domain);
 	for (size_t k = 0; doors_change && i->dc.door.enabled && k < known->n; k++)
 		if (!strs_has(&all, known->v[k].key))
 			strs_add(i->a, &all, known->v[k].key);
@@ -147,7 +150,7 @@ static struct strs missing_of(struct install *i)
 	for (size_t k = 0; k < s->nodes.n; k++)
 		if (s->nodes.v[k].server && !s->nodes.v[k].quotas)
 			strs_add(i->a, &without_quotas, s->nodes.v[k].name);
-	if (without_quotas.n)
+	if (without_quotas.n && !s->tenants) /* or else it is among the problems */
 		strs_add(i->a, &all,
 		         arena_printf(i->a,
 		                      "disk quotas on %s: mount /var/lib/triton with prjquota, or "
@@ -214,6 +217,10 @@ static void print_text(struct install *i, const struct summary *s)
 		     "context at another.");
 	if (s->operator_.n)
 		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
+	if (install_is_for_tenants(i))
+		printf("\nAdd a tenant, and send it the lines that this prints:\n"
+		       "  triton account add LOGIN --key KEY.pub%s%s\n",
+		       s->operator_.n ? " --as " : "", i->operator_.name ?: "");
 	print_setup(i);
 	print_list(i, "Make these DNS records before you deploy a site:", s->records);
 	if (s->records.n && !i->dc.door.address.n)

@@ -95,3 +95,22 @@ TEST(a_lease_has_an_mtu_and_classless_routes)
 	CHECK_STR(lease_parse(&a, lease_format(&a, &l)).routes, l.routes);
 	CHECK_STR(lease_parse(&a, STR("bound|eth0|||||||576|")).mtu, "");
 }
+
+TEST(a_bad_pool_or_price_for_tenants_stops_the_boot)
+{
+	const char *own = "tenants = On\ndatacenter = dc1\naddress = 10.0.0.13/24\n";
+
+	REQUIRE_OK(
+		parse(arena_printf(&a, "%spool = 10.0.0.20-10.0.0.29\nprice = 0.02\ncurrency = EUR",
+	                           own)
+	                      .p),
+		e);
+	CHECK_STR(c.tenants, "yes");
+	CHECK_ERR(parse(arena_printf(&a, "%spool = 10.0.1.20-10.0.1.29", own).p), e, "not inside");
+	CHECK_ERR(parse(arena_printf(&a, "%spool = 10.0.0.10-10.0.0.29", own).p), e, "own address");
+	CHECK_ERR(parse("tenants = yes\npool = 10.0.0.9-10.0.0.1"), e, "comes before");
+	CHECK_ERR(parse("price = 0,02\ncurrency = EUR"), e, "line 1: price must be");
+	CHECK_ERR(parse("price = 1\ncurrency = euro"), e, "line 2: currency must be");
+	CHECK_ERR(parse("price = 1"), e, "go together");
+	CHECK_INT(parse("pool = 10.0.0.9-10.0.0.1"), 0);
+}

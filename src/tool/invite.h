@@ -1,0 +1,15 @@
+/* The lines that `triton user add` and `triton account add` print for the owner of the new key. */
+#ifndef TOOL_INVITE_H
+#define TOOL_INVITE_H
+
+#include "tool/admin.h"
+
+struct invitee {
+	struct str account;
+	struct str cloudapi, ca_fingerprint, client; /* as the node has answered */
+};
+
+/* Asks for the managers, and leaves c->answer as it is. c->key names the public key's file. */
+const char *invite_text(struct admin *c, struct invitee who);
+
+#endif

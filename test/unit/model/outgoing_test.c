@@ -1,0 +1,61 @@
+#include "model/outgoing.h"
+
+#include "unit/test.h"
+
+static struct arena a;
+static struct outgoing_block b;
+static struct err e;
+
+static int parse(const char *text)
+{
+	return outgoing_parse(&a, str_of(text), &b, &e);
+}
+
+static bool is_range(struct range_set s, size_t i, struct wide_range r)
+{
+	return i < s.n && memcmp(&s.v[i], &r, sizeof r) == 0;
+}
+
+static struct cidr cidr_of(const char *text)
+{
+	struct cidr c;
+
+	REQUIRE(cidr_parse(str_of(text), &c));
+	return c;
+}
+
+TEST(each_kind_of_item_goes_to_its_set)
+{
+	REQUIRE_OK(parse("servers, tcp/25,udp/60-69,10.1.2.3/8,192.0.2.1,2001:db8::/32"), e);
+	CHECK(b.servers);
+	CHECK(is_range(b.ports[0], 0, range_of_ports(25, 25)));
+	CHECK(is_range(b.ports[1], 0, range_of_ports(60, 69)));
+	CHECK(is_range(b.addresses[0], 0, range_of_cidr(cidr_of("10.0.0.0/8"))));
+	CHECK(is_range(b.addresses[0], 1, range_of_cidr(cidr_of("192.0.2.1/32"))));
+	CHECK(is_range(b.addresses[1], 0, range_of_cidr(cidr_of("2001:db8::/32"))));
+	REQUIRE_OK(parse("none"), e);
+	CHECK(!b.servers && !b.ports[0].n && !b.addresses[0].n);
+}
+
+TEST(a_bad_item_is_named_and_a_long_list_is_refused)
+{
+	static const char *const bad[] = { "",          "25",      "tcp/",      "tcp/0",
+		                           "tcp/65536", "udp/9-8", "tcp/1-2-3", "10.0.0.0/33",
+		                           "none",      "sctp/1" };
+	struct str list = STR("tcp/1");
+
+	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+		CHECK_ERR(parse(arena_printf(&a, "servers,%s", bad[i]).p), e,
+		          arena_printf(&a, "\"%s\"", bad[i]).p);
+	for (int i = 1; i < OUTGOING_ITEMS_MAX; i++)
+		list = arena_printf(&a, "%s,tcp/%d", list.p, i);
+	CHECK_INT(parse(list.p), 0);
+	CHECK_ERR(parse(arena_printf(&a, "%s,servers", list.p).p), e, "at most 100");
+}
+
+TEST(a_node_cannot_close_half_of_the_internet)
+{
+	CHECK(outgoing_is_lan(cidr_of("10.0.0.1/8")) && outgoing_is_lan(cidr_of("2001:db8::1/64")));
+	CHECK(!outgoing_is_lan(cidr_of("128.0.0.1/1")) && !outgoing_is_lan(cidr_of("2000::/3")));
+	CHECK(!outgoing_is_lan(cidr_of("198.51.100.1/31")));
+}
