@@ -79,28 +79,9 @@ test_make_up() {
 	has "$(packaging/down --stop-containers)" "triton serve has stopped."
 }
 
-# --- the people ---
-
-# Each has a home, and a shell that begins with nothing but HOME and PATH.
-person_create() { # NAME HOME
-	HOSTS[$1]=$1
-	mkdir -p "$2"
-	compose_install "$2"
-	printf 'export HOME=%q PATH=%q; cd\n' "$2" "$2/.local/bin:/usr/bin" >"$C/shell-$1"
-	echo "cacert $LAPTOP/issuer.crt" >"$2/.curlrc" # in place of Let's Encrypt's root
-}
-
-# The shell keeps its variables and its directory from one command to the next. A job has no terminal.
-person_types() { # NAME COMMAND
-	local run=on_terminal
-	[ "$1" != ci ] || run=laptop
-	$run env -i bash -c '. "$0"; eval "$1"; status=$?
-		{ export -p; printf "cd %q\n" "$PWD"; } >"$0"; exit $status' "$C/shell-$1" "$2"
-}
+# --- what the prose asks for ---
 
 triton_get() { person_types "$1" "curl -fsS $RELEASE_URL/install.sh | sh"; } # NAME
-
-# --- what the prose asks for ---
 
 switch_off() { # I...
 	local i
@@ -112,8 +93,6 @@ switch_on() { # I
 	server_boot "$1" && link_up "$1"
 	plain_project_stays
 }
-
-printed_download() { grep -F /--client/ "$C/output"; }
 
 joe_sends_his_key() {
 	person_create joe "$LAPTOP/joe"

@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # nodes 0
-# `triton install --data-disk`.
+# `triton install --data-disk`, and `--tenants`, which needs it.
 # shellcheck disable=SC1091,SC2016,SC2154
 . test/cluster/lib/install.sh
 . test/cluster/lib/server_disks.sh
+. test/cluster/lib/machine.sh
 
 data_source() { server "$1" findmnt -no SOURCE,FSTYPE /var/lib/triton | xargs; } # I
 signatures() { wipefs --no-act --noheadings --output TYPE "$1" | xargs; }        # DEVICE
@@ -157,6 +158,64 @@ test_a_file_replaces_a_server_and_a_device_takes_a_restore() {
 	is "$(steps "$@")" '[]'
 }
 
+# --- for tenants; 12-host-others.sh has real quotas ---
+
+bad_tenant_flags_are_refused() {
+	local flags text
+	while IFS='|' read -r flags text; do
+		# shellcheck disable=SC2086
+		refused "$text" triton_install --yes --tenants --data-disk $DISK $flags $N1 </dev/null
+	done <<-'END'
+		--pool 198.51.100.0/28|--pool takes the first and the last
+		--pool 198.51.100.20-198.51.100.10|--pool takes the first and the last
+		--pool 192.0.2.10-192.0.2.20|is in none of its subnets
+		--pool 198.51.100.200-198.51.101.9|does not fit its LAN 198.51.100.0/24
+		--pool 198.51.100.1-198.51.100.5|includes its address 198.51.100.1
+		--pool 198.51.100.250-198.51.100.254|gateway
+		--price 0.02|--price and --currency go together
+		--price 0,02 --currency EUR|--price:
+		--price 0.02 --currency euro|--currency:
+	END
+	refused "go with --tenants" triton_install --yes --pool 198.51.100.10-198.51.100.20 $N1
+}
+
+# Server 2 can be a node without a data disk. Its XFS seems to lack quotas, and then to have them.
+quotas_are_asked_for() {
+	servers_create 2
+	server 2 mount -t tmpfs none /proc/fs/xfs
+	refused "needs --yes" triton_install --tenants $N2
+	has "$out" "its kernel has no XFS with quotas"
+	server 2 touch /proc/fs/xfs/xqm
+	refused "tenants need disk quotas; remedy: give --data-disk" triton_install --yes --tenants $N2
+}
+
+test_tenants_get_a_pool_a_price_and_a_domain_or_nothing_changes() {
+	local RELEASE
+	disk_world_create 1
+	RELEASE=$(release_bare)
+	cp "$C"/release/triton-door-* "$RELEASE"
+	disks_attach 1 "$(disk_create one)"
+	xfsprogs_install 1
+	server 1 mv /usr/sbin/mkfs.xfs /opt
+	server 1 install /dev/stdin /usr/bin/apt-get <<-'END'
+		#!/bin/sh
+		case $* in *'install xfsprogs') mv /opt/mkfs.xfs /usr/sbin ;; esac
+	END
+	bad_tenant_flags_are_refused
+	quotas_are_asked_for
+	is "$(traces 1)$(traces 2)$(signatures "$DISKS/one")$(server 1 find /usr/sbin -name mkfs.xfs)" ''
+
+	set -- --tenants --data-disk $DISK --price 0.020 --currency EUR --domain example.test $N1
+	has "$(triton_install --yes --pool 198.51.100.10-198.51.100.19 "$@")" "install the package xfsprogs" \
+		"of 198.51.100.0/24 with the gateway 198.51.100.254" "triton account add LOGIN --key KEY.pub --as admin"
+	is "$(steps --pool 198.51.100.10-198.51.100.19 "$@") $(steps $N1)" '[] []'
+	is "$(server 1 triton account list --json | jq -r '.[].login' | xargs)" "admin operator"
+	has "$(server 1 triton account add ann)" "Its sites may use ann.example.test"
+
+	refused "overlaps the pool lan" triton_install --yes --pool 198.51.100.10-198.51.100.29 "$@"
+	has "$(triton_install --yes --pool 198.51.100.20-198.51.100.29 "$@")" "as the pool lan2"
+}
+
 # --- Debian's kernel and udev, under qemu: quotas, and disks that change places ---
 
 # The machine is server 1 to the laptop. Its ports are forwarded, and it can reach nothing.
@@ -172,7 +231,6 @@ machine_boot() { # DISK...: their order decides their names
 	machine_pid=$!
 	until_ok 150 machine true || fail "$(tail "$C/console")"
 }
-machine() { laptop ssh -o ConnectTimeout=20 $N1 "$@"; }
 
 machine_off() {
 	machine systemctl poweroff || :
@@ -187,14 +245,13 @@ machine_create() {
 	mkdir -p "$root"/etc/systemd/{network,system/multi-user.target.wants}
 	printf '[Match]\nType=ether\n[Network]\nAddress=10.0.2.15/24\nGateway=10.0.2.2\n' >"$root/etc/systemd/network/all.network"
 	ln -s /lib/systemd/system/systemd-networkd.service "$root/etc/systemd/system/multi-user.target.wants"
-	cp -aln "$SERVER_TREE/." "$root" 2>/dev/null || cp -an "$SERVER_TREE/." "$root" || :
-	mke2fs -q -t ext4 -L root -d "$root" "$DISKS/root" 10G
+	machine_disk_make "$root" "$DISKS/root"
 	rm -rf "$C/server1"
 	public_place_create 1
 }
 
 machine_world_create() {
-	command -v qemu-system-x86_64 >/dev/null && [ "$(uname -m)" = x86_64 ] || skip "needs qemu on x86-64"
+	machine_needs_qemu
 	servers_want_a_kernel
 	world_create
 	mkdir "$DISKS"

@@ -42,3 +42,24 @@ page_follow() { # PAGE [SCRIPT OF SED THAT SELECTS A PART]
 	sed -e 's/192\.0\.2\./198.51.100./g; s/example\.com/example.test/g' -e "${2:-}" "$ROOT/$1" >"$C/page.md"
 	follow_page "$C/page.md"
 }
+
+# --- the people ---
+
+# Each has a home, and a shell that begins with nothing but HOME and PATH.
+person_create() { # NAME HOME
+	HOSTS[$1]=$1
+	mkdir -p "$2"
+	compose_install "$2"
+	printf 'export HOME=%q PATH=%q; cd\n' "$2" "$2/.local/bin:/usr/bin" >"$C/shell-$1"
+	echo "cacert $LAPTOP/issuer.crt" >"$2/.curlrc" # in place of Let's Encrypt's root
+}
+
+# The shell keeps its variables and its directory from one command to the next. A job has no terminal.
+person_types() { # NAME COMMAND
+	local run=on_terminal
+	[ "$1" != ci ] || run=laptop
+	$run env -i bash -c '. "$0"; eval "$1"; status=$?
+		{ export -p; printf "cd %q\n" "$PWD"; } >"$0"; exit $status' "$C/shell-$1" "$2"
+}
+
+printed_download() { grep -F /--client/ "$C/output"; }

@@ -31,7 +31,10 @@ servers_want_a_kernel() {
 	SERVER_TREE+=-vm
 }
 
-server_tree() {
+# Tests that start together wait for one build.
+server_tree() { [ -d "$SERVER_TREE" ] || { flock 9 && server_tree_build; } 9>"$SERVER_TREE.lock"; }
+
+server_tree_build() {
 	local mirror
 	[ ! -d "$SERVER_TREE" ] || return 0
 	command -v mmdebstrap >/dev/null || skip "no mmdebstrap; run packaging/deps"
