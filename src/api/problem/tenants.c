@@ -29,7 +29,8 @@ void check_node_io_shares(struct arena *a, const struct node_status *n, struct p
 	if (n->io_problem.n)
 		p->text = arena_printf(a,
 		                       "it has no I/O shares, so one tenant can slow the others' "
-		                       "disk: %.*s",
+		                       "disk: %.*s; keep its data on XFS on a local disk, and "
+		                       "for NVMe boot with cgroup v2 and nvme_core.multipath=N",
 		                       STR_ARG(n->io_problem));
 }
 
