@@ -10,6 +10,8 @@ int pools_load(struct command_env *c, struct pools *out, struct err *e);
 int pool_load(struct command_env *c, struct str name, struct pool *out, struct err *e); /* ENOENT */
 bool pool_reaches(struct command_env *c, const struct pool *p, struct str node);
 int pools_forget_node(struct command_env *c, struct str node, struct err *e);
+/* Its id takes the place of its login, so that a pool that was reserved for it goes to nobody. */
+int pools_forget_account(struct command_env *c, const struct account *gone, struct err *e);
 
 /* The next free IPv4 address becomes `holder`'s. ENOSPC. */
 int pool_take_next(struct command_env *c, const struct pool *p, struct str holder, struct str *ip,

@@ -7,6 +7,7 @@
 #include "sched/limits.h"
 #include "store/cmd.h"
 #include "store/gate/gate.h"
+#include "store/pool.h"
 #include "store/removed.h"
 #include "store/cmd/object.h"
 #include "store/service/task.h"
@@ -167,7 +168,7 @@ COMMAND(cmd_account_rm)
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more });
 	if (more)
 		return set_disabled(c, login, true, e);
-	if (drop_records(c, login, e))
+	if (drop_records(c, login, e) || pools_forget_account(c, &a, e))
 		return -1;
 	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "b", login, STR_NONE, STR_NONE), e) ? -1 : 0; /* an older leader may have removed without counting */

@@ -44,6 +44,24 @@ int pools_forget_node(struct command_env *c, struct str node, struct err *e)
 	return 0;
 }
 
+int pools_forget_account(struct command_env *c, const struct account *gone, struct err *e)
+{
+	struct pools all;
+
+	if (pools_load(c, &all, e))
+		return -1;
+	for (struct pool *p = all.v; p < all.v + all.n; p++) {
+		if (!strs_has(&p->accounts, gone->login))
+			continue;
+		for (size_t i = 0; i < p->accounts.n; i++)
+			if (str_eq(p->accounts.v[i], gone->login))
+				p->accounts.v[i] = gone->id;
+		if (txn_put(c->t, pool_key(c, p->name), pool_fields, p, e))
+			return -1;
+	}
+	return 0;
+}
+
 static bool takes_from(const struct pool_range *a, const struct pool_range *b)
 {
 	return pool_range_index(a, b->first) >= 0 || pool_range_index(a, b->gateway) >= 0;

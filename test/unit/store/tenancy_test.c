@@ -95,6 +95,22 @@ TEST(a_new_account_gets_the_limits_that_nobody_has_stated)
 	fixture_close(&f);
 }
 
+TEST(a_new_account_does_not_inherit_the_pool_of_an_old_login)
+{
+	struct pool p = { .name = STR("lan"),
+		          .subnet = STR("192.0.2.0/24"),
+		          .range = STR("192.0.2.9"),
+		          .accounts = { &STR("alice"), 1 } };
+
+	open_datacenter(triton_records);
+	REQUIRE_OK(fixture_run(&f, CMD_POOL_ADD, pool_fields, &p, NULL, NULL), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_RM, by_name, { STR("alice") }), f.e);
+	p = (struct pool){ 0 };
+	REQUIRE(fixture_get(&f, STR(KEY_POOL "/lan"), pool_fields, &p));
+	CHECK(!pool_admits(&p, STR("alice")) && !pool_admits(&p, STR("bob")));
+	fixture_close(&f);
+}
+
 TEST(one_price_reaches_every_package_but_not_the_past)
 {
 	open_datacenter(triton_records);
