@@ -220,6 +220,9 @@ static int snapshot_find(struct search *s, struct err *e)
 
 		found = snapshot_offer(s, it, time_ns, e);
 	}
+	if (!found &&
+	    plan.turn.current.ns > s->since_ns) /* restored, and found equal to it since */
+		found = snapshot_offer(s, confirmed, plan.turn.current.ns, e);
 	if (!found && (s->since_ns == s->v->past.returned.ns || s->last.had_until.ns))
 		return past_find(s, &all, e);
 	if (found <= 0)

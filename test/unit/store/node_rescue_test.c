@@ -480,6 +480,22 @@ TEST(a_restore_is_taken_neither_for_a_new_snapshot_nor_for_a_failed_one)
 	close_datacenter();
 }
 
+TEST(restored_files_that_equal_an_earlier_snapshot_have_it_as_their_copy)
+{
+	struct snapshot_plan report = { .volume = STR("data"), .turn.snapshot = STR("old") };
+
+	open_datacenter();
+	snapshot_put(f.now_ns);
+	restore_from("other@gone");
+	CHECK_INT(newest_copy().kind, VOLUME_COPY_NONE);
+	report.turn.current.ns = f.now_ns;
+	REQUIRE_OK(fixture_run(&f, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &report, NULL,
+	                       NULL),
+	           f.e);
+	CHECK_STR(newest_copy().ref, "data@old");
+	close_datacenter();
+}
+
 TEST(an_undeleted_volume_has_the_copies_from_before_its_removal)
 {
 	open_datacenter();
