@@ -230,7 +230,8 @@ int api_container_start(struct req *r, struct container *c, struct err *e)
 	since = view_newest(api_of(r)->view);
 	if (api_command(r, CMD_CONTAINER_START, by_id_fields, &in, NULL, NULL, e)) { /* 304: runs already; 409: paused, being removed */
 		/* its port or address is taken, its network gone... */
-		bool refused = e->code == EBUSY || e->code == ENOENT || e->code == EINVAL || e->code == EADDRINUSE;
+		bool refused = e->code == EBUSY || e->code == ENOENT || e->code == EINVAL || e->code == EADDRINUSE ||
+			       ((e->code == EPERM || e->code == ENOSPC) && c->host.auto_remove && !c->started.ns);
 		struct err runs = *e;
 
 		if (e->code == EALREADY) {            /* another client's start may not be over yet: 304 says that it runs */
