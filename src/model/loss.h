@@ -32,6 +32,7 @@
 
 /* Values of loss.cause. */
 #define CAUSE_NODE_LOST    "node-lost"
+#define CAUSE_NODE_REBOOT  "node-reboot"
 #define CAUSE_NODE_REMOVED "node-removed"
 #define CAUSE_OPERATOR     "operator"
 #define CAUSE_DATACENTER \

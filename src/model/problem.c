@@ -23,8 +23,10 @@ struct str problem_severity(int64_t level)
 
 struct str problem_subject(struct arena *a, const struct problem *p)
 {
+	struct str owner = str_is(p->kind, "account") ? STR("") : p->account;
+
 	return arena_printf(a, "%c%.*s%s%.*s%s%.*s",
 	                    p->kind.n ? toupper((unsigned char)*p->kind.p) : '?',
 	                    STR_ARG(str_drop(p->kind, 1)), p->name.n ? " " : "", STR_ARG(p->name),
-	                    p->account.n ? " of account " : "", STR_ARG(p->account));
+	                    owner.n ? " of account " : "", STR_ARG(owner));
 }

@@ -89,6 +89,6 @@ struct str loss_release_warning(struct object_tree state, const struct volume *v
 		return STR("");
 	return arena_printf(state.a,
 	                    "Project %.*s stays at release %lld, which is newer than this data, so "
-	                    "what its migrations did is undone",
+	                    "the data lacks any migrations that it has run",
 	                    STR_ARG(name), (long long)p.current);
 }

@@ -334,9 +334,23 @@ static int account_disable(struct admin *c, char **word, struct err *e)
 	return account_change(c, "POST", word[0], "/disable", "disabled", e);
 }
 
+/* Being disabled and being suspended end separately. */
+static void closed_warn(struct admin *c, const char *login)
+{
+	struct account_detail d = { 0 };
+
+	fflush(stdout);
+	if (admin_ask(c, "GET", admin_path(c, "/triton/v1/accounts/", login, ""), account_detail_fields, &d, &(struct err){ 0 }) == 0 && !account_is_open(&d.account))
+		fprintf(stderr, "Warning: it is still %s, so its keys are refused until `triton account %s %s`.\n", state_of(&d.account),
+			d.account.suspended ? "resume" : "enable", login);
+}
+
 static int account_enable(struct admin *c, char **word, struct err *e)
 {
-	return account_change(c, "POST", word[0], "/enable", "enabled", e);
+	if (account_change(c, "POST", word[0], "/enable", "enabled", e))
+		return -1;
+	closed_warn(c, word[0]);
+	return 0;
 }
 
 static int account_operator(struct admin *c, char **word, struct err *e)
@@ -413,7 +427,13 @@ static int account_suspend(struct admin *c, char **word, struct err *e)
 
 static int account_resume(struct admin *c, char **word, struct err *e)
 {
-	return suspension_change(c, word[0], false, e);
+	int rc = suspension_change(c, word[0], false, e);
+
+	if (rc && e->code != EIO)
+		return -1;
+	closed_warn(c, word[0]);
+	limits_warn(c, word[0], &(struct err){ 0 }); /* its services start only if they fit */
+	return rc;
 }
 
 static void data_print(struct arena *a, const struct account_detail *d)

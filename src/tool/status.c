@@ -225,7 +225,7 @@ static bool account_show(struct admin *c, struct err *e)
 	printf("Data center  %.*s\nAccount      %.*s\n\n", STR_ARG(table_clean(&c->arena, own.datacenter)), STR_ARG(table_clean(&c->arena, own.account)));
 	problems_print(c, &own.problems);
 	if (!own.problems.n)
-		puts(own.losses.n ? "Nothing is wrong now." : "No problems.");
+		puts("No problems.");
 	losses_print(c, &own.losses);
 	return true;
 }

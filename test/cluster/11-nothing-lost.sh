@@ -1,4 +1,5 @@
 # shellcheck shell=bash disable=SC1091,SC2016,SC2154,SC2164
+# nodes 0
 # With default settings, planned work loses nothing, and each account is told what a dead node has
 # cost it (src/model/loss.h).
 . test/cluster/lib/people.sh
@@ -121,6 +122,7 @@ a_node_dies_and_is_removed() { # NODE
 
 test_every_write_is_there_or_in_a_loss_record() {
 	local home expected
+	NODES=3 cluster_create
 	accounts_open
 	shop_deploy
 	home=$(home_of shop_storage)

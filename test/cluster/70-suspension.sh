@@ -64,6 +64,8 @@ test_it_holds_until_the_resumption() {
 	before=$(runs)
 	refused "account ann is suspended" ann ps
 	refused "account ann is suspended" acting start stopped
+	refused "account ann is suspended" acting run --rm bb:1 true
+	has "$(boss account enable ann 2>&1)" "still suspended"
 	is "$(status_of shop) $(status_of wiki) $(public)" "503 503 403"
 	is "$(operator status --json | jq -c '[.problems[] | select(.kind == "service")] + .services_down')" "[]"
 	acting stop spam
@@ -75,6 +77,7 @@ test_it_holds_until_the_resumption() {
 	is "$(running), $(runs)" ", $before"
 
 	has "$(boss account resume ann)" "resumed: 4 containers and 3 services"
+	is "$(laptop status --json | jq -r '[.losses[] | select(.cause == "operator") | "\(.name) \(.effect)"] | unique | join(", ")')" "ann stopped"
 	until_is 90 "app db mover shop stubborn" running
 	is "$(ann exec db cat /data/file) $(ann inspect -f '{{.HostConfig.AutoRemove}}' db)" "kept true"
 	is "$(address_of db) $(public)" "$address 200"

@@ -49,6 +49,7 @@ static const struct problem_type {
 	{ "limits", .find = find_unlimited_accounts, .for_tenants = true },
 	{ "price", .find = find_unpriced_packages, .for_tenants = true },
 	{ "memory", .find = find_reserved_memory, .for_tenants = true },
+	{ "clear-text", .find = find_clear_text, .for_tenants = true },
 	{ "pool", .find = find_missing_pool, .for_tenants = true },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
 	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },

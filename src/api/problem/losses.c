@@ -87,11 +87,30 @@ static struct str kept_offer(struct reader *x, struct loss *l)
 	return STR("For a limited time, you get the old files as a volume:");
 }
 
+/* The advice to restore a snapshot must not replace a volume that is back already. */
+static bool needs_recovery(struct reader *x, const struct loss *l)
+{
+	struct arena *a = &x->r->arena;
+	struct container c = { 0 };
+	struct str record;
+
+	if (str_is(l->kind, "volume"))
+		return !view_get_raw(x->t, a, key_make(a, KEY_VOLUME, l->account, l->name), &record,
+		                     NULL);
+	return view_get_raw(x->t, a, key_make(a, KEY_CONTAINER_NAME, l->account, l->name), &record,
+	                    NULL) == 1 &&
+	       view_get(x->t, a, key_make(a, KEY_CONTAINER, l->account, record), container_fields,
+	                &c, NULL) == 1 &&
+	       c.want == WANT_STOPPED;
+}
+
 static void recovery_add(struct reader *x, struct loss *l)
 {
 	struct arena *a = &x->r->arena;
 	struct str offer = kept_offer(x, l);
 
+	if (!offer.n && l->recovery.n && !needs_recovery(x, l))
+		l->recovery = STR("");
 	if (!offer.n)
 		offer = str_is(l->effect, EFFECT_STOPPED) ? STR("To start it again:")
 		                                          : STR("To get its last snapshot back:");

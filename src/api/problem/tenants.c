@@ -34,6 +34,17 @@ void check_node_io_shares(struct arena *a, const struct node_status *n, struct p
 		                       STR_ARG(n->io_problem));
 }
 
+int find_clear_text(struct problem_search *s, struct err *e)
+{
+	(void)e;
+	if (s->dc->nodes.n > 1 && str_is(s->dc->encryption, "off"))
+		problem_reportf(
+			s, (struct problem){ .kind = STR("encryption"), .level = PROBLEM_NOTICE },
+			"it is off, so tenants' traffic between nodes is clear text; give every "
+			"kernel WireGuard, and run `triton datacenter set encryption on`");
+	return 0;
+}
+
 static bool has_pool(const struct problem_search *s)
 {
 	return view_count(s->t, STR(KEY_POOL "/"));

@@ -137,6 +137,36 @@ static int container_left_files(struct review *r, const struct container *ct, st
 	return 0;
 }
 
+/* Whoever runs a single command with --rm sees it end. */
+static int container_ended(struct review *r, const struct change *change, struct loss l,
+                           struct err *e)
+{
+	const struct node_report *report = r->in;
+	struct container ct = { 0 };
+
+	if (!report->interrupted && !report->unseen)
+		return 0;
+	if (change_before(r->all, change, container_fields, &ct, e) < 0)
+		return -1;
+	l.effect = STR(EFFECT_DELETED);
+	l.cause = STR(CAUSE_NODE_REBOOT);
+	if (ct.want == WANT_RUNNING && !container_runs_once(&ct))
+		add(r, l,
+		    "it ended when node %.*s went down, and --rm deleted it with its files and its "
+		    "anonymous volumes",
+		    STR_ARG(former_node(r, ct.node).name));
+	return 0;
+}
+
+/* Such as the `docker run --rm` of an acting operator, whose start was refused. */
+static bool was_never_to_last(struct review *r, const struct change *change)
+{
+	struct container ct = { 0 };
+
+	change_before(r->all, change, container_fields, &ct, NULL);
+	return ct.host.auto_remove && !ct.started.ns;
+}
+
 static int container_review(struct review *r, const struct change *change, struct err *e)
 {
 	struct container before = { 0 }, after = { 0 };
@@ -154,10 +184,13 @@ static int container_review(struct review *r, const struct change *change, struc
 	l.name = before.name;
 	if (exists && !str_eq(before.node, after.node) && r->cmd != CMD_MIGRATION_STEP)
 		return container_left_files(r, &before, l, e);
+	if (r->cmd == CMD_NODE_REPORT && after.want == WANT_REMOVED)
+		return container_ended(r, change, l, e);
 	if (!is_imposed(r, before.account))
 		return 0;
 	if (!exists || after.want == WANT_REMOVED) {
-		add_deletion(r, l, " with its files and its log");
+		if (!was_never_to_last(r, change))
+			add_deletion(r, l, " with its files and its log");
 	} else if (before.want == WANT_RUNNING && after.want == WANT_STOPPED) {
 		l.effect = STR(EFFECT_STOPPED);
 		l.recovery = arena_printf(r->c->a, "docker start %.*s", STR_ARG(l.name));

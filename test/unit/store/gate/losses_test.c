@@ -159,6 +159,9 @@ TEST(what_an_account_orders_is_no_loss_and_what_an_operator_orders_is)
 		restore("data");
 		f.actor = actor;
 		REQUIRE_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop, { .id = c.id }), f.e);
+		CHECK_INT(
+			str_contains(losses(), "stopped it. To start it again: `docker start web`"),
+			by_operator);
 		REQUIRE_OK(RUN(&f, CMD_CONTAINER_REMOVE, container_remove, { c.id, .force = true }),
 		           f.e);
 		REQUIRE_OK(RUN(&f, CMD_VOLUME_REMOVE, by_name, { STR("data") }), f.e);
@@ -170,12 +173,35 @@ TEST(what_an_account_orders_is_no_loss_and_what_an_operator_orders_is)
 	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 5);
 	CHECK(str_contains(losses(),
 	                   "volume data rolled-back: the operator boss replaced its files"));
-	CHECK(str_contains(losses(), "container web stopped: the operator boss stopped it. To "
-	                             "start it again: `docker start web`"));
+	CHECK(str_contains(losses(), "container web stopped: the operator boss stopped it\n"));
 	CHECK(str_contains(losses(),
 	                   "container web deleted: the operator boss removed it with its files"));
 	CHECK(str_contains(losses(), "removed it with all its files. For a limited time"));
 	CHECK(str_contains(losses(), "object /alice/stor/file deleted"));
+	close_datacenter();
+}
+
+TEST(a_container_that_a_reboot_ends_is_a_loss_if_that_deletes_it)
+{
+	open_datacenter(triton_records);
+	for (int i = 0; i < 4; i++) {
+		struct container c = run_on("node2", arena_printf(&f.a, "c%d", i).p, "no");
+
+		c = fixture_container(&f, c.id);
+		c.host.auto_remove = i > 0;
+		f.node = c.node;
+		put(key_make(&f.a, KEY_CONTAINER, c.account, c.id), container_fields, &c);
+		REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report,
+		               { .id = c.id,
+		                 .exited = true,
+		                 .gen = c.gen,
+		                 .interrupted = i % 2 == 0,
+		                 .unseen = i == 3 }),
+		           f.e);
+	}
+	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 2);
+	CHECK(str_contains(losses(), "container c2 deleted: it ended when node node2 went down"));
+	CHECK(str_contains(losses(), "container c3 deleted"));
 	close_datacenter();
 }
 
