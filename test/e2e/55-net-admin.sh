@@ -10,7 +10,7 @@ test_a_grant_opens_the_own_network_until_it_is_denied() {
 	refused "NET_ADMIN*$remedy" docker create --cap-add net_admin busybox
 	refused "/dev/net/tun*$remedy" docker create --device /dev/net/tun busybox
 	has "$(docker create -v /dev/net/tun:/dev/net/tun busybox 2>&1)" "$remedy"
-	refused "use net-admin, nesting or overcommit" account allow me everything
+	refused "use net-admin, nesting, overcommit or unfiltered" account allow me everything
 	refused "no account nobody" account allow nobody net-admin
 	account allow me net-admin
 	has "$(account show me)" "Grants*net-admin"

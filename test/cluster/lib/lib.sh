@@ -24,7 +24,10 @@ refused() { # TEXT COMMAND...
 }
 # Limits of waiting are no figures: on a machine that stands still now and then they are PATIENCE times as long as they say.
 PATIENCE=${PATIENCE:-3}
-poll_pause() { if [ "$1" -lt 10 ]; then sleep 0.05; else sleep 0.25; fi; } # POLLS: so far
+# Each poll starts a client, so a long wait would take the CPU from the tests beside it.
+poll_pause() { # POLLS: so far
+	if (($1 < 10)); then sleep 0.05; elif (($1 < 22)); then sleep 0.25; else sleep 0.75; fi
+}
 until_ok() { # SECONDS COMMAND...
 	local until=$((EPOCHSECONDS + $1 * PATIENCE)) polls=0
 	shift
