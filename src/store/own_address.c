@@ -379,7 +379,7 @@ int own_address_start(struct command_env *c, struct container *ct, struct err *e
 	ct->own.epoch = c->revision;
 	if (ct->own.named)
 		return take_named(c, &p, ct, true, e);
-	if (!is_foreign(c, &p, ct->own.ip) && take_named(c, &p, ct, true, NULL) == 0)
+	if (!is_foreign(c, &p, ct->own.ip) && take_named(c, &p, ct, true, &(struct err){ 0 }) == 0)
 		return 0;
 	if (check_limit_on_leaving(c, ct, e) || own_address_release(c, ct, e) ||
 	    txn_del(c->t, last_key(c, &p, ct->own.ip), e))
