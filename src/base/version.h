@@ -106,6 +106,7 @@ enum {
 	RECORDS_LOSSES = 14,                          /* keys loss/ (model/loss.h), and kept files of containers: older nodes would delete those */
 	RECORDS_SUSPENSION = 14,                      /* suspended accounts: older nodes would serve and start what they have */
 	RECORDS_TENANTS = 14,                         /* the settings for tenants: older nodes would not heed them */
+	RECORDS_OPERATIONS = 14,                      /* keys operation/ (model/operation.h), and the rules of a rollout that older nodes lack */
 };
 extern const int triton_records;
 
