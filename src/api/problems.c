@@ -133,10 +133,24 @@ static void diagnose_in_place(struct arena *a, struct task *task)
 		                     arena_cstr(a, strs_join(a, &task->compose.expected, ',')));
 }
 
+static int diagnose_hold(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
+{
+	struct service s = { 0 };
+
+	if (!task_is_about_to_start(task))
+		return 0;
+	if (view_get(t, a, service_key(a, task->account, task->service), service_fields, &s, e) < 0)
+		return -1;
+	task->error = s.held.n ? s.held : task->error;
+	return 0;
+}
+
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
 {
 	struct node n = { 0 };
 
+	if (diagnose_hold(t, a, task, e))
+		return -1;
 	if (task_has_ended(task) || !task->container.n)
 		return 0;
 	if (view_get(t, a, key_make(a, KEY_NODE, task->node), node_fields, &n, e) < 0)

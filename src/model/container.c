@@ -287,6 +287,7 @@ const struct field container_task_fields[] = {
 	FIELD(4, container_task, serving,    "serving",    0),
 	FIELD(5, container_task, retired,    "retired",    0),
 	FIELD(104, container_task, dormant,  "dormant",    FIELD_OMIT_EMPTY),
+	FIELD(140, container_task, held,     "held",       FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 

@@ -225,6 +225,7 @@ struct container_task {                               /* model/service.h */
 	bool       serving;                           /* it is in rotation */
 	bool       retired;                           /* it has ended and stays for its log: it holds no room and is not billed */
 	bool       dormant;                           /* it counts as running while its service sleeps, or its job awaits a run */
+	bool       held;                              /* as its service is: it may run on, but its node does not start it */
 };
 extern const struct field container_task_fields[];
 

@@ -11,6 +11,12 @@
 #define LABEL_DEPLOY_SERVICE "deploy.triton.service"
 /* On such a service: NAME:PORT of each --host, with commas between them. */
 #define LABEL_DEPLOY_HOSTS "deploy.triton.hosts"
+/* Likewise: the services that it depends on, and the file's names of those whose health it awaits.
+ */
+#define LABEL_DEPLOY_AFTER  "deploy.triton.after"
+#define LABEL_DEPLOY_AWAITS "deploy.triton.awaits"
+/* On a migration: a hash of the services that wait for it. */
+#define LABEL_DEPLOY_FOR "deploy.triton.for"
 
 /* A snapshot whose name is one of these and so many digits is deleted after so many days. */
 #define DEPLOY_SNAPSHOT        "before-deploy."

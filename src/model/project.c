@@ -27,6 +27,7 @@ const struct field project_snapshot_fields[] = {
 	FIELD(3, project_snapshot, created, "created", 0),
 	FIELD(4, project_snapshot, release, "release", 0),
 	FIELD(5, project_snapshot, volumes, "volumes", 0),
+	FIELD(40, project_snapshot, lacks_migrations, "lacks_migrations", FIELD_NO_JSON),
 	FIELD_END,
 };
 
@@ -75,6 +76,8 @@ const struct field project_record_fields[] = {
 	FIELD(24, project_record, folder, "folder", FIELD_OMIT_EMPTY),
 	FIELD(25, project_record, has_former_release, "has_former_release", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(26, project_record, layout, "layout", FIELD_NO_JSON, project_layout_fields),
+	FIELD(40, project_record, restored, "restored", FIELD_NO_JSON),
+	FIELD(41, project_record, data_release, "data_release", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
 	FIELD_END,
 };

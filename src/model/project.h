@@ -86,6 +86,7 @@ struct project_snapshot {
 	struct field_time created;
 	int64_t release;
 	struct strs volumes;
+	bool lacks_migrations; /* one of that release was due */
 };
 extern const struct field project_snapshot_fields[];
 DEFINE_LIST(project_snapshots, struct project_snapshot);
@@ -131,6 +132,10 @@ struct project_record {
 	struct field_time deploy_began;         /* of the one that is under way, or 0 */
 	struct project_snapshots snapshots;     /* likewise */
 	struct project_origin copy_of;
+	/* Its last restore, unless a deploy has made a release since, and the release whose
+	 * migrations that data has; 0: unknown (store/project/rerun.h). */
+	struct field_time restored;
+	int64_t data_release;
 
 	/* A removed project counts as absent until one of these volumes is undeleted. */
 	bool removing, removed;

@@ -89,6 +89,19 @@ static const struct field job_run_fields[] = {
 	FIELD(5, job_run, error, "error", 0), FIELD_END,
 };
 
+static const struct field job_rerun_fields[] = {
+	FIELD(1, job_rerun, done, "done", 0),
+	FIELD(2, job_rerun, due, "due", 0),
+	FIELD(3, job_rerun, volume, "volume", 0),
+	FIELD(4, job_rerun, holding_since, "holding_since", 0),
+	FIELD(5, job_rerun, stuck_since, "stuck_since", 0),
+	FIELD(6, job_rerun, failures, "failures", 0),
+	FIELD(7, job_rerun, error, "error", 0),
+	FIELD(8, job_rerun, not_before, "not_before", 0),
+	FIELD(9, job_rerun, overdue, "overdue", 0),
+	FIELD_END,
+};
+
 const struct field service_fields[] = {
 	FIELD(1, service, id, "id", 0),
 	FIELD(2, service, account, "account", 0),
@@ -102,6 +115,8 @@ const struct field service_fields[] = {
 	FIELD(10, service, serial, "serial", 0),
 	FIELD(11, service, removed, "removed", 0),
 	FIELD_OBJ(147, service, run, "run", FIELD_OMIT_EMPTY, job_run_fields),
+	FIELD_OBJ(140, service, rerun, "rerun", FIELD_OMIT_EMPTY, job_rerun_fields),
+	FIELD(141, service, held, "held", FIELD_OMIT_EMPTY),
 	FIELD(222, service, idle_since, "idle_since", FIELD_OMIT_EMPTY),
 	FIELD(223, service, calm_since, "calm_since", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service, unknown),

@@ -182,6 +182,18 @@ static inline bool job_run_is_open(const struct job_run *run)
 	return run->state == RUN_ACTIVE || run->state == RUN_FAILING;
 }
 
+/* Whether the work of a migration is in its project's data (sched/rerun.h). */
+struct job_rerun {
+	struct field_time done; /* the data has had it since then; 0: unknown, or it is due */
+	struct field_time due;  /* when the data went back; 0: it need not run again */
+	struct str volume;      /* that went back; empty: the whole project */
+	struct field_time holding_since, stuck_since;
+	int64_t failures;
+	struct str error; /* the last of those */
+	struct field_time not_before;
+	bool overdue;
+};
+
 struct service {
 	struct str id, account;
 	int64_t version; /* grows with each change of `spec` */
@@ -189,6 +201,8 @@ struct service {
 	struct service_spec spec, previous; /* previous.name is empty if there is none */
 	struct update_status status;
 	struct job_run run;
+	struct job_rerun rerun;
+	struct str held; /* why no task may start (sched/rerun.h); empty if they may */
 	struct field_time idle_since, calm_since; /* without requests; with too many tasks */
 	int64_t iteration;                        /* of a job: counts its runs */
 	int64_t serial;                           /* of its newest task */
@@ -299,6 +313,11 @@ static inline bool task_has_ended(const struct task *t)
 	return t->state >= TASK_COMPLETE;
 }
 
+static inline bool task_is_about_to_start(const struct task *t)
+{
+	return t->goal == GOAL_RUN && t->state < TASK_STARTING;
+}
+
 static inline bool task_log_is_open(const struct task *t)
 {
 	return t->container.n && t->started.ns && !t->log_complete;
@@ -362,6 +381,7 @@ struct service_put {
 	struct task_template template;
 	bool keep_revisions; /* of secrets; a job keeps them only if nothing else changes */
 	bool keep_schedules; /* before RECORDS_GATE: a user who may not change those of volumes */
+	int64_t release;     /* not sent: CMD_RELEASE_APPLY has taken the spec from this one */
 };
 extern const struct field service_put_fields[];
 

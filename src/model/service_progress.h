@@ -9,6 +9,7 @@ struct service_progress {
 	struct str state, message;
 	bool settled; /* there is nothing more to wait for */
 	bool failed;
+	bool held;     /* a task may not start yet; `message` says what it waits for */
 	bool compose;  /* it follows Compose's rules */
 	bool stopping; /* a task uses its grace period */
 	struct str schedule, zone;

@@ -53,6 +53,8 @@ int64_t default_turn_due(const struct default_turn *last, const struct volume *v
 
 	if (since_ns > now_ns + NS_PER_MINUTE) /* the time was set back */
 		return now_ns;
+	if (last->outdated.ns && last->outdated.ns <= now_ns)
+		return last->outdated.ns;
 	if (last->error.n)
 		interval_ns = MIN(interval_ns, RETRY_NS);
 	else if (last->current.ns && last->current.ns < since_ns) /* count from its beginning */

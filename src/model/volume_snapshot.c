@@ -11,6 +11,7 @@ static const struct field default_turn_fields[] = {
 	FIELD(4, default_turn, snapshot, "snapshot", 0),
 	FIELD(5, default_turn, current, "current", 0),
 	FIELD(6, default_turn, retry, "retry", FIELD_OMIT_EMPTY),
+	FIELD(40, default_turn, outdated, "outdated", FIELD_NO_JSON),
 	FIELD_END,
 };
 

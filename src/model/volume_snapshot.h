@@ -54,6 +54,7 @@ struct default_turn {
 	struct str snapshot;
 	struct field_time current;
 	bool retry; /* the cause of `error` may have passed, so the next turn comes soon */
+	struct field_time outdated; /* a migration ended then, so a turn is due at once */
 };
 
 struct snapshot_plan {

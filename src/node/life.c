@@ -499,7 +499,7 @@ static void step(struct local *l, struct view_txn *t)
 	}
 	if (c->want != WANT_RUNNING || l->n->stopping || (lease_over(l->n) && container_needs_lease(c, &l->n->policy)))
 		return;
-	if (c->held || freeze_covers(l))
+	if (c->held || c->task.held || freeze_covers(l))
 		return;
 	wait = restart_wait(l, c);
 	if (wait > 0)

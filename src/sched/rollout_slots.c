@@ -1,6 +1,8 @@
 /* The planner's view of a service's tasks, slot by slot. */
 #include "sched/rollout_private.h"
 
+#include "sched/rerun.h"
+
 static int slot_order(const void *x, const void *y)
 {
 	const struct slot *a = x, *b = y;
@@ -34,7 +36,8 @@ void slots_list(struct plan *p)
 {
 	const struct service_spec *spec = &p->s->spec;
 	const struct rollout *r = p->r;
-	size_t most = mode_is_global(spec->mode) ? r->node_count : (size_t)spec->replicas, n = 0;
+	size_t most = mode_is_global(spec->mode) ? r->node_count : (size_t)service_slot_count(p->s);
+	size_t n = 0;
 
 	if (service_sleeps(p->s) && is_resting(p))
 		most = 1;

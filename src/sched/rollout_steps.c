@@ -22,6 +22,8 @@ static void step_launch(struct plan *p, const struct slot *slot, const struct ta
 	bool may_start = !others || (others == 1 && overlaps) || t->reservation;
 	struct rollout_step *launch;
 
+	if (p->s->held.n && !t->reservation)
+		return;
 	if ((!may_start && (!old || t->fits)) || !has_come(p, t->not_before.ns))
 		return;
 	launch = step(p, STEP_LAUNCH, t);

@@ -1,5 +1,6 @@
 #include "store/loss.h"
 
+#include "sched/rerun.h"
 #include "store/cmd.h"
 #include "store/project/read.h"
 
@@ -78,6 +79,22 @@ int losses_record(struct command_env *c, const struct losses *all, struct err *e
 	return 0;
 }
 
+static bool reruns_migrations(struct object_tree state, const struct project_record *p)
+{
+	struct stack_members members;
+	struct cluster dc = { 0 };
+	struct err ignored;
+
+	if (state_get(state, STR(KEY_CLUSTER), cluster_fields, &dc, &ignored) < 0 ||
+	    dc.records < RECORDS_OPERATIONS ||
+	    stack_members_read(state, p->account, p->name, &members, &ignored))
+		return false;
+	for (size_t i = 0; i < members.n; i++)
+		if (service_is_migration(&members.v[i].service.spec))
+			return true;
+	return false;
+}
+
 struct str loss_release_warning(struct object_tree state, const struct volume *v, int64_t taken_ns)
 {
 	struct str name = volume_project(v);
@@ -87,8 +104,9 @@ struct str loss_release_warning(struct object_tree state, const struct volume *v
 	if (!taken_ns || !name.n || project_get(state, v->account, name, &p, &ignored) != 1 ||
 	    !p.current || release_current_at(&p, taken_ns) == p.current)
 		return STR("");
-	return arena_printf(state.a,
-	                    "Project %.*s stays at release %lld, which is newer than this data, so "
-	                    "the data lacks any migrations that it has run",
-	                    STR_ARG(name), (long long)p.current);
+	return arena_printf(
+		state.a, "Project %.*s stays at release %lld, which is newer than this data, so %s",
+		STR_ARG(name), (long long)p.current,
+		reruns_migrations(state, &p) ? "its migrations run again"
+					     : "the data lacks any migrations that it has run");
 }

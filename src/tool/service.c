@@ -120,7 +120,7 @@ static const struct service_progress *report(struct admin *c, struct arena *a, c
 			pairs_set(&c->arena, said, arena_str(&c->arena, p->name),
 			          arena_str(&c->arena, line));
 		}
-		busy = busy || p->settled ? busy : p;
+		busy = busy || p->settled || p->failed ? busy : p;
 		failed = failed || !p->failed ? failed : p;
 	}
 	fflush(stdout);
@@ -146,7 +146,7 @@ static int await(struct admin *c, const char *name, struct err *e)
 		}
 		retry_until_ms = clock_mono_ms() + OUTAGE_MS;
 		p = report(c, &a, name, &now, &said);
-		if (p && !p->settled)
+		if (p && !p->settled && !p->failed)
 			continue;
 		if (c->json)
 			admin_puts(c->answer);

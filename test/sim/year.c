@@ -431,6 +431,8 @@ static void run(const void *argument)
 	check_promises();
 	if (self.seed % 4 == 1)
 		check_suspension();
+	if (self.seed % 4 == 2)
+		check_reruns();
 	if (self.seed % 4 == 0)
 		check_rebalancing();
 	check_scaling();

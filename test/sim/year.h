@@ -21,6 +21,7 @@
  *   year_projects.c   releases never change, and the kept ones can be run again
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
+ *   year_reruns.c     a migration runs again when its data goes back, before the site starts
  *   year_scale.c      a service follows its load, and does not oscillate
  *   year_suspension.c nothing of a suspended account runs, and all of it resumes
  *   year_coverage.c   the seeds together send every command, and each trait meets each event */
@@ -297,6 +298,7 @@ uint64_t data_write(struct app *app, const struct container *c); /* returns what
 uint64_t data_of(struct str volume);
 uint64_t data_saved(struct str volume);
 void data_write_beside(struct str volume); /* a write that is no service's */
+void data_write_bits(struct str volume, uint64_t bits);
 uint64_t data_snapshot(struct str volume);
 void data_moved(struct str volume, const struct host *to);
 void data_restored(const struct volume_restore *r, uint64_t snapshot);
@@ -336,6 +338,12 @@ void check_promises(void);
 
 void check_remedies(void); /* in a copy, in which one fault lasts */
 void check_recovery(void);
+
+/* --- year_reruns.c --- */
+
+void reruns_see_start(const struct container *c);
+int reruns_see_end(const struct container *c); /* returns the status of one that ends by itself */
+void check_reruns(void);                       /* in a copy */
 
 /* --- year_suspension.c --- */
 

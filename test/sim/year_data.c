@@ -163,9 +163,14 @@ uint64_t data_write(struct app *app, const struct container *c)
 	return bit;
 }
 
+void data_write_bits(struct str volume, uint64_t bits)
+{
+	files_at_home(volume)->writes |= bits;
+}
+
 void data_write_beside(struct str volume)
 {
-	files_at_home(volume)->writes |= UINT64_C(1) << 62;
+	data_write_bits(volume, UINT64_C(1) << 62);
 }
 
 uint64_t data_of(struct str volume)

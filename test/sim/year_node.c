@@ -73,6 +73,7 @@ static void start(const struct host *h, const struct container *c)
 	report(h, c->id, r);
 	if (!r.running)
 		return;
+	reruns_see_start(c);
 	if (c->host.auto_remove && c->exits)
 		year_fail("the command of %.*s begins a second time", STR_ARG(c->name));
 	if (str_starts(c->config.image, STR("crashing")))
@@ -98,7 +99,9 @@ static bool finish(const struct ending *ending)
 		data_write(app, &c);
 		app->finished_ms = year.now_ms;
 	}
-	report(host_named(c.node), c.id, (struct node_report){ .exited = true, .gen = c.gen });
+	report(host_named(c.node), c.id,
+	       (struct node_report){
+		       .exited = true, .gen = c.gen, .exit_code = reruns_see_end(&c) });
 	return true;
 }
 
@@ -148,7 +151,8 @@ static void tend(const struct host *h, struct str id)
 		report(h, id, (struct node_report){ .exited = true, .gen = c.gen });
 	else if (runs)
 		tend_running(h, &c);
-	else if (c.want == WANT_RUNNING && restarts && !c.held && h->stage < SHUTDOWN_SNAPSHOT)
+	else if (c.want == WANT_RUNNING && restarts && !c.held && !c.task.held &&
+	         h->stage < SHUTDOWN_SNAPSHOT)
 		start(h, &c);
 }
 

@@ -1,8 +1,11 @@
 /* Jobs whose runs fail, or do not begin when their schedule says. */
 #include "api/problem/list.h"
 
+#include "api/service/services.h"
+#include "model/project.h"
 #include "sched/cron.h"
 #include "sched/job_run.h"
+#include "sched/rerun.h"
 
 #include <sys/param.h>
 
@@ -63,14 +66,37 @@ static void missed_turn_report(struct problem_search *q, struct problem p, const
 	                late_minutes == 1 ? "" : "s", STR_ARG(cause));
 }
 
+static int overdue_report(struct problem_search *q, struct problem p, const struct service *s,
+                          struct err *e)
+{
+	struct str volume = s->rerun.volume;
+	struct str data = volume.n ? arena_printf(q->a, "volume %.*s", STR_ARG(volume))
+	                           : STR("the project's data");
+	struct service_progress progress;
+
+	if (service_progress_read(q->t, q->a, s, &progress, e))
+		return -1;
+	p.level = PROBLEM_CRITICAL;
+	p.wait = WAIT_NONE;
+	problem_reportf(q, p,
+	                "%s has gone back, and this migration has not succeeded since: %.*s. The "
+	                "services that wait for it were started without it. It is tried again by "
+	                "itself; see `docker service logs %.*s`, and mend the cause, deploy a "
+	                "version that works, or restore a snapshot of `triton project show %.*s`",
+	                data.p, STR_ARG(progress.message), STR_ARG(s->spec.name),
+	                STR_ARG(service_project(&s->spec)));
+	return 0;
+}
+
 int check_job_run(struct problem_search *q, const void *record, struct err *e)
 {
 	const struct service *s = record;
 	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
 
-	(void)e;
 	if (s->removed)
 		return 0;
+	if (s->rerun.overdue)
+		return overdue_report(q, p, s, e);
 	if (s->spec.schedule.n && s->run.next.ns &&
 	    q->now_ns - s->run.next.ns > PROBLEM_PATIENCE_NS) {
 		missed_turn_report(q, p, s);

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "sched/compose.h"
 #include "sched/job_run.h"
+#include "sched/rerun.h"
 
 #include <sys/param.h>
 
@@ -18,6 +19,7 @@ struct survey {
 	struct str obstacle, failure; /* of a task that waits; of the newest that has failed */
 	bool moving, crashing, stopping;
 	bool retrying; /* a task waits to take the place of one that has failed */
+	bool held;     /* a task may not start yet */
 };
 
 /* The task of a global service stays with a lost node that has its volume. It gets the new version
@@ -121,6 +123,7 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 		if (task_has_ended(task) || task->goal != GOAL_RUN)
 			continue;
 		out->moving |= !is_proven(s, &all, task);
+		out->held |= s->held.n && task_is_about_to_start(task);
 		out->crashing |= task->state == TASK_PENDING && task->attempt >= FAILING_ATTEMPTS &&
 		                 !s->spec.restart.max_attempts;
 		out->retrying |= task->state == TASK_PENDING && task->attempt;
@@ -133,7 +136,7 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 		obstacle = obstacle.n ? obstacle : task->error;
 	}
 	out->failure = arena_str(a, failure);
-	out->obstacle = arena_str(a, obstacle);
+	out->obstacle = arena_str(a, out->held ? s->held : obstacle);
 	return 0;
 }
 
@@ -159,6 +162,18 @@ static void describe_job(const struct service *s, const struct survey *seen,
 	p->next_run.ns = s->spec.schedule.n ? s->run.next.ns : 0;
 }
 
+/* Its runs are repeated until one succeeds, so it does not settle, even once it has failed. */
+static void describe_rerun(const struct service *s, const struct survey *seen,
+                           struct service_progress *p)
+{
+	p->failed = s->rerun.overdue;
+	p->state = p->failed              ? str_of(run_state_name(RUN_FAILED))
+	           : seen->counts.running ? str_of(run_state_name(RUN_ACTIVE))
+	                                  : STR("starting");
+	p->message = p->failed ? rerun_failure(s, seen->obstacle) : seen->obstacle;
+	p->last_run = s->run.began;
+}
+
 /* With `due`, the planner may yet replace a task that has ended. */
 static void describe_service(struct arena *a, const struct service *s, const struct survey *seen,
                              bool due, struct service_progress *p)
@@ -174,7 +189,8 @@ static void describe_service(struct arena *a, const struct service *s, const str
 		p->settled = p->failed = true;
 		return;
 	}
-	p->failed = seen->crashing || (lacking && !rolling && !seen->moving && !due);
+	p->failed =
+		(seen->crashing && !seen->held) || (lacking && !rolling && !seen->moving && !due);
 	p->settled = p->failed || !(rolling || lacking || seen->moving);
 	p->state = str_of(p->failed    ? "failed"
 	                  : rolling    ? update_state_name(update)
@@ -203,7 +219,10 @@ int service_progress_read(struct view_txn *t, struct arena *a, const struct serv
 		return -1;
 	out->compose = s->spec.compose;
 	out->stopping = seen.stopping;
-	if (mode_is_job(s->spec.mode))
+	out->held = seen.held && !s->rerun.overdue;
+	if (rerun_is_due(s))
+		describe_rerun(s, &seen, out);
+	else if (mode_is_job(s->spec.mode))
 		describe_job(s, &seen, out);
 	else
 		describe_service(a, s, &seen, due, out);

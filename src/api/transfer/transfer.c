@@ -190,7 +190,7 @@ int transfer_await_start(struct req *r, struct str id, const char *done, int64_t
 
 		arena_release(&r->arena);
 		if (named_container(r, id, &c, e) || !c.held_gen || c.start_gen != c.held_gen ||
-		    c.stopped_by_user)
+		    c.stopped_by_user || c.task.held)
 			return 0;
 		if (c.gen == c.start_gen && !c.error.n)
 			return 0;

@@ -14,6 +14,7 @@
 #include "store/node_volume.h"
 #include "store/project/gather.h"
 #include "store/project/project.h"
+#include "store/project/rerun.h"
 #include "store/removed.h"
 #include "store/restored.h"
 #include "store/shutdown.h"
@@ -203,7 +204,7 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	r->switched = true;
 	r->recorded = records_known(c, RECORDS_REMOVED);
 	if (volume_rehome(c, &v, r->target, e) || restore_hold_users(c, r, e) ||
-	    snapshot_plan_cancel(c, &v, e))
+	    snapshot_plan_cancel(c, &v, e) || reruns_follow_restore(c, &v, r, e))
 		return -1;
 	return event_add(c, "volume", "restore", v.name, STR_NONE, &(struct pairs){ attributes, 3 },
 	                 e);

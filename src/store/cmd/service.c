@@ -9,6 +9,7 @@
 #include "store/gate/gate.h"
 #include "store/project/claims.h"
 #include "store/project/project.h"
+#include "store/project/rerun.h"
 #include "store/record.h"
 #include "store/secret_use.h"
 #include "store/service/endpoint.h"
@@ -281,6 +282,8 @@ COMMAND(cmd_service_put)
 		s.updated.ns = c->now_ns;
 	if (!same && mode_is_job(s.spec.mode))
 		job_deployed(&s, c->now_ns);
+	if (!same && rerun_follow_spec(c, &s, q->release, e))
+		return -1;
 	if (!q->rollback && template_save(c, &s, q->template, e))
 		return -1;
 	change.undone_author = s.previous.schedules_author;

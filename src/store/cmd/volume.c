@@ -6,6 +6,7 @@
 #include "store/migration.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/project/rerun.h"
 #include "store/project/sites.h"
 #include "store/record.h"
 #include "store/removed.h"
@@ -179,6 +180,8 @@ static int drop(struct command_env *c, struct str account, struct str name, bool
 	if (rc <= 0)
 		return rc;
 	if (keep && records_known(c, RECORDS_REMOVED) ? removed_keep(c, &v, REASON_REMOVED, e) : leave_home(c, &v, STR_NONE, e))
+		return -1;
+	if (reruns_follow_removal(c, &v, e))
 		return -1;
 	return drbd_volume_drop(c, &v, e) || txn_del(c->t, key, e) || restore_forget(c, &v, e) || snapshot_plan_drop(c, &v, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
 }

@@ -355,6 +355,8 @@ static int default_turn_end(struct command_env *c, const struct volume *v,
 	if (turn.error.n && is_restored_since(c, v, turn.current.ns))
 		return 0;
 	turn.ended.ns = c->now_ns;
+	if (plan->turn.outdated.ns > turn.current.ns)
+		turn.outdated = plan->turn.outdated;
 	if (turn.error.n) {
 		int64_t interval_ns = default_snapshot_interval(command_state(c));
 

@@ -12,6 +12,7 @@
 #include "store/project/project.h"
 
 #include "store/project/data.h"
+#include "store/project/rerun.h"
 #include "store/restore.h"
 
 #include <errno.h>
@@ -72,6 +73,7 @@ COMMAND(cmd_project_switch)
 	const struct project_restore *q = in;
 	struct deploy_begin deploy;
 	struct project_record p;
+	int64_t data_release;
 
 	if (project_load_locked(c, q->project, q->holder, &p, e) ||
 	    deploying_get(command_state(c), c->account, p.name, &deploy, e) < 0)
@@ -80,6 +82,7 @@ COMMAND(cmd_project_switch)
 		return err_set(e, EINVAL, "no restore of %.*s has begun", STR_ARG(p.name));
 	if (deploy.restored) /* the answer was lost */
 		return 0;
+	data_release = snapshot_data_release(&p, q->snapshot); /* the next one may displace it */
 	if (q->undo.n && project_snapshot_add(c, &p, q->undo, e))
 		return -1;
 	for (size_t i = 0; i < q->volumes.n; i++)
@@ -91,5 +94,6 @@ COMMAND(cmd_project_switch)
 	deploy.snapshot = deploy.snapshot.n ? deploy.snapshot : q->undo;
 	deploy.restored = true;
 	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, &deploy, e)
+	               ?: reruns_follow_switch(c, &p, data_release, q, e)
 	               ?: older_client_forget(c, p.name, e) ?: project_save(c, &p, e);
 }

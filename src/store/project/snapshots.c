@@ -4,6 +4,7 @@
 #include "base/find.h"
 #include "model/deploy.h"
 #include "store/project/data.h"
+#include "store/project/rerun.h"
 
 #include <errno.h>
 
@@ -48,7 +49,11 @@ int project_snapshot_add(struct command_env *c, struct project_record *p, struct
 		label, sender_login(c), { c->now_ns }, .release = p->current
 	};
 	struct project_volumes all;
+	int due = reruns_any_due(c, p->name, e);
 
+	if (due < 0)
+		return -1;
+	added.lacks_migrations = due;
 	p->snapshots = project_snapshots_of(command_state(c), p, c->now_ns);
 	if (!str_is_name(label, 1, 128) || FIND_BY(&p->snapshots, label, label))
 		return err_set(e, EINVAL, "the label %.*s is taken or invalid; choose another",

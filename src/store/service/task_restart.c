@@ -4,6 +4,8 @@
 #include "codec/rec.h"
 #include "sched/compose.h"
 
+#include <errno.h>
+
 /* Returns 1 if the container is a task under Compose's rules, 0 or -1. */
 static int load(struct command_env *c, const struct container *ct, struct service *s,
                 struct task *t, struct err *e)
@@ -86,6 +88,9 @@ int task_restart_admit(struct command_env *c, struct container *ct, struct err *
 		return -1;
 	if (!t.id.n || t.goal != GOAL_RUN || task_has_ended(&t) || ct->held)
 		return task_refuse(ct, "restarted", e);
+	if (s.held.n)
+		return err_set(e, EBUSY, "container %.*s cannot be restarted yet: %.*s",
+		               STR_ARG(ct->name), STR_ARG(s.held));
 	t.compose.crashes = (struct crashes){ 0 };
 	return task_save(c, &t, e) ?: task_probe_again(c, ct, e);
 }

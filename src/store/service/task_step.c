@@ -8,6 +8,7 @@
 #include "store/image_choice.h"
 #include "store/ledger.h"
 #include "store/pool.h"
+#include "store/project/rerun.h"
 #include "store/secret_use.h"
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
@@ -367,8 +368,11 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	struct rollout r = { .service = s, .now_ns = c->now_ns };
 	int64_t state = s->status.state;
 	struct task *before;
+	struct rerun_round rerun;
 	struct strs left;
 
+	if (rerun_round_begin(c, s, &rerun, e))
+		return -1;
 	if (tasks_read(c, &r, e) || nodes_read(c, &r, e) || releases_read(c, &r, e))
 		return -1;
 	before = arena_new_n(c->a, struct task, r.tasks.n);
@@ -380,6 +384,8 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	r.keeps_dormant = records_known(c, RECORDS_DORMANT);
 	r.keeps_logs = records_known(c, RECORDS_KEPT_LOGS);
 	rollout_plan(c->a, &r);
+	if (rerun_round_end(c, &r, &rerun, e))
+		return -1;
 	if (service_rebalance(c, &r, e) || door_service_follow(c, &r, e))
 		return -1;
 	if (txn_put(c->t, service_key(c->a, s->account, s->id), service_fields, s, e) ||
