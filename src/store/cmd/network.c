@@ -5,6 +5,7 @@
 #include "model/messages.h"
 #include "store/cmd.h"
 #include "store/default_ipv6.h"
+#include "store/project/project.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -393,7 +394,8 @@ COMMAND(cmd_network_remove)
 		return -1;
 	if (n.builtin)
 		return err_set(e, EPERM, "%.*s is a pre-defined network and cannot be removed", STR_ARG(n.name));
-	return services_check_network(c, &n, e) || containers_each(c, c->account, does_not_hold, &n, e) || network_drop(c, &n, e) ? -1 : 0;
+	return services_check_network(c, &n, e) || containers_each(c, c->account, does_not_hold, &n, e) || releases_check_network(c, &n, e) ||
+	       network_drop(c, &n, e) ? -1 : 0;
 }
 
 static struct str holder_of(struct command_env *c, struct str node)

@@ -23,7 +23,7 @@ int project_save(struct command_env *c, struct project_record *p, struct err *e)
 
 int project_delete(struct command_env *c, struct project_record *p, struct err *e)
 {
-	return former_release_drop(c, p, e)
+	return releases_drop(c, p, e) ?: former_release_drop(c, p, e)
 	               ?: txn_del(c->t, project_key(c->a, c->account, p->name), e);
 }
 
@@ -80,7 +80,7 @@ static int retired_evict(struct command_env *c, struct err *e)
 		if (p.current || p.lock_holder.n || p.lock_renewed.ns >= oldest_ns ||
 		    txn_has(c->t, deploying_key(c, p.name)) ||
 		    project_get(command_state(c), c->account, p.name, &seen, e) < 0 ||
-		    seen.has_volume || seen.copy_of.project.n)
+		    seen.has_volume || seen.copy_of.project.n || seen.snapshots.n)
 			continue;
 		oldest_ns = p.lock_renewed.ns;
 		oldest.name = arena_str(c->a, p.name);
@@ -145,12 +145,13 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 	return releases_trim(c, p, 0, e) ?: txn_del(c->t, deploying_key(c, p->name), e);
 }
 
-static int save_or_retire(struct command_env *c, struct project_record *p, struct err *e)
+static int save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
+                          struct err *e)
 {
 	struct stack_members members;
 
 	if (stack_members_read(command_state(c), c->account, p->name, &members, e) ||
-	    (!members.n && project_retire(c, p, e)))
+	    (!members.n && (project_retire(c, p, e) || (wholly && releases_drop(c, p, e)))))
 		return -1;
 	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
 	    p->removing)
@@ -181,7 +182,7 @@ COMMAND(cmd_project_lock)
 	p.lock_renewed.ns = c->now_ns;
 	if (q->holder.n || txn_has(c->t, deploying_key(c, p.name)))
 		return project_save(c, &p, e);
-	return save_or_retire(c, &p, e);
+	return save_or_retire(c, &p, false, e);
 }
 
 /* A deploy may remove the only service before it creates the next. */
@@ -194,7 +195,7 @@ int project_follow_removal(struct command_env *c, const struct service *s, struc
 	                &unknown) <= 0 ||
 	    project_is_locked(c, &p) || older_client_check_idle(c, p.name, &unknown))
 		return 0;
-	return save_or_retire(c, &p, e);
+	return save_or_retire(c, &p, !gate_sender(c).n, e);
 }
 
 /* --- a deploy --- */
@@ -327,5 +328,6 @@ COMMAND(cmd_release_apply)
 	    (stored->author.n && !str_eq(stored->author, planned->author)))
 		return err_set(e, EINVAL, "release %lld of %.*s has no such service",
 		               (long long)r.number, STR_ARG(p.name));
+	q->put.release = r.number;
 	return cmd_service_put(c, &q->put, result, e);
 }

@@ -21,9 +21,10 @@ int project_refuse_busy(struct str name, struct str holder, struct err *e);
 struct str sender_login(struct command_env *c);
 struct str deploying_key(struct command_env *c, struct str project);
 
-/* Ends its releases, and the deploy that is under way. */
+/* Ends its releases, but for those of its snapshots, and the deploy that is under way. */
 int project_retire(struct command_env *c, struct project_record *p, struct err *e);
-/* A project's releases end with its last service, as after `docker stack rm`. */
+/* A project's releases end with its last service, as after `docker stack rm`. Those of its
+ * snapshots stay if a user has removed that, since only the account may give up a snapshot. */
 int project_follow_removal(struct command_env *c, const struct service *s, struct err *e);
 
 /* --- releases.c --- */
@@ -51,11 +52,15 @@ void project_settle(struct command_env *c, struct project_record *p,
 /* Begins a period if the current release has changed. */
 void release_periods_follow(struct command_env *c, struct project_record *p);
 /* Gives up all releases but the current one, the previous one, the newest `kept`, and those that a
- * restore would need. With `kept` 0, nothing is kept for a restore. */
+ * restore would need. With `kept` 0, nothing is kept for a backup. */
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e);
+int releases_drop(struct command_env *c, struct project_record *p, struct err *e); /* all of them */
 
 /* EINVAL if a kept release needs this secret or config, which a deploy has made. */
 int releases_check_secret(struct command_env *c, const struct secret *s, struct err *e);
+
+/* EPERM if a user removes a network that a kept release needs. */
+int releases_check_network(struct command_env *c, const struct network *n, struct err *e);
 
 /* --- garbage.c --- */
 

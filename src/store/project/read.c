@@ -1,9 +1,11 @@
 #include "store/project/read.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/route_labels.h"
+#include "store/project/deployed_tasks.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -88,6 +90,43 @@ int project_unfinished(struct object_tree state, const struct project_record *p,
 	return 0;
 }
 
+static bool has_service_at_zero(const struct release_record *r)
+{
+	for (size_t i = 0; i < r->services.n; i++)
+		if (spec_is_scaled_to_zero(&r->services.v[i].spec))
+			return true;
+	return false;
+}
+
+/* Release 0.7.0 has stored the 0 of a service that was scaled by hand. The releases before it tell
+ * that from a `scale: 0` in the file, for as long as they are kept. */
+static int deployed_tasks_recall(struct object_tree state, struct str account,
+                                 struct release_record *r, struct err *e)
+{
+	struct project_record p;
+
+	if (!has_service_at_zero(r))
+		return 0;
+	if (project_get(state, account, r->project, &p, e) < 0)
+		return -1;
+	for (int64_t number = r->number; (number = release_changed_from(&p, number));) {
+		struct release_record base = { 0 };
+		int found = state_get(state, release_key(state.a, account, p.name, number),
+		                      release_record_fields, &base, e);
+
+		if (found <= 0)
+			return found;
+		for (struct release_service *s = r->services.v; s < r->services.v + r->services.n;
+		     s++) {
+			const struct release_service *was = FIND_BY(&base.services, name, s->name);
+
+			if (was)
+				spec_take_tasks(state.a, &s->spec, &was->spec);
+		}
+	}
+	return 0;
+}
+
 int release_get(struct object_tree state, struct str account, struct str project, int64_t number,
                 struct release_record *out, struct err *e)
 {
@@ -101,7 +140,7 @@ int release_get(struct object_tree state, struct str account, struct str project
 		return err_set(e, ENOENT,
 		               "release %lld of %.*s is not kept; see `triton project show`",
 		               (long long)number, STR_ARG(project));
-	return found < 0 ? -1 : 0;
+	return found < 0 ? -1 : deployed_tasks_recall(state, account, out, e);
 }
 
 int template_container_get(struct object_tree state, const struct service *s, struct str hash,

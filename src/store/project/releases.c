@@ -1,11 +1,15 @@
 /* Makes releases from services, and gives up the old ones. */
 #include "store/project/project.h"
 
+#include "base/find.h"
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
 #include "model/backup.h"
 #include "model/binds.h"
 #include "model/deploy.h"
+#include "store/gate/gate.h"
+#include "store/project/data.h"
+#include "store/project/deployed_tasks.h"
 
 #include <errno.h>
 
@@ -120,10 +124,35 @@ int release_add(struct command_env *c, struct project_record *p,
 			  r.number, deploy->author, { c->now_ns }, deploy->commit, true });
 	p->current = r.number;
 	p->last_inputs = (struct raw){ 0 };
+	if (deploy->author.n)
+		p->restored.ns = p->data_release = 0;
 	project_settle(c, p, members);
 	return former_release_drop(c, p, e)
 	               ?: txn_put_raw(c->t, release_key(c->a, c->account, p->name, r.number), bytes,
 	                              e);
+}
+
+static bool is_settled(struct arena *a, const struct project_record *p,
+                       const struct stack_members *members)
+{
+	return p->current && str_eq(stack_digests_of(a, members).specs, p->specs_digest);
+}
+
+/* Where no release has the service, as in a project of 0.6.0, its previous spec stands for that. */
+static int deployed_tasks_take(struct command_env *c, const struct project_record *p,
+                               const struct stack_members *members, struct err *e)
+{
+	struct release_record base = { 0 };
+
+	if (p->current && release_get(command_state(c), c->account, p->name, p->current, &base, e))
+		return -1;
+	for (size_t i = 0; i < members->n; i++) {
+		struct service *s = &members->v[i].service;
+		const struct release_service *was = FIND_BY(&base.services, name, s->spec.name);
+
+		spec_take_tasks(c->a, &s->spec, was ? &was->spec : &s->previous);
+	}
+	return 0;
 }
 
 int release_add_drift(struct command_env *c, struct project_record *p, struct err *e)
@@ -134,8 +163,11 @@ int release_add_drift(struct command_env *c, struct project_record *p, struct er
 		return -1;
 	if (!members.n)
 		p->current = 0;
-	if (!members.n ||
-	    (p->current && str_eq(stack_digests_of(c->a, &members).specs, p->specs_digest)))
+	if (!members.n || is_settled(c->a, p, &members))
+		return 0;
+	if (deployed_tasks_take(c, p, &members, e))
+		return -1;
+	if (is_settled(c->a, p, &members))
 		return 0;
 	return release_add(c, p, &members, &(struct deploy_begin){ 0 }, e);
 }
@@ -172,32 +204,67 @@ void release_periods_follow(struct command_env *c, struct project_record *p)
 }
 
 /* The snapshots of deploys do not count, or a busy project would keep a week's images. */
-static bool restore_needs(struct command_env *c, const struct project_record *p, int64_t number)
+static bool snapshot_needs(const struct project_snapshots *all, int64_t number)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].release == number &&
+		    !str_starts(all->v[i].label, STR(DEPLOY_SNAPSHOT)))
+			return true;
+	return false;
+}
+
+static bool backup_needs(struct command_env *c, const struct project_record *p, int64_t number)
 {
 	struct backup_status backups = { 0 };
 
-	for (size_t i = 0; i < p->snapshots.n; i++)
-		if (p->snapshots.v[i].release == number &&
-		    !str_starts(p->snapshots.v[i].label, STR(DEPLOY_SNAPSHOT)))
-			return true;
 	txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &backups, NULL);
 	return number ==
 	       release_current_at(p, backups.scheduled.former.good.started.ns
 	                                     ?: backup_scheduled_good(&backups).started.ns);
 }
 
+/* A release that was made by hand may be read with the help of this one (release_get()), and must
+ * not change when it goes. */
+static int release_drop(struct command_env *c, struct project_record *p, struct release_entry *it,
+                        struct err *e)
+{
+	struct release_record r;
+	struct err damaged;
+
+	for (const struct release_entry *later = it + 1; later < p->releases.v + p->releases.n;
+	     later++)
+		if (later->kept && release_changed_from(p, later->number) == it->number &&
+		    release_get(command_state(c), c->account, p->name, later->number, &r,
+		                &damaged) == 0 &&
+		    txn_put(c->t, release_key(c->a, c->account, p->name, later->number),
+		            release_record_fields, &r, e))
+			return -1;
+	it->kept = false;
+	return txn_del(c->t, release_key(c->a, c->account, p->name, it->number), e);
+}
+
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e)
 {
+	const struct project_snapshots whole =
+		kept ? p->snapshots : project_snapshots_of(command_state(c), p, c->now_ns);
+
 	for (size_t i = 0; i + kept < p->releases.n; i++) {
 		struct release_entry *it = &p->releases.v[i];
 
 		if (!it->kept || it->number == p->current || it->number == p->previous ||
-		    (kept && restore_needs(c, p, it->number)))
+		    snapshot_needs(&whole, it->number) || (kept && backup_needs(c, p, it->number)))
 			continue;
-		it->kept = false;
-		if (txn_del(c->t, release_key(c->a, c->account, p->name, it->number), e))
+		if (release_drop(c, p, it, e))
 			return -1;
 	}
+	return 0;
+}
+
+int releases_drop(struct command_env *c, struct project_record *p, struct err *e)
+{
+	for (size_t i = p->releases.n; i-- > 0;)
+		if (p->releases.v[i].kept && release_drop(c, p, &p->releases.v[i], e))
+			return -1;
 	return 0;
 }
 
@@ -216,5 +283,22 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
 				"when that is no longer kept",
 				secret_noun(s->is_config), STR_ARG(s->name), (long long)r.number,
 				STR_ARG(project));
+	return all.rc;
+}
+
+int releases_check_network(struct command_env *c, const struct network *n, struct err *e)
+{
+	struct str project = str_head(labels_project(&n->labels), PROJECT_NAME_MAX);
+	auto_scan all = scan_all(c, key_prefix(c->a, KEY_RELEASE, c->account, project),
+	                         release_needs_fields, e);
+	struct release_record r;
+
+	while (project.n && gate_sender(c).n && SCAN_NEXT(&all, &r))
+		if (strs_has(&r.networks, n->id))
+			return err_set(
+				e, EPERM,
+				"network %.*s is a part of release %lld of %.*s, so only the "
+				"account's own key can remove it",
+				STR_ARG(n->name), (long long)r.number, STR_ARG(project));
 	return all.rc;
 }

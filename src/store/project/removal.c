@@ -37,7 +37,7 @@ static int services_remove(struct command_env *c, struct project_record *p, stru
 	struct stack_members members;
 
 	if (stack_members_read(command_state(c), c->account, p->name, &members, e) ||
-	    project_retire(c, p, e))
+	    project_retire(c, p, e) || releases_drop(c, p, e))
 		return -1;
 	for (size_t i = 0; i < members.n; i++)
 		if (command_nest(c, CMD_SERVICE_REMOVE, by_id_fields,
