@@ -139,18 +139,30 @@ static int claims_check(struct req *r, struct service_request *q, const struct c
 	                            &q->create.warnings, e);
 }
 
+void admin_spec_without_image(struct req *r, const struct service_request *q,
+                              struct create_request *create)
+{
+	create->without_image = true;
+	create->config.cmd = (struct strs){ 0 };
+	strs_add(&r->arena, &create->config.cmd, STR("true"));
+	create->config.hostname = q->hostname;
+	create->config.labels = labels_without_traffic(&r->arena, &create->config.labels);
+	if (FIND_BY(&q->networks, target, STR("host")))
+		create->host.network_mode = STR("host");
+}
+
+/* Only the trial can judge a mount with placeholders. */
 int admin_spec_plan(struct req *r, struct service_request *q, struct container *out, struct err *e)
 {
+	const struct mount_requests *given = &q->create.host.mounts;
 	struct create_request create = q->create;
 	struct container_create plan;
 
-	create.without_image = true;
-	create.config.cmd = (struct strs){ 0 };
-	strs_add(&r->arena, &create.config.cmd, STR("true"));
-	create.config.hostname = q->hostname;
-	create.config.labels = labels_without_traffic(&r->arena, &create.config.labels);
-	if (FIND_BY(&q->networks, target, STR("host")))
-		create.host.network_mode = STR("host");
+	admin_spec_without_image(r, q, &create);
+	create.host.mounts = (struct mount_requests){ 0 };
+	for (size_t i = 0; i < given->n; i++)
+		if (!str_contains(given->v[i].source, "{{"))
+			ARENA_APPEND(&r->arena, &create.host.mounts, given->v[i]);
 	if (api_container_plan(r, STR_NONE, STR_NONE, &create, &plan, e))
 		return -1;
 	q->create.warnings = create.warnings;
@@ -221,12 +233,42 @@ static int ports_check(struct req *r, struct service_request *q, struct err *e)
 	return service_endpoint_try(&t, agreed_now_ns(), &s, e);
 }
 
+/* The command stops at its first refusal, so these come before it, and each has its say. They also
+ * judge what the trial has to leave out. */
+static int (*const checks[])(struct req *, struct service_request *, struct err *) = {
+	spec_labels_check, container_check, files_check,    routes_check,
+	ports_check,       present_check,   takeover_check,
+};
+#define CHECK_COUNT (sizeof checks / sizeof *checks)
+
+/* A client sends a spec without a name, or with nothing else, for other parts of the answer. */
+static int command_check(struct req *r, struct str spec_json, struct service_request *q,
+                         struct err *e)
+{
+	struct container c;
+
+	if (!q->spec.name.n || !q->spec.labels.n)
+		return 0;
+	c = labelled(r, q);
+	return admin_spec_try(r, spec_json, &c.config.labels, &q->create.warnings, e);
+}
+
+int admin_spec_refusal(struct req *r, struct str spec_json, struct err *e)
+{
+	struct service_request q;
+	int rc = service_decode(&r->arena, spec_json, &q, e);
+
+	for (size_t i = 0; !rc && i < CHECK_COUNT; i++)
+		rc = checks[i](r, &q, e);
+	if (!rc && command_check(r, spec_json, &q, e) == 0)
+		return 0;
+	if (e->code != EPERM && e->code != EIO && e->code != EAGAIN)
+		e->code = EINVAL;
+	return -1;
+}
+
 int admin_service_check(struct req *r, struct err *e)
 {
-	static int (*const checks[])(struct req *, struct service_request *, struct err *) = {
-		spec_labels_check, container_check, files_check,    routes_check,
-		ports_check,       present_check,   takeover_check,
-	};
 	struct spec_verdict verdict = { 0 };
 	struct service_request q;
 	struct container routed;
@@ -235,10 +277,12 @@ int admin_service_check(struct req *r, struct err *e)
 
 	if (req_body(r, REQ_JSON_MAX, &body, e) || service_decode(&r->arena, body, &q, e))
 		return -1;
-	for (size_t i = 0; i < sizeof checks / sizeof *checks; i++)
+	for (size_t i = 0; i < CHECK_COUNT; i++)
 		if (checks[i](r, &q, &why))
 			strs_add(&r->arena, &verdict.refusals,
 			         arena_str(&r->arena, str_of(why.msg)));
+	if (!verdict.refusals.n && command_check(r, body, &q, &why))
+		strs_add(&r->arena, &verdict.refusals, arena_str(&r->arena, str_of(why.msg)));
 	if (action_check(r, "deleteservice", q.spec.name, &why))
 		verdict.removal_refusal = arena_str(&r->arena, str_of(why.msg));
 	verdict.compose = !records_need(r, RECORDS_PROJECTS, "a project", &why);

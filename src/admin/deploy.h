@@ -11,8 +11,20 @@
  * secrets and configs need not exist yet. */
 int admin_service_check(struct req *r, struct err *e);
 
+/* The same for one spec, whose bind sources must exist and whose ports must be free or its own. It
+ * fails with the first refusal: EPERM for a missing right, else EINVAL. A state that cannot be read
+ * gives EIO or EAGAIN. Call it without an open view. */
+int admin_spec_refusal(struct req *r, struct str spec_json, struct err *e);
+
 /* The container of such a spec, without its image, networks and routes. */
 int admin_spec_plan(struct req *r, struct service_request *q, struct container *out, struct err *e);
+
+/* Makes `create`, which is that of `q` or a copy, the request for that container. */
+void admin_spec_without_image(struct req *r, const struct service_request *q,
+                              struct create_request *create);
+/* deploy_trial.c: fails as the command that stores the spec would, or as the gate. */
+int admin_spec_try(struct req *r, struct str spec_json, const struct pairs *task_labels,
+                   struct strs *warnings, struct err *e);
 
 /* Takes "data", and answers with a keyed hash of it. A secret can be named after that, where a
  * plain hash would let whoever lists the secrets check guesses at home. */
