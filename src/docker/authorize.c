@@ -4,6 +4,8 @@
 #include "api/auth/resource.h"
 #include "api/handler.h"
 
+#include <errno.h>
+
 enum source { NO_OBJECT, PATH, EXEC, QUERY, BODY };
 
 /* By the route's path; the first match counts. */
@@ -56,6 +58,20 @@ static int container_of_exec(struct req *r, struct str *ref, struct err *e)
 	return 0;
 }
 
+/* As after any start that fails, the container of `docker run --rm` goes. The client waits for
+ * that, and a user who may not start a container is unlikely to be able to remove it. */
+static int start_refused(struct req *r, const struct err *why)
+{
+	struct container c = { 0 };
+	struct err ignored;
+
+	if (why->code == EPERM && r->endpoint->fn == container_start &&
+	    container_of(r, &c, &ignored) == 0 && c.host.auto_remove && !c.start_gen &&
+	    str_eq(c.author, who(r)->user_id))
+		remove_and_wait(r, &c, false, true, &ignored);
+	return -1;
+}
+
 int docker_authorize_user(struct req *r, struct err *e)
 {
 	static const struct field body_fields[] = { FIELD(0, by_id, id, "Container", 0),
@@ -69,7 +85,9 @@ int docker_authorize_user(struct req *r, struct err *e)
 		target++;
 	if (target->source == PATH && r->vars.n)
 		return route_authorize(r, r->endpoint->action, str_of(target->collection),
-		                       r->vars.v, e);
+		                       r->vars.v, e)
+		               ? start_refused(r, e)
+		               : 0;
 	if (target->source == QUERY)
 		ref.id = req_query(r, "container");
 	if ((target->source == EXEC && container_of_exec(r, &ref.id, e)) ||

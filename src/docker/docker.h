@@ -61,7 +61,7 @@ int containers_get(struct req *r, struct err *e), container_create(struct req *r
 	container_pause(struct req *r, struct err *e), container_unpause(struct req *r, struct err *e),
 	container_update(struct req *r, struct err *e), container_prune(struct req *r, struct err *e);
 endpoint_fn exec_start_ws;
-endpoint_fn backup_image_save, backup_image_load, binds_sync, forward_port; /* beyond Docker's API */
+endpoint_fn backup_image_save, backup_image_load, binds_sync, binds_folders, forward_port; /* beyond Docker's API */
 int container_attach(struct req *r, struct err *e), container_attach_ws(struct req *r, struct err *e), container_logs(struct req *r, struct err *e),
 	container_resize(struct req *r, struct err *e), container_top(struct req *r, struct err *e),
 	container_stats(struct req *r, struct err *e), container_changes(struct req *r, struct err *e),

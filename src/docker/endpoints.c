@@ -132,6 +132,7 @@ const struct endpoint docker_endpoints[] = {
 	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet partial" },
 	{ POST, "/triton/v1/vmm", vmm_load, ADMIN, "" },
 	{ POST, "/triton/binds/sync", binds_sync, 0, "create lazy", EACH("syncfiles") },
+	{ GET,  "/triton/binds/folders", binds_folders, 0, "", EACH("syncfiles") },
 	{ POST, "/triton/binds/images", image_load, 0, "quiet partial", "createimage" },
 	{ GET,  "/triton/deploy/images/{name...}", image_inspect, 0, "project", "getimage" },
 	{ POST, "/triton/v1/forward", forward_port, 0, "name port kind", EACH("execmachine") },

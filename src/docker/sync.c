@@ -1,7 +1,9 @@
-/* POST /triton/binds/sync: the connection becomes a session of volume/sync/protocol.h. */
+/* The routes of `triton sync`. With POST /triton/binds/sync, the connection becomes a session of
+ * volume/sync/protocol.h. */
 #include "docker/docker.h"
 
 #include "api/create_steps.h"
+#include "api/handler.h"
 #include "api/project/projects.h"
 #include "api/project/tree.h"
 #include "model/binds.h"
@@ -63,4 +65,24 @@ int binds_sync(struct req *r, struct err *e)
 		sync_send(&stream, &(struct sync_message){ SYNC_END, .data = str_of(why.msg) }, e);
 	conn_free(client.conn);
 	return 0;
+}
+
+/* The folders that lead to the data of a project which the caller may write. */
+int binds_folders(struct req *r, struct err *e)
+{
+	static const struct field fields[] = { FIELD(0, pair, key, "name", 0),
+		                               FIELD(0, pair, val, "folder", 0), FIELD_END };
+	auto_tree_session s = { .r = r };
+	struct pairs own = { 0 };
+	auto_view t = { 0 };
+	struct err refused;
+
+	if (bind_tree_authorize(r, "syncfiles", e) || tree_folders_read(&s, e) ||
+	    api_view(r, &t, e))
+		return -1;
+	for (const struct pair *it = s.folders.v; it < s.folders.v + s.folders.n; it++)
+		if (project_authorize(r, &t, it->key, &refused) == 0)
+			pairs_add(&r->arena, &own, it->key, it->val);
+	view_end(&t);
+	return reply_array(r, fields, sizeof *own.v, &own, e);
 }

@@ -113,7 +113,9 @@ int sync_project_folders(struct admin *c, struct pairs *out, struct err *e)
 {
 	*out = (struct pairs){ 0 };
 	c->refusal = 0;
-	if (admin_do(c, "GET", STR("/triton/v1/projects"), e))
+	if (admin_do(c, "GET", STR("/triton/binds/folders"), e) &&
+	    (c->refusal / 100 != 4 || /* release 0.7.0 has only the list, which needs more rights */
+	     admin_do(c, "GET", STR("/triton/v1/projects"), e)))
 		return c->refusal / 100 == 4 ? 0 : -1;
 	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
 		if (json_has(project, "folder"))

@@ -25,6 +25,20 @@ compose_site_begin() {
 	older owner deploy --yes
 }
 
+# A user who may sync, and nothing else. Only CloudAPI can write such a rule.
+syncer_add() {
+	local key=$C/signer date signature id
+	person_add syncer --role read-only
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f "$key"
+	operator key add ann "$key.pub"
+	date=$(LC_ALL=C date -u '+%a, %d %b %Y %T GMT')
+	signature=$(printf 'date: %s' "$date" | openssl dgst -sha256 -sign "$key" | base64 -w0)
+	id=/ann/keys/$(ssh-keygen -lE md5 -f "$key.pub" | sed 's/.*MD5:\([^ ]*\).*/\1/')
+	on 1 curl -sk --fail-with-body https://10.77.0.1:8443/my/policies/read-only -H "Date: $date" \
+		--json '{"rules":["CAN syncfiles everything"]}' \
+		-H "Authorization: Signature keyId=\"$id\",algorithm=\"ecdsa-sha256\",signature=\"$signature\""
+}
+
 # Its specs name the path of the folder, which must go on leading to the data.
 compose_site_moves() {
 	local parent=$PEOPLE/owner
@@ -40,6 +54,8 @@ compose_site_moves() {
 	is "$(ann run --rm -v triton-binds:/t -v "$PWD/data:/d" bb:1 sh -c "ls /t$parent; cat /d/upload")" late
 	echo stale >data/upload
 	refused "data/upload is live data of project wiki" by owner sync .
+	syncer_add
+	refused "data/upload is live data of project wiki" by syncer sync .
 	rm data/upload
 	has "$(by owner bind list "$parent")" "$PWD"
 	has "$(by owner bind remove /deploy/wiki/files 2>&1)" "binds $PWD/data"
