@@ -125,6 +125,7 @@ const struct label label_table[] = {
 	{ LABEL_PUBLIC_IP, ON_NODE, public_ip_check, "its public address behind NAT" },
 	{ LABEL_SSH, ON_NODE, ssh_check, "the `USER@HOST` that `triton install` got" },
 	{ LABEL_SSH_KEY, ON_NODE, ssh_check, "the key file that it got with `-k`" },
+	{ LABEL_RETIRING, ON_NODE, ssh_check, "`triton install --remove` has drained it" },
 
 	/* Clients copy these from one object to the next, and images inherit them. */
 	{ .key = "triton.placement.spread", .places = ANYWHERE },

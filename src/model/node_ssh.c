@@ -19,7 +19,8 @@ struct pairs node_shown_labels(struct arena *a, const struct node *n)
 	struct pairs shown = { 0 };
 
 	for (const struct pair *label = n->labels.v; label < n->labels.v + n->labels.n; label++)
-		if (!str_is(label->key, LABEL_SSH) && !str_is(label->key, LABEL_SSH_KEY))
+		if (!str_is(label->key, LABEL_SSH) && !str_is(label->key, LABEL_SSH_KEY) &&
+		    !str_is(label->key, LABEL_RETIRING))
 			pairs_add(a, &shown, label->key, label->val);
 	return shown;
 }

@@ -7,11 +7,13 @@
 
 #define LABEL_SSH     "triton.ssh"     /* USER@HOST */
 #define LABEL_SSH_KEY "triton.ssh.key" /* the file that -k has named */
+/* `triton install --remove` has drained the node. The label ends with the drain. */
+#define LABEL_RETIRING "triton.retiring"
 
 /* Whether a shell and `triton install` take it as one plain argument. */
 bool ssh_word_is_plain(struct str word);
 
-/* The node's labels without those two, which are no business of other accounts. */
+/* The node's labels without those, which are no business of other accounts. */
 struct pairs node_shown_labels(struct arena *a, const struct node *n);
 
 /* The `triton install` that removes the nodes `names`, which has commas. Of `survivors` it names

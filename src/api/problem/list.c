@@ -31,6 +31,7 @@ static const struct problem_type {
 	bool for_tenants;  /* it is none unless the data center hosts tenants */
 } types[] = {
 	{ PROBLEM_NODE_DOWN, .find = find_down_nodes },
+	{ "removal", .find = find_unfinished_removals },
 	{ "disk", .check_node = check_node_disk },
 	{ "raid", .check_node = check_node_raid },
 	{ "filesystem", .check_node = check_node_filesystem },

@@ -133,6 +133,29 @@ int find_down_nodes(struct problem_search *s, struct err *e)
 	return 0;
 }
 
+/* The client drives a removal, since that needs SSH. One that is under way looks the same. */
+int find_unfinished_removals(struct problem_search *s, struct err *e)
+{
+	struct nodes up = { 0 };
+
+	if (survivors_read(s, &up, e))
+		return -1;
+	for (const struct node *n = up.v; n < up.v + up.n; n++) {
+		if (!pairs_get(&n->labels, STR(LABEL_RETIRING)) ||
+		    !str_is(n->availability, "drain"))
+			continue;
+		problem_reportf(
+			s,
+			(struct problem){ .kind = STR("node"), .name = n->name, .wait = WAIT_LONG },
+			"it is drained for its removal, so it takes no tasks, although DNS may "
+			"still "
+			"lead to it. Unless that command still runs, finish with `%s`, or keep the "
+			"node with `triton node activate %.*s`",
+			removal_command(s->a, n->name, &up), STR_ARG(n->name));
+	}
+	return 0;
+}
+
 void check_node_disk(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	int64_t percent = n->stale || n->disk < 100 ? 100 : n->disk_free / (n->disk / 100);

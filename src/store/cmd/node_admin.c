@@ -5,6 +5,7 @@
 #include "model/authority.h"
 #include "model/node_kind.h"
 #include "model/node_removal.h"
+#include "model/node_ssh.h"
 #include "model/service.h"
 #include "store/cmd/object.h"
 #include "store/failover.h"
@@ -75,7 +76,7 @@ static int change_labels(struct command_env *c, struct node *n, const struct nod
 	struct pairs left = { 0 };
 
 	for (size_t i = 0; i < n->labels.n; i++)
-		if (!strs_has(&q->labels_rm, n->labels.v[i].key))
+		if (!strs_has(&q->labels_rm, n->labels.v[i].key) && !(str_is(q->availability, "active") && str_is(n->labels.v[i].key, LABEL_RETIRING)))
 			pairs_set(c->a, &left, n->labels.v[i].key, n->labels.v[i].val);
 	for (size_t i = 0; i < q->labels.n; i++) {
 		if (label_check(q->labels.v[i].key, q->labels.v[i].val, e))

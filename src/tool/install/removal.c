@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/find.h"
+#include "model/node_ssh.h"
 #include "model/storage_report.h"
 
 #include <errno.h>
@@ -267,14 +268,28 @@ static int room_check(struct install *i, const struct leaver *l, const struct no
 	               STR_ARG(l->name), STR_ARG(plan->no_room));
 }
 
+/* With this label, the status says how to finish if the run is interrupted. */
+static void retiring_label(struct install *i, const struct leaver *l)
+{
+	const char *label = LABEL_RETIRING "=true";
+	struct err e;
+
+	if (manager_call(i, NULL, &e, "node", "label", arena_cstr(i->a, l->id), label))
+		install_remark(i, "node %.*s lacks the label %s: %s", STR_ARG(l->name), label,
+		               e.msg);
+}
+
 /* The plan could not count on the room of new servers. */
 static int drain(struct install *i, const struct step *step, struct err *e)
 {
 	struct node_removed now;
 
-	return manager_replace(i, e) ?: forecast(i, step->leaver, &now, e) ?: room_check(i, step->leaver, &now, e)
-	               ?: manager_call(i, NULL, e, "node", "drain",
-	                               arena_cstr(i->a, step->leaver->id), "--move-data");
+	if (manager_replace(i, e) || forecast(i, step->leaver, &now, e) ||
+	    room_check(i, step->leaver, &now, e))
+		return -1;
+	retiring_label(i, step->leaver);
+	return manager_call(i, NULL, e, "node", "drain", arena_cstr(i->a, step->leaver->id),
+	                    "--move-data");
 }
 
 /* Waits for as long as the other nodes make progress. */

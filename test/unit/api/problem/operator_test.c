@@ -278,3 +278,20 @@ TEST(a_restore_sends_no_alert_about_its_own_work)
 	CHECK_LISTED("node node2: it is known only from the backup");
 	CHECK_STR(reader_urgent_problems(view, &f.a, &dc), "");
 }
+
+TEST(a_node_that_was_drained_for_its_removal_is_a_problem_until_it_is_activated)
+{
+	struct pair label = { STR(LABEL_RETIRING), STR("true") };
+	struct node_update q = { STR("node3"), .availability = STR("drain") };
+
+	open_datacenter("mmm", "10.0.0");
+	label_as_install_does();
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_UPDATE, node_update_fields, &q, NULL, NULL), f.e);
+	CHECK(!strstr(listed(), "removal"));
+	REQUIRE_OK(RUN(&f, CMD_NODE_UPDATE, node_update, { q.id, .labels = { &label, 1 } }), f.e);
+	CHECK_LISTED("finish with `triton install --remove node3 root@h1 root@h2 root@h3`");
+	REQUIRE_OK(RUN(&f, CMD_NODE_UPDATE, node_update, { q.id, .availability = STR("active") }),
+	           f.e);
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_UPDATE, node_update_fields, &q, NULL, NULL), f.e);
+	CHECK(!strstr(listed(), "removal"));
+}
