@@ -13,7 +13,7 @@
 #include <errno.h>
 
 #define POLL_MS  100
-#define STOP_MS  ((SUSPENSION_GRACE_S + 25) * 1000)
+#define STOP_MS  ((SUSPENSION_ORDER_S + SUSPENSION_GRACE_S + 25) * 1000)
 #define ORDER_MS 45000 /* for which containers wait for those that they may depend on */
 #define START_MS 90000
 #define EMPTY_MS 300000

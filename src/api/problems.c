@@ -108,7 +108,7 @@ static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task,
 }
 
 /* What is wrong with a project's task that stays in its container all the same. */
-static void diagnose_in_place(struct arena *a, struct task *task)
+static void diagnose_in_place(struct arena *a, struct task *task, struct str port)
 {
 	int64_t now_ns = agreed_now_ns();
 	bool starts = task->state == TASK_STARTING && task->goal == GOAL_RUN;
@@ -120,6 +120,8 @@ static void diagnose_in_place(struct arena *a, struct task *task)
 		                     "last with status %lld; see `docker logs %.12s`",
 		                     (long long)task->compose.crashes.count,
 		                     (long long)task->compose.crashes.exit_code, task->container.p);
+	else if (starts && port.n)
+		task->error = port;
 	else if (starts && task->health == HEALTH_BAD)
 		task->error = arena_printf(
 			a, "its health check fails; see `docker inspect %.12s` for the output",
@@ -147,6 +149,8 @@ static int diagnose_hold(struct view_txn *t, struct arena *a, struct task *task,
 
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
 {
+	bool is_late = agreed_now_ns() > task->started.ns + 2 * PROBE_PATIENCE_NS;
+	struct str port = STR_NONE;
 	struct node n = { 0 };
 
 	if (diagnose_hold(t, a, task, e))
@@ -158,10 +162,13 @@ int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct
 	if (node_is_lost(&n))
 		return diagnose_lost(t, a, &n, task, e);
 	if (task->state == TASK_STARTING && task->health == HEALTH_UNCHECKED && task->probed &&
-	    !task->listens && agreed_now_ns() > task->started.ns + 2 * PROBE_PATIENCE_NS)
+	    !task->listens && is_late)
 		task->error = STR("its port accepts no connection yet; wait, or see its log and "
 		                  "roll the service back");
-	diagnose_in_place(a, task);
+	if ((task->health == HEALTH_BAD || (task->health == HEALTH_UNCHECKED && is_late)) &&
+	    task_port_diagnose(t, a, task, &port, e))
+		return -1;
+	diagnose_in_place(a, task, port);
 	return diagnose_data(t, a, task, e);
 }
 
@@ -352,17 +359,30 @@ static int64_t silent_tasks(const struct problem_search *q, const struct tasks *
 	return count;
 }
 
-/* A project's service may do its work and end. The deploy has warned of a helper's error. */
-static int64_t finished_tasks(const struct service *s, const struct tasks *all)
+/* The deploy has warned of a helper's error. */
+static int64_t failed_helpers(const struct service *s, const struct tasks *all)
 {
 	int64_t count = 0;
 
-	if (s->spec.mode != MODE_REPLICATED || !compose_has_rule(&s->spec, RULE_HELPER))
+	if (!compose_has_rule(&s->spec, RULE_HELPER))
 		return 0;
 	for (const struct task *t = all->v; t < all->v + all->n; t++)
 		count += t->compose.final && t->serial > s->serial - s->spec.replicas &&
-		         (t->state == TASK_COMPLETE || !t->compose.lasted);
+		         t->state != TASK_COMPLETE && !t->compose.lasted;
 	return count;
+}
+
+static int closed_port_explain(struct problem_search *q, const struct tasks *all, struct str *cause,
+                               struct err *e)
+{
+	for (size_t i = 0; i < all->n && !cause->n; i++)
+		if (task_port_diagnose(q->t, q->a, &all->v[i], cause, e))
+			return -1;
+	if (!cause->n)
+		*cause =
+			STR("none accepts connections at the port of its route; name the right one "
+		            "in the label " LABEL_HTTP_PORT ", and listen on 0.0.0.0");
+	return 0;
 }
 
 int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
@@ -384,7 +404,8 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	f = failures_read(q, s, &all);
 	n = service_count(q->t, s, &all);
 	n.desired += f.given_up;
-	n.desired -= finished_tasks(s, &all);
+	if (s->spec.mode == MODE_REPLICATED) /* otherwise only tasks that run are desired */
+		n.desired -= service_finished_slots(s, &all) + failed_helpers(s, &all);
 	if (!is_job && silent_tasks(q, &all)) {
 		n.running = MAX(n.running - silent_tasks(q, &all), 0);
 		cause = STR(
@@ -403,10 +424,8 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 		cause = stuck_cause(q, s, &all);
 	if (!cause.n && is_short && !n.running)
 		cause = outage_cause(q, s, &all);
-	if (!cause.n && route_port_is_closed(q, s, &all))
-		cause = STR(
-			"none accepts connections at the port of its route; name the right one in "
-			"the label " LABEL_HTTP_PORT ", and listen on 0.0.0.0");
+	if (!cause.n && route_port_is_closed(q, s, &all) && closed_port_explain(q, &all, &cause, e))
+		return -1;
 	if (!cause.n)
 		return 0;
 	p.level = is_short && !n.running ? PROBLEM_CRITICAL : PROBLEM_WARNING;

@@ -11,6 +11,13 @@
  * what its node reported last. */
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e);
 
+/* If the task listens, but not where it is expected to, sets `cause` to that and its remedy
+ * (api/service/listening.c). */
+int task_port_diagnose(struct view_txn *t, struct arena *a, const struct task *task,
+                       struct str *cause, struct err *e);
+/* The same for a list as in task.listening. Pure. */
+struct str listening_explain(struct arena *a, const struct strs *listening, int64_t expected);
+
 /* The mounts of a task's container; none once the task has ended. */
 int task_mounts_read(struct view_txn *t, struct arena *a, const struct task *task,
                      struct mount_points *out, struct err *e);

@@ -221,11 +221,12 @@ static int index_deployed(struct index *x, struct ask *k, struct err *e)
 	while (RECORDS_NEXT(&all, &s)) {
 		struct deployed *d;
 
-		if (s.removed || !pairs_get(&s.spec.labels, STR(LABEL_DEPLOY_SERVICE)))
+		/* The tasks of a removed one still look up names while they stop. */
+		if (!pairs_get(&s.spec.labels, STR(LABEL_DEPLOY_SERVICE)) || (s.removed && map_get(&x->deployed, s.spec.name)))
 			continue;
 		d = arena_new(&x->arena, struct deployed);
 		d->project = arena_str(&x->arena, pairs_value(&s.spec.labels, LABEL_STACK));
-		d->compose = s.spec.compose;
+		d->compose = s.spec.compose && !s.removed;
 		map_put(&x->deployed, s.spec.name, d);
 	}
 	return all.failed ? -1 : 0;

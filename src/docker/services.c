@@ -260,11 +260,19 @@ int service_update(struct req *r, struct err *e)
 	return reply(r, 200, service_stored_fields, &(struct service_stored){ 0 }, e);
 }
 
+/* `docker stack rm` names a service by its whole id, which people hardly type. */
+static bool is_stack_removal(struct req *r, const struct service *s)
+{
+	return str_starts(req_header(r, "User-Agent"), STR("Docker-Client/")) &&
+	       str_eq(req_var(r, "id"), s->id);
+}
+
 int service_remove(struct req *r, struct err *e)
 {
 	struct service s;
 
-	if (service_of(r, &s, e) || api_service_remove(r, &s, e))
+	if (service_of(r, &s, e) || (is_stack_removal(r, &s) ? api_stack_service_remove(r, &s, e)
+	                                                     : api_service_remove(r, &s, e)))
 		return -1;
 	return reply_text(r, 200, "text/plain", STR(""), e);
 }

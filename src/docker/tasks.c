@@ -34,8 +34,9 @@ struct status_json {
 	struct str state, message, error;
 	struct container_json container;
 	struct ports_json ports;
-	bool port_closed; /* triton's own: the port that it was to open has not answered yet */
-	int64_t restarts; /* likewise: of the same container */
+	bool port_closed;      /* triton's own: the port that it was to open has not answered yet */
+	struct strs listening; /* likewise: where it does listen meanwhile */
+	int64_t restarts;      /* likewise: of the same container */
 };
 static const struct field status_json_fields[] = {
 	FIELD(0, status_json, time, "Timestamp", 0),
@@ -46,6 +47,7 @@ static const struct field status_json_fields[] = {
 	          container_json_fields),
 	FIELD_OBJ(0, status_json, ports, "PortStatus", 0, ports_json_fields),
 	FIELD(0, status_json, port_closed, "PortClosed", FIELD_OMIT_EMPTY),
+	FIELD(0, status_json, listening, "Listening", FIELD_OMIT_EMPTY),
 	FIELD(0, status_json, restarts, "Restarts", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
@@ -133,6 +135,8 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 		task->probed && !task->listens &&
 		(task->health == HEALTH_UNCHECKED ||
 	         (s->spec.compose && task->serving && task->health != HEALTH_GOOD));
+	if (task->state == TASK_STARTING || j.status.port_closed || task_shows_listeners(task))
+		j.status.listening = task->listening;
 	j.status.restarts = task->compose.restarts;
 	if (!seen.error.n && task_shared_writes(t, &a, task, &j.status.error, e))
 		return -1;

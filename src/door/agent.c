@@ -191,7 +191,7 @@ static int step(struct agent *g, struct err *e)
 	size_t draining = g->draining.n;
 	auto_arena a = ARENA_INIT;
 	int planned = 0, disabled = 0, measured;
-	bool first;
+	bool first, sweeping;
 
 	poll(p, sizeof p / sizeof *p, g->acme.pid ? DRAINING_MS : g->wait_ms);
 	acme_poll(&g->acme, &g->unsent, &g->news.reports);
@@ -200,6 +200,7 @@ static int step(struct agent *g, struct err *e)
 	if (p[1].revents && (planned = receive(g, &a, e)) < 0)
 		return -1;
 	first = p[2].revents && admit(g);
+	sweeping = !g->stopping && sites_streams_close(&g->sites, clock_mono_ms());
 	g->draining = (struct strs){ 0 };
 	if (!g->stopping &&
 	    (disabled = sites_drain(&g->sites, &a, clock_mono_ms(), &g->draining, e)) < 0)
@@ -212,10 +213,11 @@ static int step(struct agent *g, struct err *e)
 		g->answers_ms = clock_mono_ms() + ANSWERS_SAMPLE_MS;
 		sites_answers_sample(&g->sites, &g->unsent, clock_mono_ms(), &g->news);
 	}
-	g->wait_ms = g->draining.n  ? DRAINING_MS
-	             : g->measuring ? MEASURE_MS
-	             : disabled     ? DISABLED_MS
-	                            : ANSWERS_SAMPLE_MS;
+	g->wait_ms = sweeping        ? 0
+	             : g->draining.n ? DRAINING_MS
+	             : g->measuring  ? MEASURE_MS
+	             : disabled      ? DISABLED_MS
+	                             : ANSWERS_SAMPLE_MS;
 	if (first || planned || measured || p[0].revents || g->news.reports.n ||
 	    g->news.answers.n || draining != g->draining.n)
 		tell(g, &a, planned && !first, first);

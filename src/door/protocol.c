@@ -7,6 +7,12 @@ static const struct field door_server_fields[] = {
 	FIELD_END,
 };
 
+static const struct field door_streams_end_fields[] = {
+	FIELD(1, door_streams_end, port, "port", 0),
+	FIELD(2, door_streams_end, serial, "serial", 0),
+	FIELD_END,
+};
+
 const struct field door_site_fields[] = {
 	FIELD(1, door_site, name, "name", 0),
 	FIELD_LIST(2, door_site, servers, "servers", 0, door_server_fields, struct door_server),
@@ -22,6 +28,8 @@ const struct field door_site_fields[] = {
 	FIELD(26, door_site, holds, "holds", 0),
 	FIELD(27, door_site, measured, "measured", 0),
 	FIELD(124, door_site, users_files, "users_files", FIELD_SECRET),
+	FIELD_LIST(31, door_site, streams_ends, "streams_ends", FIELD_OMIT_EMPTY,
+	           door_streams_end_fields, struct door_streams_end),
 	FIELD_END,
 };
 

@@ -28,6 +28,11 @@ struct door_server {
 	bool h2c, tls;
 };
 
+/* Each new `serial` closes the streams that a server has then (door/sites_streams.c). */
+struct door_streams_end {
+	int64_t port, serial;
+};
+
 /* One route. */
 struct door_site {
 	struct str name; /* as `host`, but only without options, which older agents would ignore */
@@ -41,6 +46,7 @@ struct door_site {
 	struct pairs users_files;  /* secret -> text; a login must be right in each */
 	struct str users;          /* instead of those, between older releases: one text */
 	bool h2c, holds, measured; /* holds: a task may come; measured: it scales */
+	LIST_OF(struct door_streams_end) streams_ends; /* older agents ignore them */
 };
 extern const struct field door_site_fields[];
 

@@ -92,6 +92,7 @@ static int server_switch(struct sites *s, struct site *site, struct server_slot 
 	server->enabled = on;
 	server->busy = !on && s->run;
 	server->disabled_ms = now_ms;
+	server->sweeps = false;
 	return 0;
 }
 
@@ -317,6 +318,7 @@ static int site_apply(struct sites *s, struct site *site, struct door_site want,
 	if (servers_apply(s, site, &want, now_ms, e) ||
 	    site_protocols_set(s, site, want.options.http1_only, e))
 		return -1;
+	site_streams_ends_take(site, &want, now_ms);
 	return want.version.n ? 0 : site_certificate_drop(s, site, e);
 }
 

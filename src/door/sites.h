@@ -13,6 +13,9 @@ struct server_slot {
 	bool h2c, tls, enabled;
 	bool busy;           /* it is disabled, and may have requests */
 	int64_t disabled_ms; /* or when its deletion failed */
+	int64_t streams_end; /* the last serial of a door_streams_end */
+	bool sweeps;         /* its streams are looked for at `sweep_ms` */
+	int64_t sweep_ms;
 };
 
 struct site {
@@ -36,14 +39,22 @@ struct site {
 	size_t count;
 };
 
+/* A request that may be a stream. */
+struct swept_session {
+	struct str id;
+	int slot, port;
+};
+
 /* Runs a command of HAProxy's runtime API. The reply lives in `a`. */
 typedef int haproxy_fn(struct arena *a, struct str command, struct str *reply, struct err *e);
 
 struct sites {
 	haproxy_fn *run; /* NULL before HAProxy starts: only this struct changes then */
 	struct buf nodes_map, proxies_map;
-	size_t allow_unused;               /* bytes of entries that HAProxy has, and no site */
-	uint32_t opened, serials;          /* so far */
+	size_t allow_unused;      /* bytes of entries that HAProxy has, and no site */
+	uint32_t opened, serials; /* so far */
+	struct arena sweep_arena;
+	LIST_OF(struct swept_session) sweep; /* those that have yet to be looked at */
 	struct site slots[DOOR_NAMES_MAX]; /* slot N has the backend bN and the certificate N.pem */
 };
 
@@ -67,6 +78,10 @@ void sites_load_certificates(struct sites *s, struct arena *a, struct door_repor
  * Returns how many disabled ones are left, or -1. */
 int sites_drain(struct sites *s, struct arena *a, int64_t now_ms, struct strs *draining,
                 struct err *e);
+
+/* Closes some of the streams that plans have asked to close. Returns whether more is to do at once.
+ * Call it as often as sites_drain(). */
+bool sites_streams_close(struct sites *s, int64_t now_ms);
 
 /* Samples the requests of the measured sites. Returns 0 if all of those sleep, 1 or -1. */
 int sites_measure(struct sites *s, struct arena *a, int64_t now_ms, struct err *e);

@@ -18,6 +18,8 @@ void site_certificate_take(struct arena *a, struct site *site, const struct door
 int site_protocols_set(struct sites *s, struct site *site, bool http1_only, struct err *e);
 int site_certificate_drop(struct sites *s, struct site *site, struct err *e);
 
+void site_streams_ends_take(struct site *site, const struct door_site *want, int64_t now_ms);
+
 /* Gives the sites of `v` their present entries, and takes away those of the sites in `unwanted`. */
 int sites_maps_apply(struct sites *s, const struct mapped_site *v, size_t n,
                      const struct map *unwanted, struct err *e);

@@ -64,6 +64,7 @@ const struct field door_backend_fields[] = {
 	FIELD(9, door_backend, cut_off, "cut_off", 0),
 	FIELD(10, door_backend, holds, "holds", 0),
 	FIELD(11, door_backend, scaled, "scaled", FIELD_OMIT_EMPTY),
+	FIELD(31, door_backend, streams_end, "streams_end", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(door_backend, unknown),
 	FIELD_END,
 };

@@ -145,6 +145,7 @@ struct door_backend {
 	bool cut_off;           /* it runs without a gateway */
 	bool holds;             /* it is meant to become ready, so requests may wait for it */
 	struct str scaled;      /* its service's id, if that follows the load */
+	int64_t streams_end;    /* the revision at which doors were told to close its streams */
 	struct str unknown;
 };
 extern const struct field door_backend_fields[];

@@ -119,6 +119,8 @@ const struct field service_fields[] = {
 	FIELD(141, service, held, "held", FIELD_OMIT_EMPTY),
 	FIELD(222, service, idle_since, "idle_since", FIELD_OMIT_EMPTY),
 	FIELD(223, service, calm_since, "calm_since", FIELD_OMIT_EMPTY),
+	FIELD(109, service, stop_phase, "stop_phase", FIELD_OMIT_EMPTY),
+	FIELD(110, service, stop_asked, "stop_asked", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service, unknown),
 	FIELD_END,
 };
@@ -146,6 +148,9 @@ static const struct field task_compose_fields[] = {
 	FIELD(11, task_compose, ports, "ports", 0),
 	FIELD(12, task_compose, asked, "asked", 0),
 	FIELD(13, task_compose, answered, "answered", 0),
+	FIELD(31, task_compose, activity, "activity", FIELD_OMIT_EMPTY),
+	FIELD(32, task_compose, withdrawn, "withdrawn", FIELD_OMIT_EMPTY),
+	FIELD(33, task_compose, needed, "needed", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -199,6 +204,7 @@ const struct field task_fields[] = {
 	FIELD(164, task, log_complete, "log_complete", FIELD_OMIT_EMPTY),
 	FIELD(112, task, log_error, "log_error", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(97, task, compose, "compose", FIELD_OMIT_EMPTY, task_compose_fields),
+	FIELD(131, task, listening, "listening", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task, unknown),
 	FIELD_END,
 };
@@ -207,6 +213,9 @@ const struct field task_listens_fields[] = {
 	FIELD(1, task_listens, id, "id", 0),
 	FIELD(2, task_listens, surveyed, "surveyed", 0),
 	FIELD(3, task_listens, ports, "ports", 0),
+	FIELD(4, task_listens, listening, "listening", 0),
+	FIELD(5, task_listens, busy, "busy", 0),
+	FIELD(6, task_listens, lingers, "lingers", 0),
 	FIELD_END,
 };
 

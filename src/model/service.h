@@ -32,7 +32,9 @@
  *
  * Draining. A task that has served gets its stop signal only when every live node has released it,
  * or when its grace period is over. A node releases it (CMD_TASK_RELEASE, node/services.c) once
- * nothing there leads to it any more. */
+ * nothing there leads to it any more.
+ *
+ * A project's services stop in the reverse order of depends_on (sched/stop_order.h). */
 #ifndef MODEL_SERVICE_H
 #define MODEL_SERVICE_H
 
@@ -70,8 +72,12 @@
 #define SERVICE_ID_LENGTH    25   /* of a task's id, too; base 36 */
 #define TASK_HISTORY         5    /* ended tasks that a slot keeps */
 #define TASK_PORTS_MAX       16   /* that a node reports of one task */
+#define TASK_LISTENING_MAX   8    /* addresses, likewise */
 #define SERVICE_LOADS_MAX    8192 /* of one node */
 #define SCALE_CPU_PERCENT    70   /* of its package, that a task is meant to use */
+
+/* The kernel chooses ports from here on, so the next run may get another. */
+#define EPHEMERAL_PORT_FIRST 32768
 
 enum service_mode { MODE_REPLICATED, MODE_GLOBAL, MODE_REPLICATED_JOB, MODE_GLOBAL_JOB };
 enum failure_action { ON_FAILURE_PAUSE, ON_FAILURE_CONTINUE, ON_FAILURE_ROLLBACK };
@@ -194,6 +200,13 @@ struct job_rerun {
 	bool overdue;
 };
 
+/* Of a project's service that is removed, scaled to 0 or suspended. */
+enum stop_phase {
+	STOP_NONE,
+	STOP_WAITS, /* for its dependents: its tasks and its addresses stay as they are */
+	STOP_BEGUN,
+};
+
 struct service {
 	struct str id, account;
 	int64_t version; /* grows with each change of `spec` */
@@ -207,6 +220,8 @@ struct service {
 	int64_t iteration;                        /* of a job: counts its runs */
 	int64_t serial;                           /* of its newest task */
 	bool removed; /* clients see it no more; the record goes with its last task */
+	int64_t stop_phase;
+	struct field_time stop_asked; /* while it waits: of it, or last of another in its project */
 	struct str unknown;
 };
 extern const struct field service_fields[];
@@ -237,6 +252,9 @@ const char *task_state_name(int64_t state); /* Docker's */
 enum task_goal { GOAL_RUN, GOAL_SHUTDOWN, GOAL_REMOVE };
 enum task_health { HEALTH_UNCHECKED, HEALTH_STARTING, HEALTH_GOOD, HEALTH_BAD };
 
+/* Whether a task still prints or writes. */
+enum task_activity { ACTIVITY_NOT_ASKED, ACTIVITY_ASKED, ACTIVITY_BUSY, ACTIVITY_IDLE };
+
 /* What only the rules of sched/compose.h keep of a task. */
 struct task_compose {
 	int64_t restarts;                 /* of its container, since `first_failure` */
@@ -251,6 +269,10 @@ struct task_compose {
 	struct strs expected;              /* the ports (decimal) of its predecessor */
 	struct strs ports;                 /* on which it listened when its node last looked */
 	struct field_time asked, answered; /* its node, for `ports`; 0: not at present */
+	int64_t activity;
+
+	bool withdrawn; /* for a move or a reboot, and its container has not stopped yet */
+	bool needed;    /* by withdrawn dependents, so it stays reachable and gets no stop signal */
 };
 
 struct task {
@@ -289,8 +311,9 @@ struct task {
 	bool anchored;     /* its data keeps it on its node: a drain leaves it to a migration */
 	struct str awaits; /* while it is pending: a volume whose home is down */
 	struct field_time paid_until; /* once it is retired: the end of its last billed minute */
-	bool unfit;           /* it was refused, but its slot's former version would not be */
-	bool probed, listens; /* it has a port to probe; that accepted a connection */
+	bool unfit;            /* it was refused, but its slot's former version would not be */
+	bool probed, listens;  /* it has a port to probe; that accepted a connection */
+	struct strs listening; /* ADDRESS:PORT; current only while task_shows_listeners() */
 	struct endpoints_settings
 		endpoints;       /* of its container: network_id, ip, ip6, mac, prefix_len */
 	struct strs released_by; /* node ids; not stored, but gathered for the planner */
@@ -316,6 +339,18 @@ static inline bool task_has_ended(const struct task *t)
 static inline bool task_is_about_to_start(const struct task *t)
 {
 	return t->goal == GOAL_RUN && t->state < TASK_STARTING;
+}
+
+static inline bool task_is_live(const struct task *t)
+{
+	return t->state != TASK_PENDING && !task_has_ended(t);
+}
+
+/* Whether its node is to report where it listens. */
+static inline bool task_shows_listeners(const struct task *t)
+{
+	return t->goal == GOAL_RUN && (t->state == TASK_STARTING ||
+	                               (t->state == TASK_RUNNING && t->probed && !t->listens));
 }
 
 static inline bool task_log_is_open(const struct task *t)
@@ -406,8 +441,10 @@ static inline bool task_is_released(const struct task_release *r, struct str id,
 
 struct task_listens {
 	struct str id; /* of its container */
-	bool surveyed; /* false: its probe port accepts connections */
-	struct strs ports;
+	bool surveyed; /* it has the lists and `busy`; otherwise the probe port is open */
+	struct strs ports, listening;
+	bool busy;
+	bool lingers; /* instead: it has outlived its stop signal, and still has clients */
 };
 extern const struct field task_listens_fields[];
 

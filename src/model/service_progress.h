@@ -9,6 +9,9 @@ struct service_progress {
 	struct str state, message;
 	bool settled; /* there is nothing more to wait for */
 	bool failed;
+	/* It has ended with status 0, and is done. For the clients that know no better, `failed` is
+	 * set all the same, and `state` is "failed". */
+	bool finished;
 	bool held;     /* a task may not start yet; `message` says what it waits for */
 	bool compose;  /* it follows Compose's rules */
 	bool stopping; /* a task uses its grace period */

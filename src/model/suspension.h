@@ -11,6 +11,7 @@
 #include "codec/field.h"
 
 #define SUSPENSION_GRACE_S 20 /* the longest stop timeout, whatever a container asks for */
+#define SUSPENSION_ORDER_S 22 /* the longest that a project's service waits for its dependents */
 
 struct account_resume {
 	struct str login;

@@ -34,6 +34,7 @@
 #include "node/spec.h"
 #include "node/start.h"
 #include "node/stop.h"
+#include "node/stop_order.h"
 #include "node/volume/transfer.h"
 #include "node/telemetry/usage.h"
 #include "node/thaw.h"
@@ -485,8 +486,10 @@ static void step(struct local *l, struct view_txn *t)
 	if (l->phase == RUNNING) {
 		bool stops = c->want == WANT_STOPPED || c->move || (c->want == WANT_RUNNING && l->gen < c->start_gen && !l->unheard);
 
-		if (stops && !linger_defers_stop(l))
+		if (stops && !stop_order_defers(l, t) && !linger_defers_stop(l))
 			stop_begin(l, l->n->stopping ? stop_all_grace(l) : c->stop_timeout_s); /* everything else goes on meanwhile */
+		if (stops)
+			linger_report(l);
 		if (c->status == STATUS_PAUSED && !c->want_paused)
 			pause_wanted(l);                    /* first: its shim may be waiting for something that is frozen */
 		if (c->net_gen > c->net_done && container_is_running(c))

@@ -2,11 +2,15 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
+#include "base/version.h"
+#include "model/service.h"
 #include "node/life.h"
+#include "node/report.h"
 
 #include <sys/param.h>
 
 #define POLL_MIN_MS 10
+#define REPORT_MS   1000 /* after the signal */
 
 bool linger_is_awaited(const struct tcp_inbound *c, int64_t waited_ms)
 {
@@ -64,4 +68,32 @@ bool linger_defers_stop(struct local *l)
 	}
 	scan_within(l->n, MIN(g->next_ms, g->since_ms + LINGER_MAX_MS) - now);
 	return true;
+}
+
+static bool is_answered(void *ctx, const struct tcp_inbound *c)
+{
+	(void)ctx;
+	return c->has_sent;
+}
+
+void linger_report(struct local *l)
+{
+	struct lingering *g = &l->linger;
+	int64_t now = clock_mono_ms();
+	auto_fd netns = -1;
+
+	if (!l->stop_sent || g->judged || !l->rec.task.id.n || l->n->stopping ||
+	    !pairs_get(&l->rec.config.labels, STR(LABEL_STACK)) || !container_resolver(&l->rec) ||
+	    l->n->policy.records < RECORDS_OPERATIONS)
+		return;
+	g->signalled_ms = g->signalled_ms ?: now;
+	if (now < g->signalled_ms + REPORT_MS) {
+		scan_within(l->n, g->signalled_ms + REPORT_MS - now);
+		return;
+	}
+	g->judged = true;
+	netns = life_netns(l, NULL);
+	if (netns >= 0 && tcp_inbound_any(netns, is_answered, NULL, &(struct err){ 0 }) > 0)
+		node_command(l->n, l->account, CMD_TASK_LISTENS, task_listens_fields,
+		             &(struct task_listens){ .id = l->id, .lingers = true }, NULL, NULL);
 }

@@ -15,4 +15,8 @@ bool linger_is_awaited(const struct tcp_inbound *c, int64_t waited_ms);
 /* True: do not stop it yet. A scan follows in time to ask again. */
 bool linger_defers_stop(struct local *l);
 
+/* Tells the leader of a project's task that has outlived its stop signal and still has clients,
+ * since those may be streams (store/service/streams.c). Call it in each scan while `l` stops. */
+void linger_report(struct local *l);
+
 #endif

@@ -122,7 +122,8 @@ struct unpack_progress {                              /* node/initial_files.c */
 
 struct eviction_cause { int64_t limit, locks, sockets, shared, used, reserved; }; /* bytes; node/eviction.c */
 
-struct lingering { int64_t since_ms, next_ms; };         /* monotonic; node/linger.c */
+struct lingering { int64_t since_ms, next_ms, signalled_ms; bool judged; }; /* monotonic; node/linger.c */
+struct activity { bool sampled; uint64_t written; int64_t wrote_ms; };      /* node/activity.c */
 
 /* A container as this process knows it. Everything of it can be found again by looking: at the state, at the shims. */
 struct local {
@@ -161,6 +162,7 @@ struct local {
 	struct unpack_progress unpack;
 	struct eviction_cause evicted;                /* all 0 unless this run was killed for that */
 	struct lingering linger;                       /* all 0 until this run is to stop */
+	struct activity activity;                     /* of this run */
 	int            execs_in_flight;
 	int64_t        again_ns, again_ms;            /* next_start of the record, and when that is by the monotonic clock */
 };

@@ -6,7 +6,9 @@
 #include "base/fd.h"
 #include "base/ip.h"
 #include "base/map_values.h"
+#include "base/version.h"
 #include "model/service.h"
+#include "node/activity.h"
 #include "node/life.h"
 #include "node/net/door.h"
 #include "node/net/sync.h"
@@ -24,6 +26,8 @@
 #define PROBE_MIN_MS  5
 #define PROBE_MAX_MS  5000
 #define SURVEY_MIN_MS 20
+
+#define LISTENERS_AGE_MS 500 /* most tasks are ready by then, and cost no report */
 
 static struct {
 	bool releasing;    /* a command is under way */
@@ -106,6 +110,13 @@ static bool accepts(struct local *l)
 	       (poll(&done, 1, 0) == 1 && done.revents == POLLOUT);
 }
 
+/* If this fails, the next probe repeats it. */
+static void probe_report(struct local *l)
+{
+	node_command(l->n, l->account, CMD_TASK_LISTENS, task_listens_fields,
+	             &(struct task_listens){ .id = l->id }, NULL, NULL);
+}
+
 /* The record in `l` is read only while the container has work pending. */
 static bool is_awaited(struct view_txn *t, struct local *l)
 {
@@ -133,10 +144,8 @@ static void probe(struct node_role *n, struct view_txn *t)
 		if (l->phase != RUNNING || !l->rec.task.probe_port || !is_awaited(t, l))
 			continue;
 		pause_ms = MIN(pause_ms, (clock_wall_ns() - l->started_ns) / 1000000 / 8);
-		if (now >= self.probe_ms &&
-		    accepts(l)) /* if this fails, the next probe repeats it */
-			node_command(n, l->account, CMD_TASK_LISTENS, task_listens_fields,
-			             &(struct task_listens){ .id = l->id }, NULL, NULL);
+		if (now >= self.probe_ms && accepts(l))
+			probe_report(l);
 	}
 	if (pause_ms == INT64_MAX)
 		return;
@@ -145,30 +154,97 @@ static void probe(struct node_role *n, struct view_txn *t)
 	scan_within(n, self.probe_ms - now);
 }
 
-/* --- the ports that the planner asks for (sched/compose.h) --- */
+/* --- surveys: where tasks listen, for the planner (sched/compose.h) and for their owners --- */
 
-/* Without a network of its own, the listeners would be the machine's. */
-static void ports_report(struct local *l, const struct task_compose *known)
+static int ports_list(struct arena *a, int netns, struct strs *out)
 {
-	struct task_listens report = { .id = l->id, .surveyed = true };
-	auto_fd netns = life_netns(l, NULL);
 	uint16_t ports[TASK_PORTS_MAX];
-	auto_arena a = ARENA_INIT;
-	bool same;
-	int n = 0;
+	int n = tcp_listening_ports(netns, ports, TASK_PORTS_MAX, &(struct err){ 0 });
 
-	if (container_resolver(&l->rec) &&
-	    (netns < 0 ||
-	     (n = tcp_listening_ports(netns, ports, TASK_PORTS_MAX, &(struct err){ 0 })) < 0))
-		return;
-	same = known->answered.ns && known->ports.n == (size_t)n;
-	for (int i = 0; i < n; i++) {
-		strs_add(&a, &report.ports, arena_printf(&a, "%d", ports[i]));
-		same = same && str_eq(report.ports.v[i], known->ports.v[i]);
+	for (int i = 0; i < n; i++)
+		strs_add(a, out, arena_printf(a, "%d", ports[i]));
+	return n < 0 ? -1 : 0;
+}
+
+static void listeners_list(struct arena *a, int netns, struct strs *out)
+{
+	struct tcp_listener all[TASK_LISTENING_MAX];
+	int n = tcp_listeners(netns, all, TASK_LISTENING_MAX, &(struct err){ 0 });
+	char ip[IP_TEXT_MAX];
+
+	for (int i = 0; i < n; i++)
+		strs_add(a, out,
+		         arena_printf(a, all[i].ip.family == 6 ? "[%s]:%d" : "%s:%d",
+		                      ip_format(all[i].ip, ip).p, all[i].port));
+}
+
+/* Without those that the kernel has chosen, of which only the first counts as there. A program that
+ * keeps opening such ports must not keep the leader busy. */
+static struct strs listeners_lasting(struct arena *a, const struct strs *all)
+{
+	struct strs out = { 0 };
+	struct str host, digits;
+	int64_t port;
+
+	for (size_t i = 0; i < all->n; i++) {
+		bool is_chosen = host_port_cut(all->v[i], &host, &digits) &&
+		                 str_to_i64(digits, &port) && port >= EPHEMERAL_PORT_FIRST;
+
+		strs_add(a, &out, is_chosen ? STR("") : all->v[i]);
+		if (is_chosen)
+			break;
 	}
-	if (!same) /* if this fails, the next survey repeats it */
+	return out;
+}
+
+static bool listeners_differ(struct arena *a, const struct strs *x, const struct strs *y)
+{
+	struct strs of_x = listeners_lasting(a, x), of_y = listeners_lasting(a, y);
+
+	return !strs_eq(&of_x, &of_y);
+}
+
+static int64_t age_ms(const struct local *l)
+{
+	return (clock_wall_ns() - l->started_ns) / NS_PER_MS;
+}
+
+/* Without a network of its own, the listeners would be the machine's. If the report fails, the next
+ * survey repeats it. */
+static void task_survey(struct local *l, const struct task *known)
+{
+	const struct task_compose *own = &known->compose;
+	struct task_listens report = { .id = l->id, .surveyed = true };
+	bool shows = task_shows_listeners(known) && l->n->policy.records >= RECORDS_OPERATIONS;
+	bool has_network = container_resolver(&l->rec), moved;
+	auto_arena a = ARENA_INIT;
+	auto_fd netns = -1;
+
+	if (!own->asked.ns && !own->activity && age_ms(l) < LISTENERS_AGE_MS)
+		return;
+	if (has_network && ((netns = life_netns(l, NULL)) < 0 ||
+	                    (own->asked.ns && ports_list(&a, netns, &report.ports))))
+		return;
+	if (has_network && shows)
+		listeners_list(&a, netns, &report.listening);
+	if (known->state == TASK_STARTING && known->health != HEALTH_UNCHECKED)
+		report.busy = activity_is_recent(l);
+	moved = shows && listeners_differ(&a, &report.listening, &known->listening);
+	/* Otherwise it would seem for a moment to listen on the right port in the wrong way. */
+	if (moved && l->rec.task.probe_port && accepts(l))
+		probe_report(l);
+	if (moved ||
+	    (own->asked.ns && !(own->answered.ns && strs_eq(&report.ports, &own->ports))) ||
+	    (own->activity && own->activity != (report.busy ? ACTIVITY_BUSY : ACTIVITY_IDLE)))
 		node_command(l->n, l->account, CMD_TASK_LISTENS, task_listens_fields, &report, NULL,
 		             NULL);
+}
+
+static int64_t survey_pause_ms(const struct local *l, const struct task_compose *own)
+{
+	if ((own->asked.ns && !own->answered.ns) || own->activity == ACTIVITY_ASKED)
+		return 0;
+	return MAX(age_ms(l) / 8, own->asked.ns ? 0 : 2 * LISTENERS_AGE_MS);
 }
 
 /* As with probes, the youngest task sets the pace. Very many sockets must not keep the node busy.
@@ -191,9 +267,7 @@ static void survey(struct node_role *n, struct view_txn *t)
 			continue;
 		task.container = l->id;
 		ARENA_APPEND(&a, &asked, task);
-		pause_ms = MIN(pause_ms, task.compose.answered.ns
-		                                 ? (clock_wall_ns() - l->started_ns) / NS_PER_MS / 8
-		                                 : 0);
+		pause_ms = MIN(pause_ms, survey_pause_ms(l, &task.compose));
 	}
 	if (!asked.n)
 		return;
@@ -203,7 +277,7 @@ static void survey(struct node_role *n, struct view_txn *t)
 		return;
 	began = clock_cpu_ms();
 	for (size_t i = 0; i < asked.n; i++)
-		ports_report(map_get(&n->locals, asked.v[i].container), &asked.v[i].compose);
+		task_survey(map_get(&n->locals, asked.v[i].container), &asked.v[i]);
 	self.survey_cost_ms = clock_cpu_ms() - began;
 	self.survey_ms = clock_mono_ms();
 }

@@ -16,6 +16,7 @@
 #include "node/recover.h"
 #include "node/report.h"
 #include "node/stop.h"
+#include "node/stop_order.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/volume/shares.h"
 #include "sched/watch.h"
@@ -121,7 +122,8 @@ static bool exits_are_recorded(struct node_role *n)
 	return true;
 }
 
-/* The limits add up to less than SHUTDOWN_MAX_MS. */
+/* The limits add up to less than SHUTDOWN_MAX_MS. A step without one has the time that those before
+ * it have left unused. */
 static const struct step {
 	const char *name;
 	int64_t limit_s;
@@ -133,6 +135,7 @@ static const struct step {
 	{ "move volumes and containers", 80, SHUTDOWN_MOVE, NULL },
 	{ "finish the requests of tasks that stay", 10, SHUTDOWN_WITHDRAW, NULL },
 	{ "finish the door's requests", 31, SHUTDOWN_LOCAL, stop_doors },
+	{ "stop what depends on other services", 0, SHUTDOWN_LOCAL, stop_order_advance },
 	{ "stop containers", 57, SHUTDOWN_LOCAL, stop_writers },
 	{ "record their exits", 3, SHUTDOWN_LOCAL, exits_are_recorded },
 	{ "take last snapshots", 50, SHUTDOWN_SNAPSHOT, NULL },
@@ -212,12 +215,23 @@ static bool ask_leader(struct node_role *n, const struct step *step)
 
 /* --- the sequence --- */
 
+static int64_t step_end_ms(const struct step *step)
+{
+	int64_t end_ms = self.began_ms;
+
+	if (step->limit_s)
+		return self.step_ms + step->limit_s * 1000;
+	for (const struct step *before = steps; before < step; before++)
+		end_ms += before->limit_s * 1000;
+	return end_ms;
+}
+
 static bool step_is_over(struct node_role *n, const struct step *step)
 {
 	bool done = step->run ? step->run(n) : ask_leader(n, step);
 	int64_t took_ms = clock_mono_ms() - self.step_ms;
 
-	if (!done && took_ms < step->limit_s * 1000)
+	if (!done && clock_mono_ms() < step_end_ms(step))
 		return false;
 	if (!done)
 		log_warn("a step of the shutdown ran out of time", L("step", step->name));

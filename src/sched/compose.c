@@ -5,14 +5,15 @@
 #include "sched/job_run.h"
 #include "sched/rollout_private.h"
 
-#define SURVEY_NS      (3 * NS_PER_SECOND)  /* for a node to report a task's ports */
+/* A slow node's report of a task's ports is waited for, since it decides the order of the update. A
+ * silent node counts as lost well within this time, which is for one that cannot list sockets. */
+#define SURVEY_NS      (2 * NS_PER_MINUTE)
+#define SURVEY_KEPT_NS (3 * NS_PER_SECOND)  /* after the task turns out to stay */
+#define BUSY_MAX_NS    NS_PER_HOUR          /* for which a busy task outlasts its failing check */
 #define OTHER_PORTS_NS (20 * NS_PER_SECOND) /* then other ports than the expected ones will do */
 #define SET_UP_NS      (2 * NS_PER_SECOND)  /* the same, for being reached while a check fails */
 #define EXCUSED_NS     NS_PER_MINUTE        /* for which a neighbour's change excuses a crash */
 #define CRASH_LOOP_NS  (10 * NS_PER_SECOND)
-
-/* The kernel chooses from here on, so the next run may get another. */
-#define EPHEMERAL_FIRST 32768
 
 bool compose_has_rule(const struct service_spec *spec, const char *rule)
 {
@@ -112,10 +113,23 @@ bool compose_ignores_check(const struct plan *p)
 	        (!p->any_has_passed && compose_has_rule(&p->s->spec, RULE_IMAGE_CHECK)));
 }
 
-bool compose_spares(const struct plan *p, const struct task *t)
+/* To stop it would put the old version on data that is half migrated. */
+static bool may_be_migrating(struct plan *p, struct task *t)
 {
-	return p->s->spec.compose &&
-	       (compose_ignores_check(p) || !is_on_trial(p->s, p->r->tasks, t));
+	struct task_compose *own = &t->compose;
+
+	if (!p->r->reports_activity || t->state != TASK_STARTING || own->passed ||
+	    !(t->probed || own->expected.n) || t->listens || t->listening.n ||
+	    is_lost(p, t->node) || has_come(p, t->started.ns + BUSY_MAX_NS))
+		return false;
+	own->activity = own->activity ?: ACTIVITY_ASKED;
+	return own->activity != ACTIVITY_IDLE;
+}
+
+bool compose_spares(struct plan *p, struct task *t)
+{
+	return p->s->spec.compose && (compose_ignores_check(p) ||
+	                              !is_on_trial(p->s, p->r->tasks, t) || may_be_migrating(p, t));
 }
 
 bool compose_restarts_unhealthy(const struct plan *p, const struct task *t)
@@ -138,7 +152,7 @@ static bool listens_as_expected(struct plan *p, const struct task *t, int64_t pa
 	if (!own->answered.ns || !own->ports.n)
 		return false;
 	for (size_t i = 0; i < own->expected.n; i++)
-		if (str_to_i64(own->expected.v[i], &port) && port < EPHEMERAL_FIRST &&
+		if (str_to_i64(own->expected.v[i], &port) && port < EPHEMERAL_PORT_FIRST &&
 		    !strs_has(&own->ports, own->expected.v[i]))
 			return has_come(p, own->answered.ns + patience_ns);
 	return true;
@@ -201,7 +215,7 @@ static void survey_follow(struct plan *p, struct task *t)
 	if (is_wanted(t) && t->state == TASK_STARTING && own->expected.n)
 		own->asked.ns = own->asked.ns ?: p->now;
 	else if (own->asked.ns && (t->state != TASK_RUNNING || own->asked.ns <= t->ready.ns ||
-	                           (!is_to_go && has_come(p, own->asked.ns + SURVEY_NS))))
+	                           (!is_to_go && has_come(p, own->asked.ns + SURVEY_KEPT_NS))))
 		own->asked.ns = own->answered.ns = 0;
 }
 
@@ -214,6 +228,9 @@ void compose_observe(struct plan *p, struct task *t)
 		return;
 	}
 	survey_follow(p, t);
+	own->withdrawn &= t->draining.ns || t->state < TASK_STARTING;
+	if (t->health != HEALTH_BAD || !is_on_trial(p->s, p->r->tasks, t))
+		own->activity = ACTIVITY_NOT_ASKED;
 	if (t->health == HEALTH_GOOD)
 		own->passed = own->passed_this_run = true;
 	if (t->health == HEALTH_BAD && !compose_ignores_check(p))
@@ -250,10 +267,12 @@ void compose_lead(struct plan *p)
 	p->r->holds = paused = !served && pauses(p) && !p->r->suspended;
 	for (struct task *t = first; t < end; t++) {
 		int64_t patience_ns = t->health == HEALTH_UNCHECKED ? OTHER_PORTS_NS : SET_UP_NS;
+		bool stands_in = !served && is_wanted(t) && !is_lost(p, t->node);
 
-		t->compose.reachable = !served && is_wanted(t) && t->state >= TASK_STARTING &&
-		                       !t->draining.ns && !is_lost(p, t->node) &&
-		                       (!paused || listens_as_expected(p, t, patience_ns));
+		t->compose.needed = stands_in && t->compose.withdrawn && p->r->needed;
+		t->compose.reachable = t->compose.needed ||
+		                       (stands_in && t->state >= TASK_STARTING && !t->draining.ns &&
+		                        (!paused || listens_as_expected(p, t, patience_ns)));
 		p->r->holds &= !t->compose.reachable;
 	}
 }

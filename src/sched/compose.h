@@ -5,11 +5,13 @@
  *      trial fails instead, so that the update can go back.
  *   2. A health check that fails keeps a task out of the rotation, and fails a trial. It restarts
  *      only a container that has passed it since its start, and never that of a job. A check that
- *      only the image has counts once any task has passed it.
+ *      only the image has counts once any task has passed it. A trial goes on while its task has
+ *      yet to listen and still prints or writes, since it may be migrating its data.
  *   3. Without a check, a task is ready when it listens where its predecessor did. A predecessor
  *      that listens nowhere stops first.
  *   4. While no task is in rotation, the service's address leads to those that start. During a
- *      pause it holds new connections instead, until the new task listens.
+ *      pause it holds new connections instead, until the new task listens. A task that is
+ *      withdrawn stays reachable while its withdrawn dependents stop.
  *
  * The planner's part is declared in rollout_private.h. */
 #ifndef SCHED_COMPOSE_H

@@ -326,6 +326,10 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	}
 	for (size_t i = 0; i < r->tasks.n; i++)
 		observe(&p, &r->tasks.v[i]);
+	if (p.s->stop_phase == STOP_WAITS) {
+		compose_lead(&p);
+		return;
+	}
 	slots_list(&p);
 	for (size_t i = 0; i < r->tasks.n; i++)
 		update_judge(&p, &r->tasks.v[i]);

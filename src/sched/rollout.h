@@ -63,6 +63,8 @@ struct rollout {
 	int64_t now_ns;
 	bool keeps_logs, keeps_dormant; /* all nodes know how */
 	bool suspended;                 /* its account is: no task runs, and no time counts */
+	bool reports_activity;          /* all nodes do */
+	bool needed;                    /* tasks that depend on it are withdrawn, and still run */
 
 	struct rollout_step *steps;
 	size_t step_count;

@@ -37,13 +37,17 @@ static inline int node_order(const void *x, const void *y)
 	return str_cmp(((const struct rollout_node *)x)->id, ((const struct rollout_node *)y)->id);
 }
 
-static inline const struct rollout_node *node_of(const struct plan *p, struct str id)
+static inline const struct rollout_node *rollout_node_find(const struct rollout *r, struct str id)
 {
 	const struct rollout_node key = { .id = id };
 
-	return p->r->node_count
-	               ? bsearch(&key, p->r->nodes, p->r->node_count, sizeof key, node_order)
-	               : NULL;
+	return r->node_count ? bsearch(&key, r->nodes, r->node_count, sizeof key, node_order)
+	                     : NULL;
+}
+
+static inline const struct rollout_node *node_of(const struct plan *p, struct str id)
+{
+	return rollout_node_find(p->r, id);
 }
 
 static inline bool is_lost(const struct plan *p, struct str node)
@@ -58,15 +62,6 @@ static inline bool is_unsuitable(const struct plan *p, struct str node)
 	const struct rollout_node *n = node_of(p, node);
 
 	return node.n && (!n || n->drained || n->excluded);
-}
-
-static inline bool is_misplaced(const struct plan *p, const struct task *t)
-{
-	const struct rollout_node *n = node_of(p, t->node);
-
-	if (t->makes_way)
-		return true;
-	return t->anchored ? !n || (n->excluded && !n->only_by_pin) : is_unsuitable(p, t->node);
 }
 
 static inline bool is_job(const struct plan *p)
@@ -84,6 +79,21 @@ static inline bool is_paused(const struct plan *p)
 	return p->s->status.state == UPDATE_PAUSED || p->s->status.state == ROLLBACK_PAUSED;
 }
 
+/* The nodes are judged by the constraints of the present spec. Those do not bind a task that a
+ * paused update leaves with its version, whose replacement would be placed by the former ones
+ * again. */
+static inline bool is_misplaced(const struct plan *p, const struct task *t)
+{
+	const struct rollout_node *n = node_of(p, t->node);
+	bool bound = !is_paused(p) || str_eq(t->template, p->s->spec.template);
+
+	if (t->makes_way)
+		return true;
+	if (t->anchored)
+		return !n || (bound && n->excluded && !n->only_by_pin);
+	return t->node.n && (!n || n->drained || (bound && n->excluded));
+}
+
 static inline const struct update_policy *policy(const struct plan *p)
 {
 	return p->s->status.state == ROLLBACK_RUNNING ? &p->s->spec.rollback : &p->s->spec.update;
@@ -96,7 +106,7 @@ static inline bool is_wanted(const struct task *t)
 
 static inline bool is_live(const struct task *t)
 {
-	return t->state != TASK_PENDING && !task_has_ended(t);
+	return task_is_live(t);
 }
 
 static inline bool is_pending_reservation(const struct task *t)
@@ -195,7 +205,7 @@ void slot_reserve(struct plan *p, struct slot *slot);
 
 void compose_observe(struct plan *p, struct task *t);
 bool compose_ignores_check(const struct plan *p);
-bool compose_spares(const struct plan *p, const struct task *unhealthy);
+bool compose_spares(struct plan *p, struct task *unhealthy);
 bool compose_restarts_unhealthy(const struct plan *p, const struct task *t);
 bool compose_awaits_ports(struct plan *p, const struct task *t);
 /* Asks for the ports of a task that is to be replaced. Returns whether the answer is still due. */

@@ -75,6 +75,11 @@ static int fetch(struct admin *c, struct arena *a, struct str path, struct servi
 	return json_decode_list(a, c->answer, service_progress_fields, sizeof *out->v, out, e);
 }
 
+static struct str state_of(const struct service_progress *p)
+{
+	return p->finished ? STR("ended") : p->state;
+}
+
 static int list(struct admin *c, const char *name, struct err *e)
 {
 	struct table t = table_make(&c->arena, "SERVICE|STATE|SCHEDULE|LAST RUN|NEXT RUN|DETAILS");
@@ -83,7 +88,7 @@ static int list(struct admin *c, const char *name, struct err *e)
 	if (fetch(c, &c->arena, admin_path(c, SERVICES "?name=", name, ""), &now, e))
 		return -1;
 	for (const struct service_progress *p = now.v; p < now.v + now.n; p++)
-		table_row(&t, p->name, p->state,
+		table_row(&t, p->name, state_of(p),
 		          str_trim(arena_printf(&c->arena, "%.*s %.*s", STR_ARG(p->schedule),
 		                                STR_ARG(p->zone))),
 		          table_time(&c->arena, p->last_run.ns),
@@ -96,9 +101,9 @@ static int list(struct admin *c, const char *name, struct err *e)
 
 static struct str line_of(struct arena *a, const struct service_progress *p)
 {
-	return table_clean(a,
-	                   arena_printf(a, "%.*s: %.*s%s%.*s", STR_ARG(p->name), STR_ARG(p->state),
-	                                p->message.n ? ": " : "", STR_ARG(p->message)));
+	return table_clean(a, arena_printf(a, "%.*s: %.*s%s%.*s", STR_ARG(p->name),
+	                                   STR_ARG(state_of(p)), p->message.n ? ": " : "",
+	                                   STR_ARG(p->message)));
 }
 
 /* Prints what is not in `said` yet. Returns the first service that has not settled, else one that
@@ -121,7 +126,7 @@ static const struct service_progress *report(struct admin *c, struct arena *a, c
 			          arena_str(&c->arena, line));
 		}
 		busy = busy || p->settled || p->failed ? busy : p;
-		failed = failed || !p->failed ? failed : p;
+		failed = failed || !p->failed || p->finished ? failed : p;
 	}
 	fflush(stdout);
 	return busy ?: failed;

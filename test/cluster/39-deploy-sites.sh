@@ -110,6 +110,52 @@ test_behind_its_own_nginx_a_pause_fails_no_request() {
 	load_end $load
 }
 
+# The servers wait for their clients, and a download is complete only once the streams have ended.
+test_a_pause_closes_streams_and_lets_a_download_finish() {
+	local name path pids=()
+	site_begin pause
+	operator door enable --acme none
+	nginx_tar >/dev/null
+	sed -i 's|server {.*|server { listen 80; location / { proxy_pass http://back; proxy_buffering off; } }|' "$C/nginx/nginx.conf"
+	tar -C "$C/nginx" -c . | as ann import - nginx
+	cat >"$FOLDER/compose.yaml" <<-'END'
+		x-quick: &quick {deploy: {update_config: {monitor: 300ms, order: stop-first}}}
+		x-server: &server
+		  <<: *quick
+		  image: box
+		  stop_grace_period: 20s
+		  working_dir: /tmp
+		  environment:
+		    V: $V
+		    PAGE: |
+		      #!/bin/sh
+		      case $$0 in
+		      *events) printf 'Content-Type: text/event-stream; charset=utf-8\r\n\r\n' ;;
+		      *socket) printf 'Status: 101 So\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n' ;;
+		      *) printf 'Content-Type: text/plain\r\n\r\n' ;;
+		      esac
+		      while pidof events socket; do sleep 0.1; done
+		      echo complete
+		  command: sh -c 'mkdir cgi-bin; echo "$$PAGE" | tee index.html cgi-bin/events cgi-bin/socket >cgi-bin/download;
+		    chmod +x cgi-bin/*; trap "while pidof events socket download; do sleep 0.1; done; sleep 0.2; exit" TERM; httpd -f & wait'
+		services:
+		  app: {<<: *server, expose: [80]}
+		  back: *server
+	END
+	echo "  proxy: {<<: *quick, image: nginx, command: ${NGINX[*]}, expose: [80], depends_on: [back]}" >>"$FOLDER/compose.yaml"
+	V=1 project_deploy --host app.example.test=app --host back.example.test=proxy
+	for path in app/events app/socket app/download back/events back/download; do
+		name=${path/\//-}
+		get 1 "${path%/*}.example.test" "/cgi-bin/${path#*/}" -kNv -m 30 --http1.1 \
+			-H 'Connection: Upgrade' -H "Upgrade:$([ $path != app/socket ] || echo ' chat')" &>"$C/$name" &
+		pids+=($!)
+		until_ok 10 grep -q '^< HTTP/1.1 \(200\|101\)' "$C/$name"
+	done
+	V=2 project_deploy
+	wait "${pids[@]}" || :
+	is "$(cd "$C" && grep -lx complete {app,back}-* | xargs)" "app-download back-download"
+}
+
 # The proxy's configuration is on the standard input, and becomes /config.yaml.
 own_proxy() { # PROGRAM ARGUMENTS
 	local name=${1##*/}

@@ -2,6 +2,7 @@
 # A project's volumes share one node (src/store/project/sites.h). The unit tests of that file have
 # the cases of room, lost nodes and reboots.
 . test/cluster/lib/people.sh
+. test/cluster/lib/shutdown.sh
 
 homes() { # PROJECT
 	by owner volume list --json | jq -r --arg p "$1" \
@@ -115,4 +116,34 @@ test_a_stack_keeps_them_together_but_spreads_its_replicas() {
 	for service in one two six; do until_ok 30 says Running tasks pile_$service; done
 	[[ $(homes pile) = n? ]] || fail "it is on $(homes pile)"
 	is "$(notices)" ""
+}
+
+# After its stop signal, the worker makes a new connection to the database, which it needs only through a job.
+test_they_stop_after_their_dependents_whatever_stops_them() {
+	local to
+	people_begin
+	project_begin order <<-'END'
+		services:
+		  db: {<<: *idle, command: httpd -f -h /data, expose: [80], volumes: [data:/data]}
+		  migrate: {<<: *idle, command: busybox touch /data/index.html, volumes: [data:/data], depends_on: [db]}
+		  worker:
+		    <<: *idle
+		    depends_on: {migrate: {condition: service_completed_successfully}}
+		    volumes: [jobs:/jobs]
+		    stop_signal: SIGTERM
+		    command: sh -c 'trap "sleep $$PAUSE; busybox timeout 3 wget -qO- db; echo \$$? >>/jobs/log; exit" TERM; echo up >>/jobs/log; sleep 900 & wait'
+		    environment: {PAUSE: 2.5}
+		volumes: {data: {}, jobs: {}}
+	END
+	by owner deploy --yes
+	[ "$(homes order)" = n3 ] && to=n2 || to=n3
+	by owner volume move order_data $to
+	by owner service wait order
+	shut_down 1 2 3
+	boot 1 2 3
+	until_is 60 "up 0 up 0 up" inside order_worker 'echo $(cat /jobs/log)'
+	by owner service wait order
+	ann stack rm order
+	is "$(ann network ls -qf name=^order_)$(ann ps -aqf name=^order_)" ""
+	is "$(ann run --rm -v order_jobs:/jobs bb:1 cat /jobs/log | xargs)" "up 0 up 0 up 0"
 }

@@ -154,6 +154,32 @@ test_an_update_fails_no_connection_and_leaves_time_to_stop() {
 	is "$(docker ps -aqf name=next_worker | xargs docker inspect | jq '.[0].State.StartedAt > .[1].State.FinishedAt')" true
 }
 
+listening_of() { # SERVICE
+	docker service ps -q "$1" | head -n 1 | xargs docker inspect --type task | jq -r '.[0].Status.Listening | join(" ")'
+}
+
+# limit test_a_slow_start_an_ended_service_and_a_wrong_address_are_told_apart 120
+test_a_slow_start_an_ended_service_and_a_wrong_address_are_told_apart() {
+	folder_begin told
+	compose_file <<-'END'
+		services:
+		  bucket: {image: busybox, restart: on-failure, command: "true"}
+		  web:
+		    <<: *idle
+		    command: sh -c '${FIRST:-:}; exec httpd -f -h /etc -p 5000'
+		    ports: ["18092:5000"]
+		    healthcheck: {test: "wget -qO- 127.0.0.1:5000/passwd", interval: 300ms, retries: 3}
+	END
+	deploy
+	has "$("$TRITON" service wait told)" "told_bucket: ended: it has ended with status 0"
+	FIRST='for i in 1 2 3; do echo migrating; sleep 1; done' deploy
+	FIRST='sleep 900' refused "unhealthy container" deploy
+	docker service create -d --name told_local --label com.docker.stack.namespace=told -p 18093:5000 \
+		--stop-signal KILL busybox sh -c 'httpd -p [::1]:3000; httpd -f -p 127.0.0.1:5000'
+	wait_for 20 eval '[ "$(listening_of told_local)" = "[::1]:3000 127.0.0.1:5000" ]'
+	has "$("$TRITON" service list told_local)" "it listens only on 127.0.0.1:5000, which nothing outside"
+}
+
 test_compose_run_gets_the_deployed_files() {
 	folder_begin once
 	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data, ./static:/static:ro, ./conf:/conf:ro]}}'

@@ -109,13 +109,15 @@ static void client(struct machine *n, struct arena *a, enum service_mode mode)
 {
 	struct world *w = n->w;
 	const struct service *s = NULL;
+	LIST_OF(struct image) images;
 	struct services all;
 
+	LIST(n, a, "i/" ACCOUNT "/", image, images);
 	LIST(n, a, KEY_SERVICE "/", service, all);
 	for (size_t i = 0; i < all.n; i++)
 		if (all.v[i].spec.mode == mode)
 			s = &all.v[i];
-	if (!node_count(n, "i/" ACCOUNT "/", false))
+	if (!images.n || images.v[0].restored_on.n) /* its only node has been removed */
 		SEND(n, CMD_IMAGE_PUT, image_put, { .image.id = STR(IMAGE) });
 	else if (finishing ? !s || !str_is(s->spec.template, FINAL) : !s || roll(w, 24) == 0)
 		deploy(n, s, mode,

@@ -249,6 +249,18 @@ static void serve(const struct task *t)
 	}
 }
 
+/* Every program listens on one port, and one that fails its check is hung. */
+static void survey(const struct task *t)
+{
+	const struct host *h = t->container.n ? host_named(t->node) : NULL;
+
+	if (h && host_is_working(h) && t->goal == GOAL_RUN && task_is_live(t) &&
+	    ((t->compose.asked.ns && !t->compose.answered.ns) ||
+	     t->compose.activity == ACTIVITY_ASKED))
+		AS_OWNER(h, CMD_TASK_LISTENS, task_listens,
+		         { t->container, true, .ports = { &STR("80"), 1 } });
+}
+
 static void tasks_work(void)
 {
 	struct tasks all;
@@ -257,6 +269,7 @@ static void tasks_work(void)
 	EACH_IN (t, all) {
 		if (t->serving)
 			serve(t);
+		survey(t);
 		keep_log(t);
 	}
 }

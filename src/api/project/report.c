@@ -109,7 +109,6 @@ static int survey_take(struct survey *s, struct req *r, struct view_txn *t, stru
 static int tasks_count(struct survey *s, const struct service *service,
                        struct project_service_report *out, struct err *e)
 {
-	const struct task *newest = NULL;
 	struct service_counts counts;
 	auto_arena a = ARENA_INIT;
 	struct tasks all;
@@ -119,18 +118,10 @@ static int tasks_count(struct survey *s, const struct service *service,
 	counts = service_count(s->t, service, &all);
 	out->running = counts.running;
 	out->desired = mode_is_job(service->spec.mode) ? counts.running : counts.desired;
-	for (const struct task *t = all.v; t < all.v + all.n; t++) {
+	for (const struct task *t = all.v; t < all.v + all.n; t++)
 		out->alive += t->container.n && !task_has_ended(t) && !t->dormant &&
 		              !node_is_lost(node_seen(s->r, s->t, &s->nodes,
 		                                      arena_str(s->state.a, t->node)));
-		newest = newest && newest->serial > t->serial ? newest : t;
-	}
-	if (newest && newest->state == TASK_COMPLETE && str_is(out->state, "failed") &&
-	    !mode_is_job(service->spec.mode) && service->spec.restart.condition != RESTART_ANY) {
-		out->state = STR("ended");
-		out->message = STR("it has ended with status 0");
-		out->desired = out->running;
-	}
 	return 0;
 }
 
@@ -173,6 +164,10 @@ static int service_add(struct survey *s, const struct stack_member *m, struct pr
 	it.message = progress.message;
 	if (tasks_count(s, &m->service, &it, e))
 		return -1;
+	if (progress.finished) {
+		it.state = STR("ended");
+		it.desired = it.running;
+	}
 	if (!it.desired && str_is(it.state, "running") && !mode_is_job(m->service.spec.mode))
 		it.state = STR("stopped");
 	ARENA_APPEND(s->state.a, &out->services, it);

@@ -4,6 +4,8 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
+#include "model/deploy.h"
+#include "model/route_labels.h"
 #include "sched/compose.h"
 #include "sched/job_run.h"
 #include "sched/rerun.h"
@@ -16,6 +18,7 @@
 /* What the tasks of a service show. */
 struct survey {
 	struct service_counts counts;
+	int64_t finished;             /* slots */
 	struct str obstacle, failure; /* of a task that waits; of the newest that has failed */
 	bool moving, crashing, stopping;
 	bool retrying; /* a task waits to take the place of one that has failed */
@@ -51,6 +54,30 @@ static int64_t global_slots(const struct tasks *all)
 			map_put(&nodes, t->node, &nodes);
 	count = (int64_t)nodes.n;
 	map_release(&nodes);
+	return count;
+}
+
+static bool is_newest_of_slot(const struct tasks *all, const struct task *task)
+{
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		if (t->serial > task->serial && t->slot == task->slot &&
+		    (t->slot || str_eq(t->node, task->node)))
+			return false;
+	return true;
+}
+
+int64_t service_finished_slots(const struct service *s, const struct tasks *all)
+{
+	const struct service_spec *spec = &s->spec;
+	int64_t count = 0;
+
+	if (!pairs_get(&spec->labels, STR(LABEL_DEPLOY_SERVICE)) || mode_is_job(spec->mode) ||
+	    spec->restart.condition == RESTART_ANY || spec->ports.n || spec->route_timeout_s ||
+	    route_labels_present(&spec->labels))
+		return 0;
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		count += t->state == TASK_COMPLETE && t->goal == GOAL_RUN &&
+		         str_eq(t->template, spec->template) && is_newest_of_slot(all, t);
 	return count;
 }
 
@@ -90,12 +117,13 @@ static bool is_stopping(const struct service *s, const struct task *task)
 	               2 * MAX(s->spec.grace_ns, s->previous.grace_ns);
 }
 
-/* A project's task stays when it crashes or is unhealthy. */
+/* A project's task stays when it crashes or is unhealthy. One that may be migrating its data has
+ * not failed yet. */
 static bool is_failing_in_place(const struct service *s, const struct task *task)
 {
 	if (!s->spec.compose || task->serving || !str_eq(task->template, s->spec.template))
 		return false;
-	return task->health == HEALTH_BAD ||
+	return (task->health == HEALTH_BAD && !task->compose.activity) ||
 	       (task->state == TASK_PREPARING && compose_is_in_crash_loop(task, agreed_now_ns()));
 }
 
@@ -104,14 +132,15 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 {
 	auto_arena scratch = ARENA_INIT;
 	int64_t failed = 0;
-	struct str failure = STR_NONE, obstacle = STR_NONE;
+	struct str failure = STR_NONE, obstacle = STR_NONE, port = STR_NONE;
 	struct tasks all;
 
 	if (service_tasks(&scratch, t, s, &all, e))
 		return -1;
 	if (s->spec.mode == MODE_GLOBAL)
 		tasks_drop_absent(t, &scratch, &all);
-	*out = (struct survey){ .counts = service_count(t, s, &all) };
+	*out = (struct survey){ .counts = service_count(t, s, &all),
+		                .finished = service_finished_slots(s, &all) };
 	if (s->spec.mode == MODE_GLOBAL)
 		out->counts.desired = global_slots(&all);
 	for (struct task *task = all.v; task < all.v + all.n; task++) {
@@ -134,9 +163,11 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 			task->error = arena_printf(&scratch, "it has exited with status %lld",
 			                           (long long)task->compose.crashes.exit_code);
 		obstacle = obstacle.n ? obstacle : task->error;
+		if (!port.n && task_port_diagnose(t, &scratch, task, &port, e))
+			return -1;
 	}
 	out->failure = arena_str(a, failure);
-	out->obstacle = arena_str(a, out->held ? s->held : obstacle);
+	out->obstacle = arena_str(a, out->held ? s->held : obstacle.n ? obstacle : port);
 	return 0;
 }
 
@@ -180,13 +211,25 @@ static void describe_service(struct arena *a, const struct service *s, const str
 {
 	int64_t update = s->status.state;
 	bool rolling = update == UPDATE_RUNNING || update == ROLLBACK_RUNNING;
-	bool lacking = seen->counts.running < seen->counts.desired;
+	bool lacking = seen->counts.running + seen->finished < seen->counts.desired;
 	struct str cause = seen->obstacle;
 
 	if (!rolling && update != UPDATE_NONE && update != UPDATE_COMPLETED) {
 		p->state = str_of(update_state_name(update));
 		p->message = s->status.message;
 		p->settled = p->failed = true;
+		return;
+	}
+	if (s->stop_phase == STOP_WAITS) {
+		p->state = STR("stopping");
+		p->message = STR("it stops after the services that depend on it");
+		p->stopping = true;
+		return;
+	}
+	if (!rolling && seen->finished && seen->finished >= seen->counts.desired) {
+		p->state = STR("failed");
+		p->message = STR("it has ended with status 0");
+		p->settled = p->failed = p->finished = true;
 		return;
 	}
 	p->failed =

@@ -529,26 +529,3 @@ int api_service_rollback(struct req *r, const struct service *s, int64_t version
 
 	return api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, NULL, NULL, e);
 }
-
-/* `docker stack rm` removes the networks straight afterwards. */
-int api_service_remove(struct req *r, const struct service *s, struct err *e)
-{
-	struct str key = service_key(&r->arena, s->account, s->id);
-
-	if (api_command(r, CMD_SERVICE_REMOVE, by_id_fields, &(struct by_id){ s->id }, NULL, NULL,
-	                e))
-		return -1;
-	for (;;) {
-		auto_view t = { 0 };
-		int64_t seen;
-
-		if (api_view(r, &t, e))
-			return -1;
-		if (!view_count(&t, key))
-			return 0;
-		seen = view_revision(&t);
-		view_end(&t);
-		if (api_wait(r, seen, e))
-			return -1;
-	}
-}

@@ -35,6 +35,11 @@ bool services_need_network(const struct services *all, struct str id);
  * are of no use on another. */
 bool volume_is_of_global_service(struct view_txn *t, const struct volume *v);
 
+/* The slots of a project's service whose task has ended with status 0 and is not to be restarted.
+ * They are done, and no fault. A server is never done, so a service with a published port or a
+ * route has none. Nor has one under Swarm's rules, which has jobs for that. */
+int64_t service_finished_slots(const struct service *s, const struct tasks *tasks);
+
 /* Whether its deploy has come to an end, and to which (progress.c). */
 int service_progress_read(struct view_txn *t, struct arena *a, const struct service *s,
                           struct service_progress *out, struct err *e);
@@ -58,6 +63,8 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 int api_service_rollback(struct req *r, const struct service *s, int64_t version, struct err *e);
 int api_service_remove(struct req *r, const struct service *s,
                        struct err *e); /* until it is gone */
+/* The same for a client that removes a whole stack, one service after the other (removal.c). */
+int api_stack_service_remove(struct req *r, const struct service *s, struct err *e);
 
 /* --- image.c --- */
 

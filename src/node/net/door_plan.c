@@ -146,6 +146,9 @@ static void servers_of(struct arena *a, const struct route *route, const struct 
 		    (door_has_tls || !b->route.tls))
 			site->servers.v[site->servers.n++] =
 				(struct door_server){ b->door_port, b->route.h2c, b->route.tls };
+		if (b->streams_end)
+			ARENA_APPEND(a, &site->streams_ends,
+			             (struct door_streams_end){ b->door_port, b->streams_end });
 	}
 }
 

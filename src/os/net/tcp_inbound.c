@@ -22,6 +22,8 @@ struct search {
 	void *ctx;
 	bool found;
 	uint8_t listening[(UINT16_MAX + 1) / 8]; /* a bit for each port */
+	struct tcp_listener *lowest;
+	size_t count, max;
 };
 
 static struct tcp_inbound activity_of(struct nlmsghdr *h)
@@ -120,4 +122,50 @@ int tcp_listening_ports(int netns, uint16_t *ports, size_t max, struct err *e)
 		if (s.listening[port / 8] & 1 << port % 8)
 			ports[n++] = (uint16_t)port;
 	return (int)n;
+}
+
+static struct tcp_listener listener_of(const struct inet_diag_msg *m)
+{
+	struct tcp_listener l = { .ip.family = 6, .port = ntohs(m->id.idiag_sport) };
+	struct in6_addr ip;
+
+	memcpy(&ip, m->id.idiag_src, sizeof ip);
+	if (m->idiag_family == AF_INET)
+		l.ip = ip_of_v4(ntohl(m->id.idiag_src[0]));
+	else if (IN6_IS_ADDR_V4MAPPED(&ip))
+		l.ip = ip_of_v4(ntohl(m->id.idiag_src[3]));
+	else
+		memcpy(l.ip.b, &ip, sizeof ip);
+	return l;
+}
+
+static int listener_order(const struct tcp_listener *a, const struct tcp_listener *b)
+{
+	return a->port != b->port ? a->port - b->port : memcmp(&a->ip, &b->ip, sizeof a->ip);
+}
+
+/* With SO_REUSEPORT, many sockets have the same address. */
+static void listener_insert(void *ctx, struct nlmsghdr *h)
+{
+	struct search *s = ctx;
+	struct tcp_listener l;
+	size_t at = 0;
+
+	if (!nlmsg_valid_hdr(h, sizeof(struct inet_diag_msg)))
+		return;
+	l = listener_of(nlmsg_data(h));
+	while (at < s->count && listener_order(&s->lowest[at], &l) < 0)
+		at++;
+	if (at == s->max || (at < s->count && listener_order(&s->lowest[at], &l) == 0))
+		return;
+	s->count += s->count < s->max;
+	memmove(&s->lowest[at + 1], &s->lowest[at], (s->count - 1 - at) * sizeof l);
+	s->lowest[at] = l;
+}
+
+int tcp_listeners(int netns, struct tcp_listener *out, size_t max, struct err *e)
+{
+	struct search s = { .lowest = out, .max = max };
+
+	return sockets_list(netns, 1 << TCP_LISTEN, listener_insert, &s, e) ?: (int)s.count;
 }

@@ -4,6 +4,7 @@
 #define OS_NET_TCP_INBOUND_H
 
 #include "base/err.h"
+#include "base/ip.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -24,5 +25,13 @@ int tcp_inbound_any(int netns, tcp_inbound_fn *match, void *ctx, struct err *e);
 /* Finds the lowest `max` ports that take connections from outside, in order. Returns how many, or
  * -1. */
 int tcp_listening_ports(int netns, uint16_t *ports, size_t max, struct err *e);
+
+struct tcp_listener {
+	struct ip ip;
+	uint16_t port;
+};
+
+/* The same for all listeners, also those on a loopback address. */
+int tcp_listeners(int netns, struct tcp_listener *out, size_t max, struct err *e);
 
 #endif

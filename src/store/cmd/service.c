@@ -63,7 +63,8 @@ int services_check_network(struct command_env *c, const struct network *n, struc
 	struct service s;
 
 	while (SCAN_NEXT(&all, &s))
-		if (!s.removed && FIND_BY(&s.spec.networks, id, n->id))
+		if ((!s.removed || s.stop_phase == STOP_WAITS) &&
+		    FIND_BY(&s.spec.networks, id, n->id))
 			return err_set(e, EPERM, "network %.*s is in use by service %.*s",
 			               STR_ARG(n->name), STR_ARG(s.spec.name));
 	return all.rc;
@@ -272,6 +273,8 @@ COMMAND(cmd_service_put)
 	    copy_check_service(c, q, e) ||
 	    project_claims_check(command_state(c), c->account, &q->spec, &q->template.container,
 	                         &change.warnings, e))
+		return -1;
+	if (!q->id.n && stop_order_yield(c, q->spec.name, e))
 		return -1;
 	q->spec.compose = has_compose_rules(c, &q->spec);
 	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);

@@ -115,11 +115,6 @@ static int classify_tasks(struct task_scan *scan)
 	return all.rc;
 }
 
-static bool is_live(const struct task *t)
-{
-	return t->state != TASK_PENDING && !task_has_ended(t);
-}
-
 /* Returns 1 if the stage waits for the task, 0 if not, or -1. */
 typedef int task_stage_fn(struct task_scan *scan, struct task *t);
 
@@ -128,17 +123,33 @@ static int replace(struct task_scan *scan, struct task *t)
 {
 	struct str slot = slot_name(scan->s->c->a, t);
 
-	if (!is_live(t))
+	if (!task_is_live(t))
 		return t->state == TASK_SHUTDOWN && map_get(&scan->starting, slot);
 	return t->goal != GOAL_RUN || (!t->anchored && !map_get(&scan->refused, slot));
 }
 
+/* A dependent on this node stops first. If that stays with its data, `t` stays as long, and the
+ * node stops both. */
 static int drain(struct task_scan *scan, struct task *t)
 {
-	if (!is_live(t) || t->goal != GOAL_RUN)
-		return is_live(t);
+	struct services dependents;
+	bool waits = false;
+
+	if (!task_is_live(t) || t->goal != GOAL_RUN)
+		return task_is_live(t);
 	if (t->anchored)
 		return 0;
+	if (task_dependents(scan->s->c, t, &dependents, scan->e))
+		return -1;
+	for (const struct task *it = scan->here.v; it < scan->here.v + scan->here.n; it++) {
+		if (!task_is_live(it) || !FIND_BY(&dependents, id, it->service))
+			continue;
+		if (it->anchored && it->goal == GOAL_RUN)
+			return 0;
+		waits = true;
+	}
+	if (waits)
+		return 1;
 	t->goal = GOAL_SHUTDOWN;
 	t->draining.ns = scan->s->c->now_ns;
 	return task_save_and_wake(scan->s->c, t, scan->e) ?: 1;
@@ -146,7 +157,7 @@ static int drain(struct task_scan *scan, struct task *t)
 
 static int withdraw(struct task_scan *scan, struct task *t)
 {
-	if (!is_live(t))
+	if (!task_is_live(t))
 		return 0;
 	return task_withdraw(scan->s->c, t, scan->e) ?: task_has_requests(scan->s->c, t);
 }
@@ -154,7 +165,7 @@ static int withdraw(struct task_scan *scan, struct task *t)
 /* If serve was killed during the shutdown, a task that was withdrawn may never have stopped. */
 static int reinstate(struct task_scan *scan, struct task *t)
 {
-	if (!is_live(t) || t->goal != GOAL_RUN || !t->draining.ns)
+	if (!task_is_live(t) || t->goal != GOAL_RUN || !t->draining.ns)
 		return 0;
 	t->draining.ns = 0;
 	return task_save_and_wake(scan->s->c, t, scan->e);

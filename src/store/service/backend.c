@@ -112,6 +112,7 @@ static int backend_save(struct command_env *c, const struct container *ct,
 		b.ip = gateway->ip;
 		b.ready = is_ready(ct);
 	}
+	b.streams_end = b.ready == was.ready ? was.streams_end : 0;
 	if (str_eq(rec_encode_arena(c->a, door_backend_fields, &b),
 	           rec_encode_arena(c->a, door_backend_fields, &was)))
 		return 0;
@@ -149,6 +150,27 @@ int door_backend_forget(struct command_env *c, const struct container *ct, struc
 			return -1;
 	}
 	return keys.n ? backends_touch(c, ct->account, e) : 0;
+}
+
+int door_streams_close(struct command_env *c, struct str container, bool once, struct err *e)
+{
+	struct strs keys;
+
+	if (backend_keys(c, container, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct door_backend b = { 0 };
+
+		if (txn_get(c->t, c->a, keys.v[i], door_backend_fields, &b, e) < 0)
+			return -1;
+		if (once && b.streams_end)
+			continue;
+		b.streams_end = c->revision;
+		if (txn_put(c->t, keys.v[i], door_backend_fields, &b, e) ||
+		    backends_touch(c, b.account, e))
+			return -1;
+	}
+	return keys.n != 0;
 }
 
 static struct strs templates_wanted(struct arena *a, const struct rollout *r)

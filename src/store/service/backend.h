@@ -8,6 +8,10 @@
 int door_backend_save(struct command_env *c, const struct container *ct, struct err *e);
 int door_backend_forget(struct command_env *c, const struct container *ct, struct err *e);
 
+/* Tells the doors to close the container's streams; with `once` only if it has not since the
+ * container left the rotation. Returns whether it has a route, or -1. */
+int door_streams_close(struct command_env *c, struct str container, bool once, struct err *e);
+
 /* Gives each version of a service that is meant to run backends without a container, under
  * backend/<service>/<template>. They are never ready, and keep the names while no task has them. */
 struct rollout;

@@ -305,6 +305,8 @@ int service_endpoint_follow(struct command_env *c, const struct rollout *r, stru
 
 	if (found <= 0)
 		return found;
+	if (s->removed && s->stop_phase == STOP_WAITS)
+		return 0;
 	if (s->removed) {
 		if (service_ports_release(c, &was, e) ||
 		    vips_release(c, wanted, &r->tasks, &was, e))

@@ -1,6 +1,7 @@
 /* A task's record follows its container and what the nodes report. See task.h. */
 #include "store/service/task.h"
 
+#include "base/ip.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/task_ended.h"
@@ -40,7 +41,8 @@ static int survey_save(struct command_env *c, const struct task *t, struct err *
 {
 	struct str key = key_make(c->a, KEY_TASK_SURVEYED, t->account, t->service, t->id);
 
-	if (t->compose.asked.ns && t->goal == GOAL_RUN && !task_has_ended(t))
+	if ((t->compose.asked.ns && t->goal == GOAL_RUN && !task_has_ended(t)) ||
+	    (task_shows_listeners(t) && records_known(c, RECORDS_OPERATIONS)))
 		return txn_put_raw(c->t, key, t->container, e);
 	return txn_del(c->t, key, e);
 }
@@ -115,6 +117,7 @@ static void follow_run(struct command_env *c, struct task *t, const struct conta
 		t->started.ns = c->now_ns;
 		t->compose.passed_this_run = false;
 		t->compose.answered.ns = 0;
+		t->listening.n = 0;
 	}
 	t->paused = ct->status == STATUS_PAUSED;
 	t->listens = t->probed && !ct->task.probe_port;
@@ -159,6 +162,11 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 		return found;
 	t.node = ct->node;
 	t.dormant = ct->task.dormant;
+	if (t.compose.withdrawn && !container_is_running(ct)) {
+		t.compose.withdrawn = false;
+		if (stop_order_wake(c, &t, e))
+			return -1;
+	}
 	if (task_has_ended(&t))
 		return save_news(c, &t, e);
 	follow_addresses(c, &t, ct);
@@ -280,21 +288,50 @@ COMMAND(cmd_task_log_error)
 	return task_save(c, &t, e);
 }
 
-static int ports_note(struct command_env *c, const struct container *ct, struct strs ports,
-                      struct err *e)
+/* It is shown to users as it is. */
+static bool is_listener(struct str text)
+{
+	struct str host, port;
+	int64_t number;
+	struct ip ip;
+
+	return host_port_cut(text, &host, &port) && ip_parse(host, &ip) &&
+	       port.n < sizeof "65535" && str_to_i64(port, &number);
+}
+
+static int survey_check(const struct task_listens *q, struct err *e)
+{
+	for (size_t i = 0; i < q->ports.n; i++)
+		if (i == TASK_PORTS_MAX || q->ports.v[i].n >= sizeof "65535")
+			return err_set(e, EINVAL, "not a list of up to %d ports", TASK_PORTS_MAX);
+	for (size_t i = 0; i < q->listening.n; i++)
+		if (i == TASK_LISTENING_MAX || !is_listener(q->listening.v[i]))
+			return err_set(e, EINVAL, "not a list of up to %d addresses with ports",
+			               TASK_LISTENING_MAX);
+	return 0;
+}
+
+static int survey_note(struct command_env *c, const struct container *ct,
+                       const struct task_listens *q, struct err *e)
 {
 	struct task t = { 0 };
+	int found;
 
-	for (size_t i = 0; i < ports.n; i++)
-		if (i == TASK_PORTS_MAX || ports.v[i].n >= sizeof "65535")
-			return err_set(e, EINVAL, "not a list of up to %d ports", TASK_PORTS_MAX);
-	if (task_of(c, ct, &t, e) < 0)
+	if (survey_check(q, e))
 		return -1;
-	if (!t.compose.asked.ns || t.goal != GOAL_RUN)
-		return 0;
-	t.compose.ports = ports;
-	t.compose.answered.ns = c->now_ns;
-	return task_save_and_wake(c, &t, e);
+	found = task_of(c, ct, &t, e);
+	if (found <= 0 || t.goal != GOAL_RUN)
+		return found < 0 ? -1 : 0;
+	if (task_shows_listeners(&t) && records_known(c, RECORDS_OPERATIONS))
+		t.listening = q->listening;
+	if (t.compose.activity)
+		t.compose.activity = q->busy ? ACTIVITY_BUSY : ACTIVITY_IDLE;
+	if (t.compose.asked.ns &&
+	    !(t.compose.answered.ns && strs_eq(&t.compose.ports, &q->ports))) {
+		t.compose.ports = q->ports;
+		t.compose.answered.ns = c->now_ns;
+	}
+	return t.compose.asked.ns || t.compose.activity ? save_news(c, &t, e) : task_save(c, &t, e);
 }
 
 COMMAND(cmd_task_listens)
@@ -304,10 +341,14 @@ COMMAND(cmd_task_listens)
 
 	if (container_load(c, q->id, &ct, e))
 		return -1;
-	if (!str_eq(ct.node, c->node) || is_restarting(&ct))
+	if (!str_eq(ct.node, c->node))
+		return 0;
+	if (q->lingers)
+		return streams_task_lingers(c, &ct, e);
+	if (is_restarting(&ct))
 		return 0;
 	if (q->surveyed)
-		return ports_note(c, &ct, q->ports, e);
+		return survey_note(c, &ct, q, e);
 	ct.task.probe_port = 0;
 	return container_save(c, &ct, e);
 }

@@ -111,6 +111,25 @@ int dormant_release(struct command_env *c, struct task *t, bool forget, struct e
 /* EBUSY for the container of a dormant task. */
 int dormant_refuse_removal(const struct container *ct, struct err *e);
 
+/* --- stop_order.c: sched/stop_order.h in the leader's transaction --- */
+
+/* Sets the service's `stop_phase`, r->needed and r->due_ns. Call it before the planner. */
+int stop_order_follow(struct command_env *c, struct rollout *r, struct err *e);
+/* A new service takes the name and the addresses of a removed one, which waits no longer. */
+int stop_order_yield(struct command_env *c, struct str name, struct err *e);
+/* A withdrawn task has stopped, so those that it depends on may follow. */
+int stop_order_wake(struct command_env *c, const struct task *t, struct err *e);
+/* The services that have to stop before that of `t`. */
+int task_dependents(struct command_env *c, const struct task *t, struct services *out,
+                    struct err *e);
+
+/* --- streams.c: the door's WebSockets and event streams during a pause --- */
+
+/* Call it when the plan's tasks are saved. */
+int streams_follow(struct command_env *c, const struct rollout *r, struct err *e);
+/* The task has outlived its stop signal, and still has clients. */
+int streams_task_lingers(struct command_env *c, const struct container *ct, struct err *e);
+
 /* --- rebalance.c --- */
 
 /* Call it after the planner. */

@@ -379,21 +379,23 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	for (size_t i = 0; i < r.tasks.n; i++)
 		before[i] = r.tasks.v[i];
 	r.suspended = account_is_suspended(c, s->account);
-	if (anchors_read(c, &r, e) || service_scale(c, &r, e))
+	if (anchors_read(c, &r, e) || service_scale(c, &r, e) || stop_order_follow(c, &r, e))
 		return -1;
+	r.reports_activity = records_known(c, RECORDS_OPERATIONS);
 	r.keeps_dormant = records_known(c, RECORDS_DORMANT);
 	r.keeps_logs = records_known(c, RECORDS_KEPT_LOGS);
 	rollout_plan(c->a, &r);
 	if (rerun_round_end(c, &r, &rerun, e))
 		return -1;
-	if (service_rebalance(c, &r, e) || door_service_follow(c, &r, e))
+	if ((s->stop_phase != STOP_WAITS && service_rebalance(c, &r, e)) ||
+	    door_service_follow(c, &r, e))
 		return -1;
 	if (txn_put(c->t, service_key(c->a, s->account, s->id), service_fields, s, e) ||
 	    (s->status.state != state && !s->removed && service_event(c, s, "update", e)) ||
 	    service_due(c, s->account, s->id, r.due_ns, e) || tasks_save(c, &r, before, e) ||
-	    service_endpoint_follow(c, &r, e) || steps_take(c, &r, e) ||
+	    service_endpoint_follow(c, &r, e) || streams_follow(c, &r, e) || steps_take(c, &r, e) ||
 	    templates_prune(c, &r, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_TASK, s->account, s->id), 1, &left, e))
 		return -1;
-	return s->removed && !left.n ? service_forget(c, s, e) : 0;
+	return s->removed && !left.n && s->stop_phase != STOP_WAITS ? service_forget(c, s, e) : 0;
 }

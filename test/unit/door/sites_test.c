@@ -14,6 +14,7 @@ static struct sites sites;
 static struct strs sent;
 static struct strs edits; /* of maps, with the first line of their payload */
 static const char *stats = "";
+static struct pairs sessions; /* an id, or "" for the list -> what HAProxy shows */
 
 static int haproxy(struct arena *a, struct str command, struct str *reply, struct err *e)
 {
@@ -24,6 +25,11 @@ static int haproxy(struct arena *a, struct str command, struct str *reply, struc
 	*reply = STR("");
 	if (str_starts(line, STR("show stat"))) {
 		*reply = str_of(stats);
+		return 0;
+	}
+	if (str_starts(line, STR("show sess"))) {
+		*reply = pairs_value(&sessions,
+		                     arena_cstr(&arena, str_drop(line, sizeof "show sess")));
 		return 0;
 	}
 	if (str_contains(line, " map ")) {
@@ -135,6 +141,55 @@ TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 	CHECK_STR(commands(), "del server b0/s2000");
 	CHECK_STR(apply((struct door_site){ 0 }, NULL), "disable server b0/s2001");
 	CHECK_INT(edits.n, 4);
+	finish();
+}
+
+static struct str swept(int64_t now_ms)
+{
+	while (sites_streams_close(&sites, now_ms))
+		;
+	return commands();
+}
+
+TEST(only_the_streams_of_the_server_that_a_plan_names_are_closed)
+{
+	struct door_server task = { .port = 2000 };
+	struct door_streams_end end = { 2000, 7 };
+	struct door_site site = { STR("a.test"), .servers = { &task, 1 }, .holds = true };
+	const struct str stream =
+		STR(" backend=b0 (id=7)\n server=s2000 (id=1)\n task nice=1 calls");
+
+	pairs_add(&arena, &sessions, STR(""),
+	          STR("0x1: proto=tcpv4 fe=door be=b0 srv=s2000 ts=00 age=9s calls=3\n"
+	              "0x2: proto=tcpv4 fe=door be=b0 srv=s2000 ts=00 age=9s calls=3\n"
+	              "0x3: proto=tcpv4 fe=door be=b0 srv=s2000 ts=00 age=0s calls=3\n"
+	              "0x4: proto=tcpv4 fe=door be=b0 srv=s20001 ts=00 age=9s calls=3\n"
+	              "0x5: proto=tcpv4 fe=door be=b0 srv=s2000 ts=00 age=9s calls=3\n"
+	              "0x6: proto=unix_stream fe=GLOBAL be=<NONE> srv=<none> age=9s\nbe=\n"));
+	pairs_add(&arena, &sessions, STR("0x1"), stream);
+	pairs_add(&arena, &sessions, STR("0x2"),
+	          STR(" backend=b0 \n server=s2000 \n nice=0 calls"));
+	pairs_add(&arena, &sessions, STR("0x3"), stream);
+	pairs_add(&arena, &sessions, STR("0x4"), stream);
+	pairs_add(&arena, &sessions, STR("0x5"),
+	          STR(" backend=b1 \n server=s2000 \n nice=1 calls"));
+	apply(site, NULL);
+	CHECK_STR(swept(0), "");
+
+	site.streams_ends = (typeof(site.streams_ends)){ &end, 1 };
+	apply(site, NULL);
+	CHECK_STR(swept(0), "shutdown session 0x1");
+	apply(site, NULL);
+	CHECK_STR(swept(60000), "");
+
+	site.servers.n = 0;
+	end.serial++;
+	apply(site, NULL);
+	CHECK_STR(swept(0), "shutdown session 0x1");
+	CHECK_STR(swept(100), "");
+	CHECK_STR(swept(1000), "shutdown session 0x1");
+	drain(1000);
+	CHECK_STR(swept(60000), "");
 	finish();
 }
 

@@ -282,6 +282,21 @@ TEST(a_paused_update_restarts_the_version_that_a_slot_had)
 	CHECK_INT(live("one"), 1);
 }
 
+/* The old version has no constraints, so placement would put its replacement on the same node. */
+TEST(the_constraints_of_a_paused_update_do_not_move_the_tasks_that_it_has_left)
+{
+	begin(MODE_REPLICATED, 3, true);
+	deploy("bad");
+	w.nodes[0].excluded = w.nodes[2].excluded = true;
+	run(60);
+	CHECK_INT(w.s.status.state, UPDATE_PAUSED);
+	CHECK_INT(w.launches, 1);
+	w.nodes[2].drained = w.changed = true;
+	run(60);
+	CHECK_INT(w.launches, 2);
+	CHECK_INT(live("one"), 3);
+}
+
 TEST(the_failure_ratio_counts_slots)
 {
 	begin(MODE_REPLICATED, 4, false);

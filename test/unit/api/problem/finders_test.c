@@ -2,6 +2,7 @@
 #include "unit/api/problem/reader.h"
 
 #include "base/clock.h"
+#include "model/deploy.h"
 #include "model/door.h"
 #include "model/drbd_volume.h"
 #include "model/failover.h"
@@ -484,6 +485,16 @@ TEST(a_run_that_times_out_before_its_task_has_an_id_names_no_task)
 
 TEST(a_route_whose_port_no_task_opens_is_listed)
 {
+	static const struct {
+		const char *listening, *cause;
+	} cases[] = {
+		{ "127.0.0.1:80 [::1]:80 0.0.0.0:9090",
+		  "it listens only on 127.0.0.1:80,[::1]:80, which nothing outside the container "
+		  "can reach; let it listen on 0.0.0.0" },
+		{ "127.0.0.1:4369 0.0.0.0:8000 [::]:8000", "it listens on port 8000, not 80;" },
+		{ "[::1]:3000", "can reach; let it listen on 0.0.0.0:80" },
+		{ "[::]:80", "it listens only on [::]:80, which is not where its connections" },
+	};
 	struct task only;
 
 	open_datacenter(1);
@@ -495,6 +506,20 @@ TEST(a_route_whose_port_no_task_opens_is_listed)
 	time_set(50 * NS_PER_SECOND);
 	step();
 	CHECK_LISTED("1 of 1 tasks run: none accepts connections at the port of its route");
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct strs all = { 0 };
+
+		for (struct str rest = str_of(cases[i].listening), one; str_next(&rest, ' ', &one);)
+			strs_add(&f.a, &all, one);
+		REQUIRE_OK(RUN(&f, CMD_TASK_LISTENS, task_listens,
+		               { only.container, true, .listening = all }),
+		           f.e);
+		CHECK_LISTED(cases[i].cause);
+		CHECK(str_contains(reader_progress(view, &f.a, service_now()).message,
+		                   cases[i].cause));
+	}
+	CHECK(RUN(&f, CMD_TASK_LISTENS, task_listens,
+	          { only.container, true, .listening = { &STR("\033[2J:80"), 1 } }) != 0);
 	REQUIRE_OK(RUN(&f, CMD_TASK_LISTENS, by_id, { only.container }), f.e);
 	CHECK_STR(listed(), "");
 }
@@ -619,6 +644,30 @@ static struct str progress(void)
 	struct service_progress p = reader_progress(view, &f.a, service_now());
 
 	return arena_printf(&f.a, "%.*s: %.*s", STR_ARG(p.state), STR_ARG(p.message));
+}
+
+TEST(a_service_that_has_ended_with_0_for_good_is_done_unless_it_is_a_server)
+{
+	open_datacenter(1);
+	time_set(10 * NS_PER_MINUTE);
+	pairs_add(&f.a, &put.spec.labels, STR(LABEL_DEPLOY_SERVICE), STR("web"));
+	put.spec.restart.condition = RESTART_ON_FAILURE;
+	put.spec.replicas = 2;
+	deploy();
+	started(2);
+	fixture_exited(&f, started(1).container, 0);
+	step();
+	CHECK_STR(progress(), "running: 1 of 2 tasks run");
+	CHECK_STR(listed(), "");
+	fixture_exited(&f, task_with(2).container, 0);
+	CHECK_STR(progress(), "failed: it has ended with status 0");
+	CHECK(reader_progress(view, &f.a, service_now()).finished);
+	CHECK_STR(listed(), "");
+
+	pairs_add(&f.a, &put.spec.labels, STR(LABEL_HTTP_HOST), STR("web.test"));
+	deploy();
+	CHECK(!reader_progress(view, &f.a, service_now()).finished);
+	CHECK_LISTED("service web: 0 of 2 tasks run");
 }
 
 /* Reads the progress after every command, also between a node's report and the planner's step. */

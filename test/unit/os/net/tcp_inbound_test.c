@@ -74,3 +74,32 @@ TEST(only_open_connections_from_other_addresses_to_a_listener_are_inbound)
 	fd_close(&end);
 	CHECK(tally_is(netns, 0, 0));
 }
+
+TEST(the_lowest_listeners_are_listed_once_each)
+{
+	static const char *const ips[] = { "127.0.0.3", "127.0.0.1", "127.0.0.4", "127.0.0.1",
+		                           "127.0.0.2" };
+	auto_netlink nl = NETLINK_INIT;
+	struct tcp_listener found[3];
+	auto_fd netns = -1;
+	int fds[5], on = 1;
+
+	SKIP_UNLESS_ROOT();
+	netns = netns_new(&e);
+	REQUIRE_OK(netlink_open(&nl, netns, &e), e);
+	link_set_up(&nl, 1);
+	REQUIRE_OK(netlink_commit(&nl, &e), e);
+	for (int i = 0; i < 5; i++) {
+		struct sockaddr_in at = port_80_of(ips[i]);
+
+		fds[i] = netns_socket(netns, AF_INET, SOCK_STREAM, 0, &e);
+		CHECK(setsockopt(fds[i], SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0 &&
+		      bind(fds[i], (struct sockaddr *)&at, sizeof at) == 0 &&
+		      listen(fds[i], 1) == 0);
+	}
+	CHECK_INT(tcp_listeners(netns, found, 3, &e), 3);
+	for (uint32_t i = 0; i < 3; i++)
+		CHECK(found[i].port == 80 && ip_v4(found[i].ip) == 0x7f000001 + i);
+	for (int i = 0; i < 5; i++)
+		close(fds[i]);
+}

@@ -7,6 +7,7 @@
 
 static struct fixture f;
 static struct service_put put;
+static int records = RECORDS_PROJECTS;
 
 static void deploy(const char *template)
 {
@@ -64,7 +65,7 @@ static void listens(int64_t serial, const char *list)
 	for (struct str rest = str_of(list), one; rest.n && str_next(&rest, ' ', &one);)
 		strs_add(&f.a, &ports, one);
 	REQUIRE_OK(RUN(&f, CMD_TASK_LISTENS, task_listens,
-	               { task_with(serial).container, true, ports }),
+	               { task_with(serial).container, true, .ports = ports }),
 	           f.e);
 	pass(0);
 }
@@ -94,7 +95,7 @@ static void begin(const char *rules, bool checked)
 	                 .cpus = 8,
 	                 .memory = 8LL << 30,
 	                 .disk = 800LL << 30,
-	                 .records = RECORDS_PROJECTS }),
+	                 .records = records }),
 	           f.e);
 	put.spec = (struct service_spec){ .name = STR("web"), .replicas = 1, .update = policy };
 	pairs_add(&f.a, &put.spec.labels, STR(LABEL_DEPLOY_RULES), str_of(rules));
@@ -190,11 +191,60 @@ TEST(compose_rules_stop_first_what_listens_nowhere_and_take_a_crash_back)
 	CHECK_STR(task_with(3).template, "one");
 }
 
-TEST(compose_rules_do_not_wait_long_for_a_node_to_report_ports)
+TEST(compose_rules_wait_for_a_slow_node_to_report_ports)
 {
 	begin(RULE_FREE_ORDER, false);
 	pass(10);
 	deploy("two");
 	pass(60);
+	CHECK_INT(fixture_count(&f, KEY_TASK "/"), 1);
+	listens(1, "");
+	CHECK(task_with(2).compose.alone);
+}
+
+TEST(compose_rules_do_not_wait_for_ever_for_a_node_to_report_ports)
+{
+	begin(RULE_FREE_ORDER, false);
+	pass(10);
+	deploy("two");
+	pass(120);
 	CHECK(task_with(1).serving && task_with(2).state == TASK_PREPARING);
+}
+
+TEST(compose_rules_leave_a_new_version_its_time_while_it_listens_nowhere_and_is_busy)
+{
+	static const struct {
+		bool busy;
+		const char *listening;
+		int seconds;
+	} ends[] = { { false, "", 0 }, { true, "0.0.0.0:80", 0 }, { true, "", 3600 } };
+
+	records = RECORDS_OPERATIONS;
+	begin("", true);
+	TURNS(1, "healthy");
+	for (int i = 0; i < 3; i++) {
+		struct str address = str_of(ends[i].listening);
+		struct task_listens seen = { .surveyed = true, .busy = true };
+
+		pass(10);
+		deploy("two");
+		listens(1, "80");
+		STARTS(2 + i);
+		TURNS(2 + i, "unhealthy");
+		seen.id = task_with(2 + i).container;
+		REQUIRE_OK(
+			fixture_run(&f, CMD_TASK_LISTENS, task_listens_fields, &seen, NULL, NULL),
+			f.e);
+		pass(600);
+		CHECK(!task_with(2 + i).faulty);
+		seen.busy = ends[i].busy;
+		seen.listening = (struct strs){ &address, address.n != 0 };
+		REQUIRE_OK(
+			fixture_run(&f, CMD_TASK_LISTENS, task_listens_fields, &seen, NULL, NULL),
+			f.e);
+		pass(ends[i].seconds);
+		CHECK(task_with(2 + i).faulty && task_with(1).serving);
+		EXITS(2 + i, 1);
+		put.version++; /* it has gone back */
+	}
 }
