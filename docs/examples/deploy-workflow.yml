@@ -14,7 +14,7 @@ on:
 permissions:
   contents: read
 
-concurrency: deploy # triton refuses a second deploy while one runs
+concurrency: deploy # so that the deploys begin in the order of their pushes
 
 jobs:
   deploy:

@@ -242,7 +242,7 @@ static int (*const checks[])(struct req *, struct service_request *, struct err 
 #define CHECK_COUNT (sizeof checks / sizeof *checks)
 
 /* A client sends a spec without a name, or with nothing else, for other parts of the answer. */
-static int command_check(struct req *r, struct str spec_json, struct service_request *q,
+static int storing_check(struct req *r, struct str spec_json, struct service_request *q,
                          struct err *e)
 {
 	struct container c;
@@ -251,20 +251,6 @@ static int command_check(struct req *r, struct str spec_json, struct service_req
 		return 0;
 	c = labelled(r, q);
 	return admin_spec_try(r, spec_json, &c.config.labels, &q->create.warnings, e);
-}
-
-int admin_spec_refusal(struct req *r, struct str spec_json, struct err *e)
-{
-	struct service_request q;
-	int rc = service_decode(&r->arena, spec_json, &q, e);
-
-	for (size_t i = 0; !rc && i < CHECK_COUNT; i++)
-		rc = checks[i](r, &q, e);
-	if (!rc && command_check(r, spec_json, &q, e) == 0)
-		return 0;
-	if (e->code != EPERM && e->code != EIO && e->code != EAGAIN)
-		e->code = EINVAL;
-	return -1;
 }
 
 int admin_service_check(struct req *r, struct err *e)
@@ -281,7 +267,7 @@ int admin_service_check(struct req *r, struct err *e)
 		if (checks[i](r, &q, &why))
 			strs_add(&r->arena, &verdict.refusals,
 			         arena_str(&r->arena, str_of(why.msg)));
-	if (!verdict.refusals.n && command_check(r, body, &q, &why))
+	if (!verdict.refusals.n && storing_check(r, body, &q, &why))
 		strs_add(&r->arena, &verdict.refusals, arena_str(&r->arena, str_of(why.msg)));
 	if (action_check(r, "deleteservice", q.spec.name, &why))
 		verdict.removal_refusal = arena_str(&r->arena, str_of(why.msg));

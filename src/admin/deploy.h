@@ -11,11 +11,6 @@
  * secrets and configs need not exist yet. */
 int admin_service_check(struct req *r, struct err *e);
 
-/* The same for one spec, whose bind sources must exist and whose ports must be free or its own. It
- * fails with the first refusal: EPERM for a missing right, else EINVAL. A state that cannot be read
- * gives EIO or EAGAIN. Call it without an open view. */
-int admin_spec_refusal(struct req *r, struct str spec_json, struct err *e);
-
 /* The container of such a spec, without its image, networks and routes. */
 int admin_spec_plan(struct req *r, struct service_request *q, struct container *out, struct err *e);
 

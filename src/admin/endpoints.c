@@ -3,6 +3,7 @@
 #include "admin/admin.h"
 #include "admin/deploy.h"
 #include "admin/backup_data.h"
+#include "admin/operations.h"
 #include "admin/projects.h"
 #include "admin/routes.h"
 #include "api/auth/access.h"
@@ -44,6 +45,9 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/services/check",             admin_service_check,   0, "", "createservice" },
 	{ GET,    "/triton/v1/projects",                   admin_projects,        0, "", "listservices" },
 	{ GET,    "/triton/v1/projects/{project}",         admin_project_show,    0, "", "listservices" },
+	{ POST,   "/triton/v1/projects/{project}/operations", admin_operation_begin, 0, "", "createservice" },
+	{ GET,    "/triton/v1/projects/{project}/operations/{number}", admin_operation_show, 0, "after first", "listservices" },
+	{ POST,   "/triton/v1/projects/{project}/operations/{number}", admin_operation_mark, 0, "", "createservice" },
 	{ POST,   "/triton/v1/projects/{project}/snapshots", admin_project_snapshot, 0, "", "createservice" },
 	{ DELETE, "/triton/v1/projects/{project}/snapshots/{label}", admin_project_snapshot_remove, 0, "holder" },
 	{ GET,    "/triton/v1/projects/{project}/restore", admin_project_restore_plan, 0, "snapshot" },

@@ -4,9 +4,11 @@
 #include "api/create_steps.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
+#include "api/project/operations.h"
 #include "api/project/projects.h"
 #include "api/project/tree.h"
 #include "api/service/services.h"
+#include "base/agreed_time.h"
 #include "base/version.h"
 #include "codec/json_format.h"
 #include "model/binds.h"
@@ -32,7 +34,10 @@ int admin_project_named(struct req *r, struct str *name, struct err *e)
 /* --- reading --- */
 
 struct deploy_state {
-	bool supported, has_tree, has_users;
+	bool supported, has_tree, has_users, has_operations;
+	bool locked;
+	struct raw operation;      /* the one that runs, or the last; without its log */
+	struct pairs lost_volumes; /* each with the name of its node */
 	struct project_record record;
 	struct deploy_begin deploying;
 	struct str folder_obstacle;
@@ -41,6 +46,10 @@ static const struct field deploy_state_fields[] = {
 	FIELD(0, deploy_state, supported, "supported", 0),
 	FIELD(0, deploy_state, has_tree, "has_tree", 0),
 	FIELD(0, deploy_state, has_users, "has_users", 0),
+	FIELD(0, deploy_state, has_operations, "has_operations", 0),
+	FIELD(0, deploy_state, locked, "locked", 0),
+	FIELD(0, deploy_state, operation, "operation", FIELD_OMIT_EMPTY),
+	FIELD(0, deploy_state, lost_volumes, "lost_volumes", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(0, deploy_state, record, "record", 0, project_record_fields),
 	FIELD_OBJ(0, deploy_state, deploying, "deploying", 0, deploy_begin_fields),
 	FIELD(0, deploy_state, folder_obstacle, "folder_obstacle", FIELD_OMIT_EMPTY),
@@ -72,6 +81,37 @@ static int folder_check(struct req *r, struct str project, struct str folder, st
 	                                       project, folder, e);
 }
 
+static int lost_volumes_read(struct req *r, struct view_txn *t, struct pairs *out, struct err *e)
+{
+	struct volumes all = { 0 };
+	struct nodes nodes = { 0 };
+
+	if (view_nodes(t, &r->arena, &nodes, e))
+		return -1;
+	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
+		if (node_is_lost(n) && !all.n && volumes_read(r, t, &all, e))
+			return -1;
+		for (size_t i = 0; node_is_lost(n) && i < all.n; i++)
+			if (str_eq(all.v[i].node, n->id))
+				pairs_add(&r->arena, out, all.v[i].name, n->name);
+	}
+	return 0;
+}
+
+static int details_read(struct req *r, struct view_txn *t, struct str name,
+                        struct deploy_state *out, struct err *e)
+{
+	struct object_tree state = object_tree_of(t, &r->arena);
+	struct operation op;
+
+	if (deploying_get(state, who(r)->login, name, &out->deploying, e) < 0 ||
+	    operation_get(state, who(r)->login, name, 0, operation_head_fields, &op, e) < 0)
+		return -1;
+	if (op.number)
+		out->operation.json = operation_describe(r, t, &op, 0);
+	return lost_volumes_read(r, t, &out->lost_volumes, e);
+}
+
 int admin_deploy_state(struct req *r, struct err *e)
 {
 	struct deploy_state out = { .has_tree = !who(r)->operator_ };
@@ -81,11 +121,12 @@ int admin_deploy_state(struct req *r, struct err *e)
 	struct str name, folder = req_query(r, "folder");
 
 	out.supported = records_need(r, RECORDS_PROJECTS, "a project", &older) == 0;
+	out.has_operations = records_need(r, RECORDS_OPERATIONS, "an operation", &older) == 0;
 	if (admin_project_named(r, &name, e) || api_view(r, &t, e) ||
 	    project_get(state, who(r)->login, name, &out.record, e) < 0 ||
-	    (!req_query_bool(r, "brief") &&
-	     deploying_get(state, who(r)->login, name, &out.deploying, e) < 0))
+	    (!req_query_bool(r, "brief") && details_read(r, &t, name, &out, e)))
 		return -1;
+	out.locked = project_lock_holds(&out.record, agreed_now_ns());
 	out.has_users = view_count(&t, key_prefix(&r->arena, KEY_USER, who(r)->login)) > 0;
 	view_end(&t);
 	if (folder.n && folder_check(r, name, folder, e)) {
@@ -207,6 +248,8 @@ int admin_release_apply(struct req *r, struct err *e)
 		FIELD(0, release_return, restart, "restart", 0),
 		FIELD(0, release_return, idle, "idle", 0),
 		FIELD(0, release_return, stopped, "stopped", 0),
+		FIELD(0, release_return, keeps_routes, "keeps_routes", 0),
+		FIELD(0, release_return, keeps_networks, "keeps_networks", 0),
 		FIELD_END,
 	};
 	struct service_stored done = { 0 };

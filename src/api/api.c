@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "codec/rec.h"
+#include "model/operation.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -84,6 +85,12 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 		call.payload = rec_encode_arena(&r->arena, user_command_fields, &(struct user_command){ call.cmd, call.payload, api_active_role_ids(r),
 						who(r)->user_id, q.source_ip, q.method, q.user_agent, q.datacenter });
 		call.cmd = CMD_AS_USER;
+	}
+	if (who(r)->operation.number) {
+		const struct operation_fence fence = { who(r)->operation.project, who(r)->operation.number, who(r)->operation.term };
+
+		call.payload = rec_encode_arena(&r->arena, operation_command_fields, &(struct operation_command){ fence, call.cmd, call.payload });
+		call.cmd = CMD_IN_OPERATION;
 	}
 	int64_t began_ns = clock_mono_ns();
 

@@ -52,6 +52,7 @@ struct principal {
 	struct str session;                           /* key of a portal session's record, if that was the proof */
 	struct policy_roles roles;                    /* the user's active ones */
 	struct pairs pinned;                          /* container references that were authorized, and the ids that they meant then */
+	struct { struct str project; int64_t number, term; bool as_account; } operation; /* whose driver asks (model/operation.h); else zeros */
 	struct str access_key;                        /* id of an S3 key, if that was the proof */
 	struct tag_uses { struct tag_use *v; size_t n; } tags_used; /* api/auth/revocation.h */
 };

@@ -21,6 +21,7 @@ static inline bool api_before(const struct req *r, int minor) /* does the client
 /* Of the listeners (auth.c). */
 int authorize_docker(struct req *r, struct err *e), authorize_local(struct req *r, struct err *e);
 int authorize_guest(struct req *r, struct err *e);    /* of a container's socket (guest_auth.c) */
+int authorize_operation(struct req *r, struct err *e); /* of the driver of an operation (operation_auth.c) */
 int version_check(struct req *r, struct err *e);      /* of the API, in the path */
 void docker_headers(struct req *r, struct buf *b);
 int docker_authorize_user(struct req *r, struct err *e); /* once the caller is known: do a user's rules allow the request? */

@@ -2,6 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/handler.h"
+#include "api/project/operations.h"
 #include "api/project/projects.h"
 #include "api/service/kept_logs.h"
 #include "codec/json_format.h"
@@ -228,6 +229,7 @@ static int put(struct req *r, const struct service *old, int64_t version, struct
 	struct str body, id;
 
 	if (req_body(r, REQ_JSON_MAX, &body, e) || service_decode(&r->arena, body, &q, e) ||
+	    project_check_writer(r, service_project(&q.spec), e) ||
 	    registry_auth_read(r, &pull, e) || api_service_put(r, old, version, &q, &pull, &id, e))
 		return -1;
 	return reply(r, old ? 200 : 201, service_stored_fields,
@@ -271,8 +273,9 @@ int service_remove(struct req *r, struct err *e)
 {
 	struct service s;
 
-	if (service_of(r, &s, e) || (is_stack_removal(r, &s) ? api_stack_service_remove(r, &s, e)
-	                                                     : api_service_remove(r, &s, e)))
+	if (service_of(r, &s, e) ||
+	    project_check_writer(r, pairs_value(&s.spec.labels, LABEL_STACK), e) ||
+	    (is_stack_removal(r, &s) ? api_stack_service_remove : api_service_remove)(r, &s, e))
 		return -1;
 	return reply_text(r, 200, "text/plain", STR(""), e);
 }

@@ -87,7 +87,8 @@ static int connect_proxy(struct http_client *c, struct err *e)
 
 static int connect_now(struct http_client *c, struct err *e)
 {
-	int fd = c->unix_path.n ? connect_unix(c, e) : c->proxy.host.n ? connect_proxy(c, e) : connect_tcp(c, c->host, c->address, c->port, e);
+	int fd = c->dial ? c->dial(c->dial_ctx, c->port, e) :
+		 c->unix_path.n ? connect_unix(c, e) : c->proxy.host.n ? connect_proxy(c, e) : connect_tcp(c, c->host, c->address, c->port, e);
 
 	if (fd < 0)
 		return -1;

@@ -23,6 +23,8 @@ struct http_client {
 	struct str  unix_path;                        /* set: a unix socket */
 	struct str  host;                             /* name or address, without brackets */
 	struct str  address;                          /* set: connect to this numeric address, or the first of several that answers; `host` stays the name for TLS and Host */
+	int       (*dial)(void *ctx, int port, struct err *e); /* set: it returns the socket, for a process that cannot connect */
+	void       *dial_ctx;
 	struct str  source;                           /* set: connect from this IPv4 address */
 	int         port;
 	bool        tls;

@@ -33,6 +33,7 @@
 #include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/package.h"
+#include "model/operation.h"
 #include "model/project.h"
 #include "model/room.h"
 #include "model/s3_setting.h"
@@ -307,7 +308,7 @@ DECLARE(CMD_IMAGE_HOLDINGS, 48, "image.holdings", image_holdings, cmd_image_hold
 /* by_name (not used) -> volume: the account's tree (model/binds.h), on a node */
 DECLARE(CMD_BIND_TREE_ENSURE, 150, "binds.ensure", by_name, cmd_bind_tree_ensure, MAKES | TAKES)
 
-/* Takes, renews or releases a project's lock; the first makes the project. EBUSY */
+/* Takes, renews or releases a project's lock, or a place in its queue; the first makes the project. EBUSY */
 DECLARE(CMD_PROJECT_LOCK, 151, "project.lock", project_lock, cmd_project_lock, 0)
 /* Services that were changed since the last deploy become a release first */
 DECLARE(CMD_DEPLOY_BEGIN, 152, "deploy.begin", deploy_begin, cmd_deploy_begin, MAKES)
@@ -329,6 +330,16 @@ DECLARE(CMD_PROJECT_SWITCH, 158, "project.switch", project_restore, cmd_project_
 DECLARE(CMD_PROJECT_COPY, 159, "project.copy", project_copy, cmd_project_copy, MAKES | TAKES)
 /* -> project_remove. It is repeated until it is done */
 DECLARE(CMD_PROJECT_REMOVE, 149, "project.remove", project_remove, cmd_project_remove, 0)
+/* -> operation. It gets the project's lock from its client, and this node drives it. EBUSY */
+DECLARE(CMD_OPERATION_BEGIN, 85, "operation.begin", operation_begin, cmd_operation_begin, MAKES)
+/* -> operation. This node drives it from now on, in the next term. EBUSY, ESTALE */
+DECLARE(CMD_OPERATION_CLAIM, 86, "operation.claim", operation_fence, cmd_operation_claim, 0)
+/* Its end releases the lock. ESTALE */
+DECLARE(CMD_OPERATION_REPORT, 87, "operation.report", operation_report, cmd_operation_report, 0)
+/* -> what the inner command returns. ESTALE unless the operation's present driver sends it */
+DECLARE(CMD_IN_OPERATION, 88, "in_operation", operation_command, cmd_in_operation, 0)
+/* Cancels it, or notes that its end is known. EBUSY */
+DECLARE(CMD_OPERATION_MARK, 89, "operation.mark", operation_mark, cmd_operation_mark, 0)
 /* volume -> volume (the old one when it exists). Event create */
 DECLARE(CMD_VOLUME_CREATE, 50, "volume.create", volume, cmd_volume_create, MAKES | TAKES)
 /* volume with name and the options of its schedule that change -> volume. Event update */

@@ -23,6 +23,7 @@
 #include "model/object.h"
 #include "model/listing.h"
 #include "model/node_kind.h"
+#include "model/operation.h"
 #include "model/package.h"
 #include "model/pool.h"
 #include "model/project.h"
@@ -92,6 +93,8 @@ const struct key_kind key_kinds[] = {
 	{ KEY_PROJECT "/", "project", project_record_fields, sizeof(struct project_record), KIND_OF_ACCOUNT },
 	{ KEY_RELEASE "/", "release", release_record_fields, sizeof(struct release_record), KIND_OF_ACCOUNT },
 	{ KEY_DEPLOYING "/", "deploying", deploy_begin_fields, sizeof(struct deploy_begin), KIND_OF_ACCOUNT },
+	{ KEY_OPERATION "/", "operation", operation_fields, sizeof(struct operation), KIND_OF_ACCOUNT },
+	{ KEY_OPERATION_REQUEST "/", "operation-request", operation_request_fields, sizeof(struct operation_request), KIND_OF_ACCOUNT },
 	{ KEY_SWARM "/", "swarm", NULL, 0, 0 },
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration), 0 },
 	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan), 0 },

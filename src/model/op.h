@@ -50,6 +50,7 @@ enum op {
 
 	OP_FETCH        = 75,  /* node -> peer: save_call -> (fd: what OP_SAVE of a node that has it answers) */
 	OP_BLOB_SESSION = 160, /* api, peer -> blob, also by OP_REMOTE: (empty) -> (fd: a session, object/frame.h) */
+	OP_DOOR_CONNECT = 211, /* api -> peer: revision, whose number is 80 or 443 -> (fd: a connection to the door) */
 	OP_BUCKET_SESSION = 210, /* api -> peer: bucket -> (fd: a session, object/bucket.h) */
 
 	/* api -> node. Streams answer with one descriptor: a stream socket or pipe */

@@ -46,6 +46,12 @@ const struct field project_layout_fields[] = {
 	FIELD_END,
 };
 
+static const struct field waiter_fields[] = {
+	FIELD(1, project_waiter, holder, "holder", 0),
+	FIELD(2, project_waiter, renewed, "renewed", 0),
+	FIELD_END,
+};
+
 const struct field project_record_fields[] = {
 	FIELD(1, project_record, account, "account", 0),
 	FIELD(2, project_record, name, "name", 0),
@@ -76,6 +82,11 @@ const struct field project_record_fields[] = {
 	FIELD(24, project_record, folder, "folder", FIELD_OMIT_EMPTY),
 	FIELD(25, project_record, has_former_release, "has_former_release", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(26, project_record, layout, "layout", FIELD_NO_JSON, project_layout_fields),
+	FIELD(27, project_record, operation, "operation", FIELD_OMIT_EMPTY),
+	FIELD_LIST(28, project_record, waiting, "waiting", FIELD_OMIT_EMPTY, waiter_fields,
+	           struct project_waiter),
+	FIELD(29, project_record, superseded, "superseded", FIELD_NO_JSON),
+	FIELD(30, project_record, first_has_failed, "first_has_failed", FIELD_OMIT_EMPTY),
 	FIELD(40, project_record, restored, "restored", FIELD_NO_JSON),
 	FIELD(41, project_record, data_release, "data_release", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
@@ -118,6 +129,8 @@ const struct field project_lock_fields[] = {
 	FIELD(1, project_lock, project, "project", FIELD_NO_JSON),
 	FIELD(2, project_lock, holder, "holder", 0),
 	FIELD(3, project_lock, version, "version", 0),
+	FIELD(4, project_lock, waits, "waits", 0),
+	FIELD(5, project_lock, leaves, "leaves", 0),
 	FIELD_END,
 };
 

@@ -4,6 +4,8 @@
  *     release/<account>/<name>/<number>    struct release_record, while it can be run again
  *     deploying/<account>/<name>           struct deploy_begin, until that deploy has ended
  *
+ * Operations change it (model/operation.h), and so do the clients of 0.6.0 and 0.7.0.
+ *
  * Invariants. The file behind each one upholds it, and test/projects checks them all.
  *
  * 1. What a deploy makes belongs to one project. No project comes to write another's volume, unless
@@ -13,8 +15,8 @@
  *    authors. What the kept releases need cannot be removed (store/project/releases.c).
  * 3. The writable binds of paths in the folder are in the project's own volume, to which
  *    /deploy/NAME in the account's tree leads (store/project/bound_data.c and tree_paths.h).
- * 4. What is missing on the laptop is no order to delete (tool/deploy/merge.c and inputs.c).
- * 5. The plan compares with the files, routes and ports that are there (tool/deploy/checkout.c).
+ * 4. What is missing on the laptop is no order to delete (deploy/merge.c and tool/deploy/inputs.c).
+ * 5. The plan compares with the files, routes and ports that are there (deploy/checkout.c).
  * 6. A key that is limited to host names touches only the projects of those names
  *    (store/gate/project.c).
  * 7. A restore changes nothing until all its volumes are unpacked and verified. Then they and the
@@ -42,6 +44,7 @@
 #define SNAPSHOTS_BY_HAND    50 /* of one project */
 #define SNAPSHOTS_AUTOMATIC  20
 #define DEPLOY_LEASE_SECONDS 15 /* for which a lock holds without a renewal */
+#define PROJECT_WAITERS_MAX  8  /* clients that wait for the lock */
 
 /* On the secrets and configs that a deploy has made. Their bytes never change. */
 #define LABEL_DEPLOY_CONTENT "deploy.triton.version"
@@ -107,6 +110,12 @@ struct project_layout {
 };
 extern const struct field project_layout_fields[];
 
+struct project_waiter {
+	struct str holder;
+	struct field_time renewed;
+};
+DEFINE_LIST(project_waiters, struct project_waiter);
+
 struct project_record {
 	struct str account, name;
 	struct str creator; /* as in model/author.h */
@@ -115,11 +124,15 @@ struct project_record {
 	struct str lock_holder;
 	int64_t lock_version; /* grows with each renewal */
 	struct field_time lock_renewed;
+	int64_t operation;              /* that has the lock, without any renewal; or 0 */
+	struct project_waiters waiting; /* in order */
+	struct field_time superseded;   /* when it was last taken from a client that was silent */
 	struct project_layout layout;
 
 	LIST_OF(struct release_entry) releases; /* oldest first */
 	int64_t current, previous;              /* 0: none. A rollback goes to `previous` */
 	struct str specs_digest, code_digest;   /* of the services, as the last deploy left them */
+	bool first_has_failed;                  /* so its services are no release to go back to */
 
 	bool has_volume;
 	struct field_time left_tree; /* when its bound data moved there, if it was in the tree */
@@ -188,6 +201,7 @@ int64_t release_deployed_during(const struct project_record *p, int64_t from_ns,
 struct project_lock {
 	struct str project, holder; /* no holder: it is released */
 	int64_t version;            /* that the client has read */
+	bool waits, leaves;         /* `holder` queues for it; gives up the lock or its place */
 };
 extern const struct field project_lock_fields[];
 

@@ -1,6 +1,7 @@
 #include "role/api.h"
 
 #include "admin/admin.h"
+#include "admin/operations.h"
 #include "api/audit.h"
 #include "api/auth/credentials.h"
 #include "api/object/objects.h"
@@ -128,7 +129,7 @@ static struct tls_identity *cloudapi_identity(struct api *api, struct arena *a, 
 	return tls;
 }
 
-static background_scan_fn *const scanners[] = { jobs_scan, kept_logs_scan, migrations_scan, restores_scan, standbys_scan, volume_snapshots_scan, default_snapshots_scan, default_retention_scan, door_certificate_scan, credentials_scan, alerts_scan, deploy_snapshots_scan, NULL };
+static background_scan_fn *const scanners[] = { jobs_scan, kept_logs_scan, migrations_scan, restores_scan, standbys_scan, volume_snapshots_scan, default_snapshots_scan, default_retention_scan, door_certificate_scan, credentials_scan, alerts_scan, deploy_snapshots_scan, operations_scan, remnants_scan, NULL };
 static background_scan_fn *const worker_scanners[] = { migrations_scan, NULL };
 
 static int listeners(struct server *s, struct api *api, const struct tls_identity *tls, const struct tls_identity *cloud_tls,
@@ -139,12 +140,15 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 	const struct listener local = { .name = "local", .fd = spawn_fd("unix", 0), .endpoints = docker_endpoints,
 		.more_endpoints = admin_endpoints, .authorize = authorize_local, .headers = docker_headers, .versions = true, .ctx = api };
 
+	const struct listener operation = { .name = "operation", .endpoints = docker_endpoints, .more_endpoints = admin_endpoints,
+		.authorize = authorize_operation, .ctx = api };
 	const struct listener manta = manta_listener(api, spawn_fd("manta", 0), store_tls);
 	const struct listener metrics = metrics_listener(api, spawn_fd("metrics", 0), tls);
 	static struct replay replay = REPLAY_INIT;
 	struct listener cloudapi;
 
 	api->replay = &replay;
+	operation_drivers_init(api, s, server_door(&operation));
 	cloudapi = cloud_listener(api, spawn_fd("cloudapi", 0), cloud_tls);
 	cloudapi.mounts = portal_mounts(api, &docker);
 	if (docker.fd >= 0 && server_listen(s, &docker, e))

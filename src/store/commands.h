@@ -24,6 +24,7 @@ struct command_env {
 	void         *random_ctx;
 	struct strs   roles;                          /* ids of the calling user's active roles */
 	const struct user_command *caller;            /* that user and the request, for the gate; else NULL */
+	struct str    operation_of;                   /* the project whose operation has sent it (model/operation.h); else empty */
 	bool          nested;                         /* it runs within a command, at whose end the gate judges both */
 	const struct task_placement *placement;       /* while a task's container is created (store/service/task.h) */
 };

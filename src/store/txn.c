@@ -4,7 +4,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/keys.h"
-#include "model/project.h"
+#include "model/operation.h"
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -326,7 +326,8 @@ int txn_del_all(struct txn *t, struct str prefix, struct err *e)
 /* Kinds of keys, "c/<account>/..", that clients make as many of as they like. */
 static bool is_counted(struct str key)
 {
-	if (str_starts(key, STR(KEY_RELEASE "/")) || str_starts(key, STR(KEY_DEPLOYING "/")))
+	if (str_starts(key, STR(KEY_RELEASE "/")) || str_starts(key, STR(KEY_DEPLOYING "/")) ||
+	    str_starts(key, STR(KEY_OPERATION)))
 		return true;
 	return key.n > 2 && key.p[0] && strchr("cfiltvNx", key.p[0]) && key.p[1] == '/';
 }

@@ -3,7 +3,7 @@
 #define TOOL_SYNC_H
 
 #include "tool/admin.h"
-#include "volume/sync/protocol.h"
+#include "volume/sync/connection.h"
 
 int tool_sync(int argc, char **argv);
 int tool_bind(int argc, char **argv);
@@ -19,8 +19,6 @@ int sync_choose_account(struct admin *c, struct err *e);
 int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e);
 int sync_connect_with(struct admin *c, const char *query, struct sync_stream *stream,
                       struct err *e);
-void sync_disconnect(struct sync_stream *stream);
-#define auto_sync_connection __attribute__((cleanup(sync_disconnect))) struct sync_stream
 
 /* The path that docker and Compose would send for `typed`: absolute, with links not resolved. */
 int sync_absolute(struct arena *a, const char *typed, struct str *path, struct err *e);

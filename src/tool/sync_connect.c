@@ -10,8 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define STALL_MS 600000 /* a large directory takes long to remove */
-
 static bool same_file(const char *one, const char *other)
 {
 	struct stat x, y;
@@ -46,18 +44,6 @@ int sync_choose_account(struct admin *c, struct err *e)
 	               certs);
 }
 
-static ssize_t read_conn(void *ctx, void *p, size_t n, struct err *e)
-{
-	struct conn *conn = ctx;
-
-	return conn->ops->read(conn, p, n, e);
-}
-
-static int write_conn(void *conn, struct str bytes, struct err *e)
-{
-	return conn_write_all(conn, bytes.p, bytes.n, e);
-}
-
 int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e)
 {
 	return sync_connect_with(c, create ? "?create=1" : "", stream, e);
@@ -65,30 +51,13 @@ int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struc
 
 int sync_connect_with(struct admin *c, const char *query, struct sync_stream *stream, struct err *e)
 {
-	struct str ahead;
-	struct conn *conn;
-
 	if (stream->write)
 		return 0;
 	if ((!c->as && sync_choose_account(c, e)) ||
 	    admin_open(c, "POST", arena_printf(&c->arena, "/triton/binds/sync%s", query), STR_NONE,
 	               e))
 		return -1;
-	conn = http_client_take(&c->http, &c->arena, &ahead);
-	if (!conn || ahead.n) {
-		conn_free(conn);
-		return err_set(e, EIO, "the node could not start the sync; its log says why");
-	}
-	conn->timeout_ms = STALL_MS;
-	*stream = (struct sync_stream){ .in = { read_conn, conn }, .write = write_conn };
-	return 0;
-}
-
-void sync_disconnect(struct sync_stream *stream)
-{
-	conn_free(stream->in.ctx);
-	sync_stream_release(stream);
-	*stream = (struct sync_stream){ 0 };
+	return sync_stream_take(&c->http, stream, e);
 }
 
 int sync_absolute(struct arena *a, const char *typed, struct str *path, struct err *e)

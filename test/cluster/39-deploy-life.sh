@@ -32,7 +32,7 @@ test_a_project_of_the_last_release_gets_the_rules_and_keeps_its_container() {
 	END
 	TRITON=$TRITON-released V=1 project_deploy
 	id=$(db)
-	V=2 project_deploy
+	TRITON=$TRITON-released V=2 project_deploy
 	for node in 1 2 3; do node_stop $node && serve_start $node; done
 	until_is 30 true records
 	V=2 project_deploy

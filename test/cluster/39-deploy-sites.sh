@@ -48,6 +48,42 @@ test_a_site_that_answers_5xx_is_no_success_even_without_a_certificate() {
 	ASK=well refused "takes a path such as /health" project_deploy
 }
 
+# A proxy takes the name over and the networks are split, while a visitor goes on.
+test_a_service_hands_over_only_what_its_successor_is_ready_for() {
+	local visitor
+	site_begin relay
+	operator door enable --acme none
+	cat >"$FOLDER/compose.yaml" <<-'END'
+		x-quick: &quick {image: box, stop_signal: SIGKILL, expose: [80], deploy: {update_config: {monitor: 300ms}}}
+		services:
+		  db: {<<: *quick, command: httpd -f -h /bin, networks: ["${BACK:-default}"]}
+		  app:
+		    <<: *quick
+		    depends_on: [db]
+		    networks: ["${BACK:-default}"]
+		    working_dir: /tmp
+		    environment:
+		      PAGE: |
+		        #!/bin/sh
+		        wget -qO /dev/null db/sh && echo Status: ${STATUS:-200} || echo Status: 500
+		        printf 'Location: http://relay.example.test/\r\n\r\napp'
+		    command: sh -c 'mkdir cgi-bin; echo "$$PAGE" >cgi-bin/index.cgi; chmod +x cgi-bin/*;
+		      for i in $$(seq ${STEPS:-0}); do echo migrating; sleep 1; done; httpd -f -p ${LISTEN:-80}'
+		  proxy: {<<: *quick, profiles: [proxy], command: "sh -c 'sleep 2; echo app >/tmp/index.html; httpd -f -h /tmp'"}
+		networks: {back: {}}
+	END
+	project_deploy --host relay.example.test=app
+	STATUS=301 refused "relay is back at the version before" project_deploy
+	has "$out" "redirect to each other"
+	LISTEN=127.0.0.1:80 refused "127.0.0.1:80" project_deploy --timeout 3s
+	until [ -e "$C/visited" ]; do get 1 relay.example.test / -k || :; echo; sleep 0.2; done >"$C/visits" &
+	visitor=$!
+	BACK=back STEPS=6 project_deploy --timeout 4s
+	BACK=back STEPS=6 project_deploy --profile proxy --host relay.example.test=proxy
+	touch "$C/visited" && wait $visitor
+	is "$(sort -u "$C/visits" | xargs)" app
+}
+
 test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 	local agent
 	site_begin late

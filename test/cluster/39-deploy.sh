@@ -67,9 +67,9 @@ an_interrupted_deploy() {
 	version_set 3
 	sed -i 's/Print/Art/' "$SHOP/shop.ini"
 	laptop sh -c 'cd shop; echo $$ >../pid; exec "$0" deploy --yes' "$TRITON" >"$LAPTOP/said" 2>&1 &
-	until_ok 90 grep -q 'web: updating' "$LAPTOP/said"
+	until_ok 90 grep -q '^Operation' "$LAPTOP/said"
 	kill -KILL "$(cat "$LAPTOP/pid")"
-	has "$(shop_deploy)" "migrate  unchanged"
+	laptop "$TRITON" project wait shop
 	is "$(site 1)" "Art Shop, version 3"
 }
 

@@ -84,8 +84,9 @@ test_data_rollbacks_and_snapshots_outlast_the_takeover() {
 	people_begin
 	compose_site_begin
 	old_site_begin blog
-	version_set 2 && by owner deploy --yes
-	is "$(seen blog)" "2 2 early" "with an older data center"
+	version_set 2 && refused "runs 0.6.0" by owner deploy --yes
+	is "$(seen blog)" "1 1 early" "with an older data center"
+	older owner deploy --yes
 	old_site_begin shop
 	version_set 2 && older ci deploy --yes
 	older owner volume snapshot triton-binds before

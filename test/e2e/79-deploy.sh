@@ -112,8 +112,8 @@ test_a_failure_takes_the_whole_stack_back() {
 	refused "no service or stack nobody" "$TRITON" service logs nobody
 }
 
-test_a_second_deploy_is_refused_and_a_repeat_finishes_the_first() {
-	local first logs
+test_a_repeated_deploy_follows_the_first_and_a_changed_one_waits_for_it() {
+	local first logs again changed
 	folder_begin twice compose2
 	compose_file <<-'END'
 		services:
@@ -132,13 +132,21 @@ test_a_second_deploy_is_refused_and_a_repeat_finishes_the_first() {
 	wait_for 30 grep -q 'migrate | begun' "$TMP/first"
 	"$TRITON" service logs -f twice >"$TMP/logs" &
 	logs=$!
-	refused "another deploy of twice is under way" deploy
+	deploy >"$TMP/again" 2>&1 &
+	again=$!
+	wait_for 10 grep -q 'Operation 1, a deploy by me, is under way' "$TMP/again"
+	echo 'services: {other: {image: busybox, command: sleep 1000, stop_signal: SIGKILL}}' >compose.override.yaml
+	deploy >"$TMP/changed" 2>&1 &
+	changed=$!
+	wait_for 10 grep -q 'Waiting for operation 1' "$TMP/changed"
 	wait_for 10 grep -q begun "$TMP/logs"
 	kill $logs
-	kill -KILL $first
+	kill -TERM $first
+	wait_for 5 grep -q 'Operation 1 goes on' "$TMP/first"
 	docker run --rm -v twice_data:/data busybox touch /data/go
-	deploy
-	is "$(in_service twice 'wc -l </data/runs')" 1
+	wait $again
+	wait $changed
+	is "$(in_service twice 'wc -l </data/runs') $(in_service other 'echo runs')" "1 runs"
 }
 
 test_a_version_that_does_not_listen_gives_way_to_one_whose_deploy_was_interrupted() {

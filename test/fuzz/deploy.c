@@ -1,7 +1,7 @@
 /* Any JSON as Compose's output and as the present stack. A tree must print as what it reads back,
  * and the plan must have a step for each service of the release. */
 #include "base/find.h"
-#include "tool/deploy/plan.h"
+#include "tool/deploy/release.h"
 
 #include <stdlib.h>
 

@@ -428,6 +428,7 @@ static void run(const void *argument)
 		return;
 	check_compose_project();
 	check_projects();
+	check_operations();
 	check_promises();
 	if (self.seed % 4 == 1)
 		check_suspension();

@@ -329,6 +329,7 @@ void check_compose_project(void); /* in a copy */
 /* --- year_projects.c --- */
 
 void check_projects(void); /* in a copy */
+void check_operations(void);
 
 /* --- year_promises.c --- */
 

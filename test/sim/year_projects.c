@@ -32,7 +32,7 @@ static struct project_record record_of(const struct deployed *s)
 static bool lock_set(const struct deployed *s, struct str holder)
 {
 	return AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock,
-	                { s->app.name, holder, record_of(s).lock_version });
+	                { s->app.name, holder, .version = record_of(s).lock_version });
 }
 
 static void must(bool accepted, const char *what)

@@ -61,6 +61,7 @@ static const struct problem_type {
 	{ "label", .find = find_label_problems, .for_accounts = true },
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
 	{ "site", .find = find_failing_sites, .for_accounts = true },
+	{ "operation", .check_record = check_operation, RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "deploy", .check_record = check_project_deploy, RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "restore", .check_record = check_project_restore,
 	  RECORDS_OF(KEY_PROJECT, project_record) },

@@ -1,13 +1,67 @@
-/* The services that a restore has stopped want no tasks, and those that a deploy has removed for
- * their successors are gone, so nothing else would report them. */
+/* Operations that have gone wrong, of which nobody may have heard. And the services that a restore
+ * has stopped want no tasks, so nothing else would report them. */
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
 #include "base/clock.h"
 #include "base/find.h"
+#include "base/version.h"
 #include "store/project/read.h"
 
 #define USUAL_PAUSE_NS (60 * NS_PER_SECOND)
+#define SETBACK_NS     NS_PER_DAY
+
+/* --- operations --- */
+
+/* The last one that has ended, and that may have changed what runs. */
+static int last_change_read(struct object_tree state, const struct project_record *p,
+                            struct operation *op, struct err *e)
+{
+	int found = operation_get(state, p->account, p->name, 0, operation_head_fields, op, e);
+
+	while (found > 0 && (!operation_has_ended(op) || op->kind == OPERATION_SNAPSHOT))
+		found = op->number > 1 ? operation_get(state, p->account, p->name, op->number - 1,
+		                                       operation_head_fields, op, e)
+		                       : 0;
+	return found;
+}
+
+/* Each has a name of its own, so that a second one is sent while the first is still open. */
+int check_operation(struct problem_search *s, const void *record, struct err *e)
+{
+	const struct project_record *project = record;
+	struct problem p = { project->account, STR("operation"), .wait = WAIT_NONE };
+	struct operation op;
+	int found = project->current ? last_change_read(object_tree_of(s->t, s->a), project, &op, e)
+	                             : 0;
+
+	if (found <= 0 || op.progress.phase == PHASE_DONE || op.dismissed ||
+	    (op.cancelled_by.n && op.progress.phase == PHASE_GONE_BACK) ||
+	    s->now_ns - op.ended.ns > SETBACK_NS ||
+	    (project->periods.n &&
+	     project->periods.v[project->periods.n - 1].since.ns > op.ended.ns &&
+	     !project->operation))
+		return found < 0 ? -1 : 0;
+	p.name = arena_printf(s->a, "%.*s/%lld", STR_ARG(project->name), (long long)op.number);
+	p.level = op.progress.phase == PHASE_FAILED ? PROBLEM_CRITICAL : PROBLEM_WARNING;
+	problem_reportf(s, p, "the %s of %.*s by %.*s has %s: %.*s. See `triton project wait %.*s`",
+	                operation_noun(op.kind), STR_ARG(project->name), STR_ARG(op.author.login),
+	                op.progress.phase == PHASE_FAILED ? "failed" : "gone back",
+	                STR_ARG(str_head(op.progress.error, 1000)), STR_ARG(project->name));
+	return 0;
+}
+
+/* --- what a client of 0.7.0 has left --- */
+
+/* It is about to be finished, if every node knows operations. */
+static bool is_in_hand(struct problem_search *s, const struct project_record *p)
+{
+	struct cluster dc = { 0 };
+
+	return project_lock_holds(p, s->now_ns) ||
+	       (view_cluster(s->t, s->a, &dc, NULL) == 1 && dc.records >= RECORDS_OPERATIONS &&
+	        s->now_ns - p->lock_renewed.ns < USUAL_PAUSE_NS);
+}
 
 int check_project_deploy(struct problem_search *s, const void *record, struct err *e)
 {
@@ -20,7 +74,7 @@ int check_project_deploy(struct problem_search *s, const void *record, struct er
 	struct deploy_begin deploy;
 	struct str text;
 
-	if (!project->current || project_lock_holds(project, s->now_ns))
+	if (!project->current || is_in_hand(s, project))
 		return 0;
 	if (deploying_get(state, p.account, p.name, &deploy, e) < 0)
 		return -1;
@@ -58,14 +112,14 @@ int check_project_restore(struct problem_search *s, const void *record, struct e
 		return -1;
 	if (!deploy.stops)
 		return 0;
-	if (project_lock_holds(project, s->now_ns)) {
+	if (is_in_hand(s, project)) {
 		if (s->now_ns - project->deploy_began.ns < USUAL_PAUSE_NS)
 			return 0;
 		p.level = PROBLEM_WARNING;
 		p.wait = WAIT_USUAL;
 		p.text = STR(
 			"its services were stopped for a restore, which is still under way; see "
-			"what that command waits for, and `triton volume list`");
+			"`triton project show` and `triton volume list`");
 	} else if (project_unfinished(state, project, &p.text, e)) {
 		return -1;
 	}

@@ -7,6 +7,7 @@
 #include "api/service/services.h"
 #include "base/find.h"
 #include "codec/json_tree.h"
+#include "deploy/spec.h"
 #include "model/binds.h"
 #include "store/gate/project.h"
 
@@ -160,6 +161,18 @@ static void spec_stop(struct arena *a, struct json *spec, int64_t mode)
 		         json_number(a, 0));
 }
 
+/* Only the specs that are read back name their networks in the same way. */
+static void spec_keep_present(struct arena *a, struct json *spec, const struct release_return *q,
+                              const struct service_spec *stored, const struct service_spec *present)
+{
+	const struct json *own = json_parse(a, service_read_back(a, stored, false).json, NULL);
+
+	if (q->keeps_networks)
+		json_put(a, spec, SPEC_NETWORKS, json_at(own, SPEC_NETWORKS));
+	spec_keep(a, spec, json_parse(a, service_read_back(a, present, false).json, NULL),
+	          q->keeps_routes, q->keeps_networks);
+}
+
 static int request_make(struct arena *a, const struct release_return *q,
                         const struct release_service *stored, const struct service *present,
                         struct service_request *out, struct err *e)
@@ -172,6 +185,8 @@ static int request_make(struct arena *a, const struct release_return *q,
 	json_put(a, spec, "TaskTemplate/ForceUpdate", json_number(a, now.force + q->restart));
 	if (q->idle && stored->spec.mode == MODE_REPLICATED_JOB)
 		json_put(a, spec, "Mode/ReplicatedJob/TotalCompletions", json_number(a, 0));
+	if (present && (q->keeps_routes || q->keeps_networks))
+		spec_keep_present(a, spec, q, &stored->spec, &present->spec);
 	if (q->stopped)
 		spec_stop(a, spec, stored->spec.mode);
 	if (service_decode(a, json_print(a, spec), out, e))

@@ -35,6 +35,7 @@ struct release_return {
 	bool restart; /* even if its tasks are those of the release */
 	bool idle;    /* a job is given nothing to complete, since any update would run it */
 	bool stopped; /* it gets no task at all */
+	bool keeps_routes, keeps_networks; /* that it has now, until a successor is ready */
 };
 /* Gives a service the spec, the image and the author that it has in a release. */
 int api_release_apply(struct req *r, const struct release_return *q, struct strs *warnings,

@@ -2,12 +2,14 @@
 
 #include "api/handler.h"
 #include "api/object/blobs.h"
+#include "api/project/operations.h"
 #include "api/project/projects.h"
 #include "api/service/services.h"
 #include "api/sizes.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/find.h"
+#include "base/version.h"
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/door.h"
@@ -74,6 +76,7 @@ const struct field project_report_fields[] = {
 	           struct project_snapshot),
 	FIELD_LIST(0, project_report, releases, "releases", 0, release_entry_fields,
 	           struct release_entry),
+	FIELD(0, project_report, operation, "operation", FIELD_OMIT_EMPTY),
 	FIELD(0, project_report, shared_paths, "shared_paths", 0),
 	FIELD(0, project_report, removal_refusal, "removal_refusal", 0),
 	FIELD(0, project_report, keep_removed, "keep_removed", 0),
@@ -267,6 +270,15 @@ static void health_of_services(struct survey *s, struct project_report *out)
 	}
 }
 
+/* The data center finishes what a client of 0.7.0 has left, once no node runs that release. */
+static bool is_to_be_adopted(struct survey *s, const struct project_record *p)
+{
+	struct cluster dc = { 0 };
+
+	return view_cluster(s->t, s->state.a, &dc, NULL) == 1 && dc.records >= RECORDS_OPERATIONS &&
+	       s->now_ns - p->lock_renewed.ns < NS_PER_MINUTE;
+}
+
 static int health_assess(struct survey *s, const struct project_record *p,
                          struct project_report *out, struct err *e)
 {
@@ -275,7 +287,8 @@ static int health_assess(struct survey *s, const struct project_record *p,
 	health_of_services(s, out);
 	if (project_unfinished(s->state, p, &unfinished, e))
 		return -1;
-	if (unfinished.n && project_lock_holds(p, s->now_ns))
+	if (p->operation ||
+	    (unfinished.n && (project_lock_holds(p, s->now_ns) || is_to_be_adopted(s, p))))
 		health_set(out, "changing", STR(""));
 	else if (unfinished.n && (p->current || !out->message.n))
 		health_set(out, "unfinished", unfinished);
@@ -371,6 +384,7 @@ int project_report_read(struct req *r, struct str name, struct project_report *o
 {
 	struct project_record p;
 	auto_view t = { 0 };
+	struct operation op;
 	struct survey s;
 	struct judge j;
 	struct err why;
@@ -389,6 +403,10 @@ int project_report_read(struct req *r, struct str name, struct project_report *o
 		return err_set(e, ENOENT,
 		               "account %.*s has no project %.*s; see `triton project list`",
 		               STR_ARG(who(r)->login), STR_ARG(name));
+	if (operation_get(s.state, p.account, name, 0, operation_fields, &op, e) < 0)
+		return -1;
+	if (op.number)
+		out->operation.json = operation_describe(r, &t, &op, 0);
 	out->snapshots = project_snapshots_of(s.state, &p, s.now_ns);
 	j = api_judge(r, &t, &r->arena);
 	if (who(r)->user.n && judge_project_removal(&j, name, &why))

@@ -39,6 +39,7 @@ struct project_report {
 	struct strs shared_paths; /* of the account's tree, to which it writes */
 	struct project_snapshots snapshots;
 	LIST_OF(struct release_entry) releases;
+	struct raw operation; /* that runs, or has run last */
 	struct str removal_refusal, keep_removed;
 };
 extern const struct field project_summary_fields[], project_report_fields[];

@@ -4,7 +4,6 @@
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/project/projects.h"
-#include "api/sizes.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "codec/crypto/sha256.h"
@@ -20,6 +19,21 @@
 #define STALL_SECONDS 600
 
 /* --- opening --- */
+
+static int loss_blame(struct req *r, const struct volume *v, struct err *e)
+{
+	const struct node *home = NULL;
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, NULL) == 0)
+		home = node_seen(r, &t, &(struct nodes_seen){ 0 }, v->node);
+	if (!home || !node_is_lost(home))
+		return -1;
+	return err_set(
+		e, e->code,
+		"node %.*s, which has volume %.*s, is lost; `triton status` says how to go on",
+		STR_ARG(home->name), STR_ARG(v->name));
+}
 
 /* ENOENT if it has no files yet. */
 static int volume_open(struct req *r, struct str name, bool create, struct err *e)
@@ -42,11 +56,7 @@ static int volume_open(struct req *r, struct str name, bool create, struct err *
 		return -1;
 	fd = api_stream(r, v.node.n ? v.node : made.node, OP_SYNC, volume_call_fields,
 	                &(struct volume_call){ who(r)->login, name }, NODE_TIMEOUT_MS, e);
-	if (fd < 0 && v.node.n && api_node_is_lost(r, v.node))
-		return err_set(e, e->code,
-		               "the node of volume %.*s is lost; `triton status` says how to go on",
-		               STR_ARG(name));
-	return fd;
+	return fd < 0 && v.node.n ? loss_blame(r, &v, e) : fd;
 }
 
 static int image_open(struct req *r, struct str hex, struct err *e)

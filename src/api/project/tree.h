@@ -34,6 +34,8 @@ struct tree_session { /* zeroed, but for `r` */
 	struct pairs folders;
 	bool knows_folders;
 	int64_t uses;
+	int64_t checked_revision; /* at which the caller could change `checked` */
+	char checked[PROJECT_NAME_MAX + 1];
 	int64_t pruned; /* as the parts have reported */
 };
 void tree_session_end(struct tree_session *s);

@@ -2,12 +2,14 @@
 #include "api/project/tree.h"
 
 #include "api/handler.h"
+#include "api/project/operations.h"
 #include "api/project/projects.h"
 #include "base/budget.h"
 #include "base/pattern.h"
 #include "model/binds.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
 struct relay {
@@ -247,13 +249,33 @@ static int volume_remove(struct tree_session *s, struct tree_part *part, struct 
 	return 0;
 }
 
+/* Files are no records, so the leader cannot refuse them to a deploy that has lost its lock. */
+static int writer_check(struct tree_session *s, struct str path, struct err *e)
+{
+	int64_t revision = view_newest(api_of(s->r)->view);
+	auto_arena a = ARENA_INIT;
+	struct str below, project;
+
+	if (tree_folders_read(s, e))
+		return -1;
+	project = str_head(tree_path_project(tree_path_resolve(&a, &s->folders, path), &below),
+	                   PROJECT_NAME_MAX);
+	if (revision == s->checked_revision && str_is(project, s->checked))
+		return 0;
+	if (project_check_writer(s->r, project, e))
+		return -1;
+	s->checked_revision = revision;
+	snprintf(s->checked, sizeof s->checked, "%.*s", STR_ARG(project));
+	return 0;
+}
+
 static int change_pass(struct tree_session *s, struct sync_message m, struct err *e)
 {
 	bool removes = m.kind == SYNC_PRUNE || m.kind == SYNC_REMOVE;
 	auto_arena a = ARENA_INIT;
 	struct tree_route to;
 
-	if (tree_route(s, m.path, !removes, &to, e))
+	if (writer_check(s, m.path, e) || tree_route(s, m.path, !removes, &to, e))
 		return -1;
 	if (!to.part && m.kind == SYNC_REMOVE)
 		return err_set(e, ENOENT, "%.*s: no such path in the account's tree",

@@ -572,6 +572,8 @@ static void on_api_event(void *ctx, struct ipc_msg *m)
 		peer_remote(p, p->api, m);
 	if (m->op == OP_BUCKET_SESSION && m->kind == IPC_REQUEST)
 		peer_bucket(p, m);
+	if (m->op == OP_DOOR_CONNECT && m->kind == IPC_REQUEST)
+		peer_door_connect(p, m);
 	if (m->op == OP_WAITING && m->kind == IPC_REQUEST) {
 		auto_arena a = ARENA_INIT;
 		struct str report = peer_waiting_report(p, &a);

@@ -119,6 +119,8 @@ void peer_remote(struct peer *p, struct ipc_client *from, struct ipc_msg *m);
 void peer_fetch(struct peer *p, struct ipc_msg *m);
 /* An OP_BUCKET_SESSION of the api role. */
 void peer_bucket(struct peer *p, struct ipc_msg *m);
+/* An OP_DOOR_CONNECT of the api role. */
+void peer_door_connect(struct peer *p, struct ipc_msg *m);
 /* May that worker ask this of our node? EPERM; EAGAIN while we have not the revision `seen`, which it may have. */
 int peer_permits(struct peer *p, struct str worker, int64_t op, struct str body, int64_t seen, struct err *e);
 /* POST /call: the other side of it. */

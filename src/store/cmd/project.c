@@ -1,5 +1,5 @@
-/* The commands of a deploy: its lock, its beginning and its end. The client changes the services in
- * between, with ordinary requests, or with CMD_RELEASE_APPLY if it goes back. */
+/* The record of a project, and the beginning and the end of a deploy. Whoever has the lock changes
+ * the services in between, with ordinary requests, or with CMD_RELEASE_APPLY if it goes back. */
 #include "store/project/project.h"
 
 #include "base/clock.h"
@@ -12,7 +12,6 @@
 
 #include <errno.h>
 
-#define HOLDER_MAX 128
 #define COMMIT_MAX 80
 
 int project_save(struct command_env *c, struct project_record *p, struct err *e)
@@ -24,6 +23,7 @@ int project_save(struct command_env *c, struct project_record *p, struct err *e)
 int project_delete(struct command_env *c, struct project_record *p, struct err *e)
 {
 	return releases_drop(c, p, e) ?: former_release_drop(c, p, e)
+	               ?: operations_trim(c, p->name, INT64_MAX, e)
 	               ?: txn_del(c->t, project_key(c->a, c->account, p->name), e);
 }
 
@@ -43,31 +43,6 @@ struct str sender_login(struct command_env *c)
 	return user.name;
 }
 
-/* --- the lock --- */
-
-bool project_is_locked(const struct command_env *c, const struct project_record *p)
-{
-	return project_lock_holds(p, c->now_ns);
-}
-
-int project_refuse_busy(struct str name, struct str holder, struct err *e)
-{
-	return err_set(e, EBUSY,
-	               "another deploy of %.*s is under way (%.*s); try again when it has ended",
-	               STR_ARG(name), STR_ARG(str_head(holder, HOLDER_MAX)));
-}
-
-int project_load_locked(struct command_env *c, struct str name, struct str holder,
-                        struct project_record *out, struct err *e)
-{
-	if (project_get(command_state(c), c->account, name, out, e) < 0)
-		return -1;
-	if (holder.n && str_eq(holder, out->lock_holder))
-		return 0;
-	return err_set(e, EBUSY, "another deploy has taken over %.*s, or the project was removed",
-	               STR_ARG(str_head(name, PROJECT_NAME_MAX)));
-}
-
 /* Gives up the oldest record that only remembers flags. Returns 1 if there was one, 0, or -1. */
 static int retired_evict(struct command_env *c, struct err *e)
 {
@@ -77,8 +52,8 @@ static int retired_evict(struct command_env *c, struct err *e)
 	struct project_record p, seen, oldest = { 0 };
 
 	while (SCAN_NEXT(&all, &p)) {
-		if (p.current || p.lock_holder.n || p.lock_renewed.ns >= oldest_ns ||
-		    txn_has(c->t, deploying_key(c, p.name)) ||
+		if (p.current || p.first_has_failed || p.lock_holder.n ||
+		    p.lock_renewed.ns >= oldest_ns || txn_has(c->t, deploying_key(c, p.name)) ||
 		    project_get(command_state(c), c->account, p.name, &seen, e) < 0 ||
 		    seen.has_volume || seen.copy_of.project.n || seen.snapshots.n)
 			continue;
@@ -103,7 +78,7 @@ static int snapshots_inherit(struct command_env *c, struct project_record *p, st
 	return 0;
 }
 
-static int create(struct command_env *c, struct str name, struct project_record *p, struct err *e)
+int project_create(struct command_env *c, struct str name, struct project_record *p, struct err *e)
 {
 	struct strs all;
 
@@ -142,11 +117,12 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 	if (project_service_names(c, p->name, &names, &damaged) == 0 && names.n)
 		p->former_services = names;
 	p->current = p->previous = p->deploy_began.ns = 0;
+	p->first_has_failed = false;
 	return releases_trim(c, p, 0, e) ?: txn_del(c->t, deploying_key(c, p->name), e);
 }
 
-static int save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
-                          struct err *e)
+int project_save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
+                           struct err *e)
 {
 	struct stack_members members;
 
@@ -154,35 +130,9 @@ static int save_or_retire(struct command_env *c, struct project_record *p, bool 
 	    (!members.n && (project_retire(c, p, e) || (wholly && releases_drop(c, p, e)))))
 		return -1;
 	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
-	    p->removing)
+	    p->removing || p->waiting.n)
 		return project_save(c, p, e);
 	return project_delete(c, p, e);
-}
-
-COMMAND(cmd_project_lock)
-{
-	const struct project_lock *q = in;
-	struct project_record p;
-	int found = project_get(command_state(c), c->account, q->project, &p, e);
-	bool takes = q->holder.n && !str_eq(q->holder, p.lock_holder);
-
-	if (found < 0 || records_require(c, RECORDS_PROJECTS, "a project", e) ||
-	    (!found && create(c, q->project, &p, e)))
-		return -1;
-	if (q->holder.n > HOLDER_MAX)
-		return err_set(e, EINVAL, "the holder of a lock has at most %d bytes", HOLDER_MAX);
-	if (q->version != p.lock_version || (takes && project_is_locked(c, &p)))
-		return project_refuse_busy(p.name, p.lock_holder, e);
-	if (takes && older_client_check_idle(c, p.name, e))
-		return -1;
-	if (!str_eq(q->holder, p.lock_holder))
-		p.layout = (struct project_layout){ 0 };
-	p.lock_holder = q->holder;
-	p.lock_version++;
-	p.lock_renewed.ns = c->now_ns;
-	if (q->holder.n || txn_has(c->t, deploying_key(c, p.name)))
-		return project_save(c, &p, e);
-	return save_or_retire(c, &p, false, e);
 }
 
 /* A deploy may remove the only service before it creates the next. */
@@ -195,7 +145,7 @@ int project_follow_removal(struct command_env *c, const struct service *s, struc
 	                &unknown) <= 0 ||
 	    project_is_locked(c, &p) || older_client_check_idle(c, p.name, &unknown))
 		return 0;
-	return save_or_retire(c, &p, !gate_sender(c).n, e);
+	return project_save_or_retire(c, &p, !gate_sender(c).n, e);
 }
 
 /* --- a deploy --- */
@@ -226,7 +176,7 @@ static int earlier_release_add(struct command_env *c, struct project_record *p,
 	return 0;
 }
 
-static int sizes_check(const struct deploy_begin *q, struct err *e)
+int deploy_sizes_check(const struct deploy_begin *q, struct err *e)
 {
 	if (q->goal.json.n > RELEASE_SPECS_MAX)
 		return err_set(e, EINVAL, "a project has at most %d KiB of specs; split it",
@@ -247,11 +197,11 @@ COMMAND(cmd_deploy_begin)
 	struct release_record target;
 	struct project_record p;
 
-	if (sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e) ||
+	if (deploy_sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e) ||
 	    copy_confirm_filled(c, &p, e) ||
 	    deploying_get(command_state(c), c->account, p.name, &interrupted, e) < 0)
 		return -1;
-	if (!interrupted.project.n &&
+	if (!interrupted.project.n && !p.first_has_failed &&
 	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e) ||
 	     (q->snapshot.n && p.releases.n && project_snapshot_add(c, &p, q->snapshot, e))))
 		return -1;
@@ -301,6 +251,9 @@ COMMAND(cmd_deploy_end)
 		return err_set(e, EINVAL, "no deploy of %.*s has begun", STR_ARG(p.name));
 	if (q->succeeded && success_record(c, &p, &members, &deploy, q->changed, e))
 		return -1;
+	p.first_has_failed = !p.current && members.n;
+	if (p.first_has_failed)
+		p.last_inputs = deploy.inputs;
 	project_settle(c, &p, &members);
 	release_periods_follow(c, &p);
 	p.deploy_began.ns = 0;

@@ -58,15 +58,15 @@ static int check_volume(struct command_env *c, const struct volume *v, struct er
 	return volume_check_single(v, e) ? -1 : migrations_make_way(c, v->name, e);
 }
 
-/* It waits for a client that is gone. */
+/* It waits for a client or an operation that is gone. */
 static bool is_abandoned(struct command_env *c, const struct volume_restore *r)
 {
 	struct project_record p;
 	struct err unlocked;
 
 	return r->project.n && !r->switched &&
-	       (project_load_locked(c, r->project, r->holder, &p, &unlocked) ||
-	        !project_is_locked(c, &p));
+	       (project_get(command_state(c), c->account, r->project, &p, &unlocked) <= 0 ||
+	        !str_eq(r->holder, p.lock_holder) || !project_is_locked(c, &p));
 }
 
 /* What an earlier restore leaves to this one. */

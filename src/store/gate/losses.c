@@ -526,8 +526,9 @@ int gate_record_losses(struct command_env *c, int cmd, const void *in, struct tx
 	size_t count = 0;
 	int rc;
 
-	/* The first has passed the gate as its inner command. The second leaves nobody to tell. */
-	if (cmd == CMD_AS_USER || cmd == CMD_ACCOUNT_RM)
+	/* The first two have passed the gate as their inner command. The last leaves nobody to
+	 * tell. */
+	if (cmd == CMD_AS_USER || cmd == CMD_IN_OPERATION || cmd == CMD_ACCOUNT_RM)
 		return 0;
 	if (cmd == CMD_ACCOUNT_SUSPEND)
 		return suspension_record(&r, mark, e);

@@ -60,8 +60,10 @@ static int deploy_begins(struct command_env *c, struct project_record *p, struct
 	if (project_is_locked(c, p))
 		return project_refuse_busy(p->name, p->lock_holder, e);
 	p->lock_holder = STR_NONE;
+	p->superseded.ns = 0;
 	return txn_del(c->t, key_make(c->a, KEY_DEPLOYING, c->account, p->name), e)
-	               ?: release_add_drift(c, p, e);
+	               ?: p->first_has_failed ? 0
+	                                      : release_add_drift(c, p, e);
 }
 
 /* One that has failed and gone back leaves the same containers. */

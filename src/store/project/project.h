@@ -3,6 +3,7 @@
 #ifndef STORE_PROJECT_PROJECT_H
 #define STORE_PROJECT_PROJECT_H
 
+#include "model/operation.h"
 #include "model/secret.h"
 #include "model/volume_restore.h"
 #include "store/cmd.h"
@@ -13,11 +14,12 @@
 
 int project_save(struct command_env *c, struct project_record *p, struct err *e);
 int project_delete(struct command_env *c, struct project_record *p, struct err *e);
-/* EBUSY unless `holder` has its lock. */
-int project_load_locked(struct command_env *c, struct str name, struct str holder,
-                        struct project_record *out, struct err *e);
-bool project_is_locked(const struct command_env *c, const struct project_record *p);
-int project_refuse_busy(struct str name, struct str holder, struct err *e);
+int project_create(struct command_env *c, struct str name, struct project_record *p, struct err *e);
+/* Deletes a record that has nothing to remember. `wholly`: a project without services also loses
+ * the releases that its snapshots name. */
+int project_save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
+                           struct err *e);
+int deploy_sizes_check(const struct deploy_begin *q, struct err *e);
 struct str sender_login(struct command_env *c);
 struct str deploying_key(struct command_env *c, struct str project);
 
@@ -26,6 +28,22 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 /* A project's releases end with its last service, as after `docker stack rm`. Those of its
  * snapshots stay if a user has removed that, since only the account may give up a snapshot. */
 int project_follow_removal(struct command_env *c, const struct service *s, struct err *e);
+
+/* --- queue.c --- */
+
+/* EBUSY unless `holder` has its lock. */
+int project_load_locked(struct command_env *c, struct str name, struct str holder,
+                        struct project_record *out, struct err *e);
+bool project_is_locked(const struct command_env *c, const struct project_record *p);
+int project_refuse_busy(struct str name, struct str holder, struct err *e);
+int project_unlock(struct command_env *c, struct project_record *p, struct err *e); /* and saves */
+
+/* --- cmd/operation.c --- */
+
+/* Deletes those with lower numbers that have ended. */
+int operations_trim(struct command_env *c, struct str project, int64_t below, struct err *e);
+/* Ends the one that runs, once the project is gone. */
+int operation_follow_removal(struct command_env *c, struct str project, struct err *e);
 
 /* --- releases.c --- */
 

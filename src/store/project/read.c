@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 static int record_get(struct object_tree state, const char *kind, struct str account,
                       struct str name, const struct field *f, void *out, struct err *e)
@@ -50,42 +51,95 @@ int deploying_get(struct object_tree state, struct str account, struct str name,
 	return record_get(state, KEY_DEPLOYING, account, name, deploy_begin_fields, out, e);
 }
 
+int operation_get(struct object_tree state, struct str account, struct str project, int64_t number,
+                  const struct field *f, struct operation *out, struct err *e)
+{
+	struct str prefix, key = STR("");
+	struct pair next;
+	int found = 0;
+
+	*out = (struct operation){ 0 };
+	if (!project_name_is_valid(project))
+		return 0;
+	if (number)
+		return state_get(state, operation_key(state.a, account, project, number), f, out,
+		                 e);
+	prefix = key_prefix(state.a, KEY_OPERATION, account, project);
+	while ((found = state.first(state.txn, prefix,
+	                            key.n ? key_join(state.a, key, KEY_JUST_AFTER) : prefix, &next,
+	                            e)) > 0)
+		key = arena_str(state.a, next.key);
+	return found < 0 ? -1 : key.n ? state_get(state, key, f, out, e) : 0;
+}
+
+int operation_check_fence(const struct operation *op, const struct operation_fence *fence,
+                          struct err *e)
+{
+	if (op->number && op->number == fence->number && op->term == fence->term &&
+	    !operation_has_ended(op))
+		return 0;
+	return err_set(e, ESTALE, "the operation has ended, or has another driver");
+}
+
 bool project_lock_holds(const struct project_record *p, int64_t now_ns)
 {
 	return p->lock_holder.n &&
-	       now_ns - p->lock_renewed.ns < DEPLOY_LEASE_SECONDS * NS_PER_SECOND;
+	       (p->operation || now_ns - p->lock_renewed.ns < DEPLOY_LEASE_SECONDS * NS_PER_SECOND);
+}
+
+bool project_is_left(const struct project_record *p, int64_t now_ns)
+{
+	int64_t last_ns = p->lock_renewed.ns;
+
+	for (size_t i = 0; i < p->waiting.n; i++)
+		last_ns = MAX(last_ns, p->waiting.v[i].renewed.ns);
+	return !p->operation && now_ns - last_ns >= ADOPTION_DELAY_SECONDS * NS_PER_SECOND;
+}
+
+enum project_remnant project_remnant_of(const struct project_record *p,
+                                        const struct deploy_begin *deploying)
+{
+	if (p->removing)
+		return REMNANT_REMOVAL;
+	if (p->copy_of.project.n && !p->copy_of.filled)
+		return REMNANT_COPY;
+	if (!deploying->project.n)
+		return REMNANT_NONE;
+	return deploying->stops ? REMNANT_RESTORE : REMNANT_DEPLOY;
 }
 
 int project_unfinished(struct object_tree state, const struct project_record *p, struct str *out,
                        struct err *e)
 {
+	enum project_remnant remnant;
 	struct deploy_begin deploy;
 
 	*out = STR("");
 	if (deploying_get(state, p->account, p->name, &deploy, e) < 0)
 		return -1;
-	if (p->removing)
+	remnant = project_remnant_of(p, &deploy);
+	if (remnant == REMNANT_REMOVAL)
 		*out = arena_printf(
 			state.a, "its removal was interrupted; repeat `triton project remove %.*s`",
 			STR_ARG(p->name));
-	else if (p->copy_of.project.n && !p->copy_of.filled)
+	else if (remnant == REMNANT_COPY)
 		*out = arena_printf(
 			state.a,
 			"the copy was not completed; repeat `triton deploy -p %.*s --from %.*s`",
 			STR_ARG(p->name), STR_ARG(p->copy_of.project));
-	else if (deploy.stops)
+	else if (remnant == REMNANT_RESTORE)
 		*out = arena_printf(
 			state.a,
 			"a restore was interrupted %s the data went back; start the release that "
 			"belongs to the data with `triton deploy --rollback -p %.*s`",
 			deploy.restored ? "after" : "before", STR_ARG(p->name));
-	else if (deploy.project.n && p->current)
+	else if (remnant == REMNANT_DEPLOY && p->current)
 		*out = arena_printf(
 			state.a,
 			"its last deploy has not come to its end; deploy it again, or go "
 			"back with `triton deploy --rollback -p %.*s`",
 			STR_ARG(p->name));
-	else if (deploy.project.n)
+	else if (remnant == REMNANT_DEPLOY)
 		*out = STR("its first deploy has not come to its end; deploy it again");
 	return 0;
 }

@@ -3,7 +3,7 @@
 #ifndef STORE_PROJECT_READ_H
 #define STORE_PROJECT_READ_H
 
-#include "model/project.h"
+#include "model/operation.h"
 #include "store/state_walk.h"
 
 /* These return 1, 0 with `out` zeroed, or -1. */
@@ -11,9 +11,28 @@ int project_get(struct object_tree state, struct str account, struct str name,
                 struct project_record *out, struct err *e);
 int deploying_get(struct object_tree state, struct str account, struct str name,
                   struct deploy_begin *out, struct err *e);
+/* With `number` 0, the one that runs or has run last. */
+int operation_get(struct object_tree state, struct str account, struct str project, int64_t number,
+                  const struct field *f, struct operation *out, struct err *e);
+/* ESTALE unless that is the present driver of `op`, which runs. */
+int operation_check_fence(const struct operation *op, const struct operation_fence *fence,
+                          struct err *e);
 
 bool project_lock_holds(const struct project_record *p, int64_t now_ns);
-/* The change that has begun and not ended, with its remedy if it was interrupted; or nothing. */
+/* Whether no client has had its lock, or waited for it, for ADOPTION_DELAY_SECONDS. */
+bool project_is_left(const struct project_record *p, int64_t now_ns);
+
+/* What a client of 0.7.0 has begun and not ended. */
+enum project_remnant {
+	REMNANT_NONE,
+	REMNANT_REMOVAL,
+	REMNANT_COPY,
+	REMNANT_RESTORE,
+	REMNANT_DEPLOY
+};
+enum project_remnant project_remnant_of(const struct project_record *p,
+                                        const struct deploy_begin *deploying);
+/* That, with its remedy; or nothing. For a data center that cannot finish it yet. */
 int project_unfinished(struct object_tree state, const struct project_record *p, struct str *out,
                        struct err *e);
 

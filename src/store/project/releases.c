@@ -123,6 +123,7 @@ int release_add(struct command_env *c, struct project_record *p,
 	          (struct release_entry){
 			  r.number, deploy->author, { c->now_ns }, deploy->commit, true });
 	p->current = r.number;
+	p->first_has_failed = false;
 	p->last_inputs = (struct raw){ 0 };
 	if (deploy->author.n)
 		p->restored.ns = p->data_release = 0;

@@ -110,7 +110,11 @@ static int rest_remove(struct command_env *c, struct project_record *p, struct e
 	p->removed = true;
 	p->lock_holder = STR_NONE;
 	p->lock_version++;
-	return p->removed_volumes.n ? project_save(c, p, e) : project_delete(c, p, e);
+	p->operation = 0;
+	p->waiting.n = 0;
+	if (p->removed_volumes.n ? project_save(c, p, e) : project_delete(c, p, e))
+		return -1;
+	return operation_follow_removal(c, p->name, e);
 }
 
 COMMAND(cmd_project_remove)

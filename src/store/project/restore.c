@@ -1,14 +1,12 @@
 /* The restore of a project is a deploy that goes back, with these steps:
  *
  *     stage     each volume's restore unpacks and verifies, while the services run
- *     begin     the client stops the services, and takes the snapshots for the way back
+ *     begin     the services stop, and get the snapshots for the way back
  *     switch    all restores switch, and the release becomes the current one
- *     end       the client has started that release
+ *     end       that release has started
  *
- * The restores give up if the lock is lost before the switch. So wherever the client is
- * interrupted, the current release is the one that belongs to the data, and going back to it starts
- * the project.
- */
+ * The restores give up if the lock is lost before the switch. So wherever it is interrupted, the
+ * current release is the one that belongs to the data. */
 #include "store/project/project.h"
 
 #include "store/project/data.h"
@@ -24,14 +22,27 @@ static bool is_planned(struct arena *a, const struct restore_plan *plan,
 	       str_eq(strs_join(a, &plan->volumes, ' '), strs_join(a, &q->volumes, ' '));
 }
 
+/* The driver of an operation may have died before it heard the answer. */
+static bool is_staging(struct command_env *c, const struct project_restore *q)
+{
+	struct volume_restore r = { 0 };
+
+	return q->volumes.n && volume_name_check(q->volumes.v[0], NULL) == 0 &&
+	       restore_load(c, q->volumes.v[0], &r, NULL) > 0 && restore_is_running(&r) &&
+	       str_eq(r.holder, q->holder);
+}
+
 COMMAND(cmd_project_stage)
 {
 	const struct project_restore *q = in;
 	struct restore_plan plan;
 	struct project_record p;
 
-	if (project_load_locked(c, q->project, q->holder, &p, e) ||
-	    restore_plan_make(command_state(c), &p, q->snapshot, &plan, e))
+	if (project_load_locked(c, q->project, q->holder, &p, e))
+		return -1;
+	if (is_staging(c, q))
+		return 0;
+	if (restore_plan_make(command_state(c), &p, q->snapshot, &plan, e))
 		return -1;
 	if (!is_planned(c->a, &plan, q))
 		return err_set(e, EBUSY,

@@ -243,6 +243,7 @@ static const struct field planner_fields[] = {
 	FIELD(2, project_record, name, "name", 0),
 	FIELD(5, project_record, lock_holder, "lock_holder", 0),
 	FIELD(7, project_record, lock_renewed, "lock_renewed", 0),
+	FIELD(27, project_record, operation, "operation", 0),
 	FIELD_OBJ(26, project_record, layout, "layout", 0, project_layout_fields),
 	FIELD_END,
 };

@@ -1,4 +1,4 @@
-/* The list of a project's snapshots. The client takes those of the volumes first. */
+/* The list of a project's snapshots. Those of the volumes are taken first. */
 #include "store/project/project.h"
 
 #include "base/find.h"

@@ -1,17 +1,16 @@
 /* The command line, and the order of a deploy's stages. */
 #include "tool/deploy/command.h"
 
+#include "base/clock.h"
 #include "base/find.h"
+#include "codec/crypto/sha256.h"
 #include "model/binds.h"
-#include "model/door.h"
-#include "tool/deploy/deploy.h"
+#include "tool/deploy/folder.h"
 #include "tool/deploy/model.h"
-#include "tool/deploy/sites.h"
 #include "tool/profile.h"
 #include "tool/sync.h"
 
 #include <errno.h>
-#include <signal.h>
 
 const char deploy_usage[] =
 	"usage: triton deploy [-f FILE]... [-p NAME] [--host NAME=SERVICE[:PORT]]... [FLAGS]\n"
@@ -19,8 +18,9 @@ const char deploy_usage[] =
 	"       triton deploy --rollback [--to N] [-p NAME]\n"
 	"\n"
 	"Deploys the Compose project of this directory as a stack. It builds the images, shows a\n"
-	"plan, sends the files, takes snapshots, runs migrations and replaces the services in\n"
-	"order. If a step fails, the whole stack goes back, and the status is 1.\n"
+	"plan and sends the files. Then the data center takes snapshots, runs migrations and\n"
+	"replaces the services in order, also if this command is interrupted. If a step fails,\n"
+	"the whole stack goes back, and the status is 1.\n"
 	"Without -f, --env-file and --profile, it uses those of the last deploy.\n"
 	"\n"
 	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n";
@@ -60,9 +60,9 @@ const struct option deploy_options[] = {
 };
 
 struct result {
+	struct deploy *d;
 	struct plan plan;
 	const char *outcome;
-	struct strs addresses;
 };
 
 /* --- what to deploy --- */
@@ -76,8 +76,35 @@ static bool images_have_routes(const struct deploy *d)
 	return false;
 }
 
+/* It has nothing that depends on how far an earlier run of the same command has come. */
+static struct str folder_fingerprint(struct deploy *d)
+{
+	auto_buf all = BUF_INIT(SIZE_MAX);
+
+	buf_printf(&all, "%s %s %d%d%d", json_print(d->a, d->project.compose).p, d->copy.from ?: "",
+	           d->prune, d->no_snapshot, d->project.online);
+	buf_str(&all, strs_join(d->a, &d->project.hosts, ' '));
+	buf_str(&all, strs_join(d->a, &d->overwrites, ' '));
+	JSON_EACH (image, d->project.images)
+		buf_puts(&all, json_text(image, "Id"));
+	for (size_t i = 0; i < d->project.sources.n; i++) {
+		const struct source_file *s = &d->project.sources.v[i];
+
+		buf_puts(&all, s->folder ? s->shown : s->name);
+		for (size_t k = 0; s->folder && k < s->folder->files.n; k++) {
+			const struct file_row *row = s->folder->files.v[k];
+
+			if (row->wanted.mode) {
+				buf_str(&all, row->path);
+				buf_add(&all, row->wanted.digest, sizeof row->wanted.digest);
+			}
+		}
+	}
+	return sha256_hex(d->a, buf_as_str(&all));
+}
+
 /* The first translation finds the refusals before any build. The second knows the images. */
-static struct json *release_of_folder(struct deploy *d, struct err *e)
+static const struct json *release_of_folder(struct deploy *d, struct err *e)
 {
 	struct json *release;
 	bool had_routes;
@@ -85,7 +112,8 @@ static struct json *release_of_folder(struct deploy *d, struct err *e)
 	if (model_fit(d, e) || files_survey(d, e) || images_look(d, e))
 		return NULL;
 	copy_model_fit(&d->project, &d->findings);
-	release = release_make(&d->project, &d->stack, &d->findings);
+	release = release_make(&d->project, &d->dc.stack, &d->findings);
+	lost_volumes_refuse(d, release);
 	if (release_check(d, release, e))
 		return NULL;
 	if (d->findings.refusals.n)
@@ -94,7 +122,8 @@ static struct json *release_of_folder(struct deploy *d, struct err *e)
 	if (!d->dry_run && (images_make(d, e) || deploy_project_read(d, e)))
 		return NULL;
 	files_compare(d);
-	release = release_make(&d->project, &d->stack, &d->findings);
+	d->fingerprint = folder_fingerprint(d);
+	release = release_make(&d->project, &d->dc.stack, &d->findings);
 	return (had_routes || images_have_routes(d)) && release_check(d, release, e) ? NULL
 	                                                                             : release;
 }
@@ -105,7 +134,6 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 
 	d->findings = (struct findings){ .a = d->a };
 	release = history_release_before(d, e);
-	d->returning = true;
 	if (!release)
 		return NULL;
 	if (!json_first(release))
@@ -113,14 +141,7 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 		                    d->project.name);
 	note(&d->findings, "no migration runs, and what containers have written stays as it is; "
 	                   "`triton project restore` takes the data back too");
-	JSON_EACH (spec, release) {
-		const char *image = json_text(spec, CONTAINER "Image");
-
-		if (!d->has_record && !strchr(image, '@') &&
-		    !deploy_get(d, d->a, admin_path(&d->admin, "/images/", image, "/json"), e))
-			refuse(&d->findings, "%s: %s; deploy that version from its folder",
-			       spec_key(spec), e->msg);
-	}
+	lost_volumes_refuse(d, release);
 	files_compare_release(d, release);
 	return release_check(d, release, e) ? NULL : release;
 }
@@ -128,134 +149,35 @@ static const struct json *release_before(struct deploy *d, struct err *e)
 /* `shown` is the plan that was made before this deploy created any volume, or NULL. */
 static struct plan plan_make(struct deploy *d, const struct json *release, const struct plan *shown)
 {
-	struct plan plan = release_plan(d->a, &d->stack, release, d->rollback);
+	struct plan plan = release_plan(d->a, &d->dc.stack, release, d->rollback);
 
 	checkouts_plan(d, &plan);
 	if (!plan.snapshots.n)
 		plan.snapshots =
 			shown ? shown->snapshots
-			      : plan_inherited_volumes(d->a, &d->stack, d->project.name, &plan);
-	if (project_leaves_tree(d) && d->stack.bound_volume) {
+			      : plan_inherited_volumes(d->a, &d->dc.stack, d->project.name, &plan);
+	if (project_leaves_tree(d) && d->dc.stack.bound_volume) {
 		note(&d->findings,
 		     "its bound data moves from the account's tree to the volume %s, for which the "
 		     "services that bind it pause once more",
-		     d->stack.bound_volume);
-		if (!strs_has(&plan.snapshots, str_of(d->stack.bound_volume)))
-			strs_add(d->a, &plan.snapshots, str_of(d->stack.bound_volume));
+		     d->dc.stack.bound_volume);
+		if (!strs_has(&plan.snapshots, str_of(d->dc.stack.bound_volume)))
+			strs_add(d->a, &plan.snapshots, str_of(d->dc.stack.bound_volume));
 		plan.changes = true;
 	}
 	if (d->no_snapshot || d->project.is_copy) /* a snapshot would be in the backups */
 		plan.snapshots.n = 0;
-	if (json_at(d->history, "base")) {
+	if (json_at(d->dc.history, "base") && !json_has(d->dc.history, "record/operation")) {
 		note(&d->findings,
-		     "the last deploy has not come to its end; this one takes its place%s",
-		     json_has(d->history, "record/lock_holder")
-		             ? ", unless that one is still running"
-		             : "");
-		interrupted_snapshot_note(d);
+		     "the last deploy has not come to its end; this one takes its place");
 		plan.changes = true;
 	}
-	plan.changes |=
-		d->has_record && (d->rollback ? d->release != json_int(d->history, "record/current")
-	                                      : !json_has(d->history, "record/current"));
+	plan.changes |= d->rollback ? d->release != json_int(d->dc.history, "record/current")
+	                            : !json_has(d->dc.history, "record/current");
 	return plan;
 }
 
 /* --- changing the stack --- */
-
-/* Going back does not watch a service that it need not change, and leaves the data as a
- * migration has made it. */
-static const char *remaining_trouble(struct deploy *d)
-{
-	struct strs keys = { 0 };
-	struct err why;
-
-	JSON_EACH (service, d->stack.services)
-		if (json_is(service, "Progress/state", "failed") &&
-		    !service_has_finished(service) && !spec_is_job(json_at(service, "Spec")))
-			strs_add(d->a, &keys, str_of(spec_key(json_at(service, "Spec"))));
-	if (keys.n)
-		return arena_printf(d->a, ", in which these do not run: %s", words_join(d->a, keys))
-		        .p;
-	return sites_recheck(d, &why) ? arena_printf(d->a, ", but %s", why.msg).p : "";
-}
-
-/* `e` has the failure, and gets what has become of the stack. */
-static int recover(struct deploy *d, struct result *r, struct err *e)
-{
-	const char *name = d->project.name, *state, *trouble = "";
-	struct err cause = *e, why;
-
-	if (!json_has(d->history, "base") && !json_first(d->stack.containers)) {
-		state = arena_printf(d->a,
-		                     "A first deploy stays as it is; see `triton service logs %s`",
-		                     name)
-		                .p;
-	} else if (deploy_undo(d, &r->plan, &why)) {
-		deploy_say(d, "Going back has failed: %s", why.msg);
-		state = d->snapshot || d->first_snapshot
-		                ? "Going back has failed too; if the old version cannot use "
-		                  "the data any more, restore the snapshot above; otherwise "
-		                  "deploy again, or try --rollback"
-		                : "Going back has failed too; deploy again, or try --rollback";
-	} else {
-		r->outcome = "rolled-back";
-		if (services_refresh(d, &why) == 0) {
-			trouble = remaining_trouble(d);
-			deploy_tidy(d);
-		}
-		state = arena_printf(d->a, "%s is back at the version before%s", name, trouble).p;
-	}
-	show_snapshots(d, &r->plan);
-	return err_set(e, cause.code, "%s. %s", table_clean(d->a, str_of(cause.msg)).p, state);
-}
-
-static int commit(struct deploy *d, const struct plan *plan, struct err *e)
-{
-	for (size_t i = 0; i < plan->steps.n; i++)
-		if (plan->steps.v[i].action != ACTION_REMOVE &&
-		    compose_containers_do(d, plan->steps.v[i].spec, "DELETE", "?force=1", e))
-			return -1;
-	if (checkouts_finish(d, e) || services_refresh(d, e) || history_end(d, true, e))
-		return -1;
-	deploy_tidy(d);
-	return 0;
-}
-
-static int refusals_show(struct deploy *d, struct result *r, const char *state, struct err *e)
-{
-	if (!d->findings.refusals.n)
-		return 0;
-	r->outcome = "refused";
-	show_refusals(d);
-	return err_set(e, EINVAL, "%s", state);
-}
-
-/* The plan could only compare the folder with an empty project. */
-static const struct json *release_on_copied_data(struct deploy *d, struct result *r, struct err *e)
-{
-	size_t noted = d->findings.notes.n;
-
-	d->project.sources.n = d->checkouts.n = 0;
-	if (copy_volumes_fill(d, e) || deploy_project_read(d, e) || files_survey(d, e))
-		return NULL;
-	files_compare(d);
-	if (refusals_show(d, r, "the copy has not started; repeat the command", e))
-		return NULL;
-	for (size_t i = 0; i < d->deletions.n; i++)
-		deploy_say(d, "In the copy, it %s", d->deletions.v[i].p);
-	show_notes(d, noted);
-	return release_make(&d->project, &d->stack, &d->findings);
-}
-
-/* A deploy that changes nothing else still leaves its flags for the next one. */
-static int inputs_remember(struct deploy *d, const struct json *release, struct err *e)
-{
-	if (!d->has_record || d->rollback || !inputs_have_new_flags(d))
-		return 0;
-	return deploy_lock_confirmed(d, NULL, e)
-	               ?: history_begin(d, release, e) ?: history_end(d, true, e);
-}
 
 /* The data center may have changed since the plan was shown. */
 static int layout_fix(struct deploy *d, const struct plan *plan, struct err *e)
@@ -263,50 +185,53 @@ static int layout_fix(struct deploy *d, const struct plan *plan, struct err *e)
 	size_t noted = d->findings.notes.n;
 
 	if (layout_ask(d, plan, d->lock.token, e))
-		return err_wrap(e, "no service has changed");
+		return -1;
 	show_notes(d, noted);
 	return 0;
 }
 
 static int apply(struct deploy *d, const struct json *release, struct result *r, struct err *e)
 {
-	if (deploy_lock_confirmed(d, d->rollback ? "Roll back?" : "Deploy?", e) ||
-	    layout_fix(d, &r->plan, e) ||
-	    (d->copy.source && !(release = release_on_copied_data(d, r, e))))
+	const char *question = !r->plan.changes ? NULL : d->rollback ? "Roll back?" : "Deploy?";
+	struct operation_request q;
+	bool changes = r->plan.changes;
+
+	if (deploy_lock_confirmed(d, question, e))
 		return -1;
-	if (deploy_prepare(d, release, e))
+	q = deploy_request(d);
+	if (changes && (layout_fix(d, &r->plan, e) || deploy_prepare(d, release, &q, e)))
 		return err_wrap(e, "no service has changed");
 	if (!d->rollback) /* only now do the new versions have their ids */
-		release = release_make(&d->project, &d->stack, &d->findings);
+		release = release_make(&d->project, &d->dc.stack, &d->findings);
 	r->plan = plan_make(d, release, &r->plan);
-	r->plan.changes = true;
-	if (snapshots_take(d, r->plan.snapshots, snapshot_label(d->a, DEPLOY_SNAPSHOT), e))
-		return err_wrap(e, "no service has changed (--no-snapshot deploys without)");
-	if (history_begin(d, release, e))
-		return err_wrap(e, "no service has changed");
-	if (d->resumes && json_has(d->history, "deploying/snapshot"))
-		d->first_snapshot = json_text(d->history, "deploying/snapshot");
-	deploy_on_interruption(
-		"\ntriton deploy: interrupted; repeat it to finish, or go back with --rollback\n");
-	if (deploy_roll_out(d, &r->plan, d->resumes ? ROLLOUT_RESUMED : ROLLOUT_FRESH, e))
-		return recover(d, r, e);
-	if (commit(d, &r->plan, e))
-		return err_wrap(e, "the new version runs, but repeat the command to finish");
-	deploy_on_interruption(NULL);
+	r->plan.changes = changes;
+	q.deploy.goal.json = json_print(d->a, release);
+	q.deploy.snapshot = str_of(snapshot_label(d->a, DEPLOY_SNAPSHOT, clock_wall_ns()));
+	q.deploy.commit = str_of(d->rollback ? "" : git_commit(d));
+	q.volumes = r->plan.snapshots;
+	history_take_over(d, &q.deploy);
+	if (d->copy.source)
+		copy_request_fill(d, &q);
+	return deploy_hand_over(d, d->rollback ? OPERATION_ROLLBACK : OPERATION_DEPLOY, &q, e);
+}
+
+/* The folder is what runs, so the failure of another one is no problem any more. */
+static int unchanged_verify(struct deploy *d, struct err *e)
+{
+	const struct json *last = json_at(d->dc.history, "operation");
+
+	lock_release(d);
+	if (sites_verify_here(d, e))
+		return -1;
+	if (last && !json_is(last, "phase", "done") && !json_has(last, "dismissed"))
+		operation_mark(d, json_int(last, "number"), "dismissed", &(struct err){ 0 });
+	d->addresses = show_addresses(d);
 	return 0;
 }
 
-static int run(struct deploy *d, struct result *r, struct err *e)
+static int plan_carry_out(struct deploy *d, const struct json *release, struct result *r,
+                          struct err *e)
 {
-	const struct json *release;
-
-	deploy_on_interruption("\ntriton deploy: interrupted before it has changed any service\n");
-	if (deploy_survey(d, e) ||
-	    !(release = d->rollback ? release_before(d, e) : release_of_folder(d, e)))
-		return -1;
-	copy_plan(d, release);
-	if (refusals_show(d, r, "nothing has changed", e))
-		return -1;
 	r->plan = plan_make(d, release, NULL);
 	if (layout_ask(d, &r->plan, NULL, e))
 		return -1;
@@ -315,19 +240,39 @@ static int run(struct deploy *d, struct result *r, struct err *e)
 		r->outcome = "planned";
 		return 0;
 	}
-	if (r->plan.changes ? apply(d, release, r, e) : inputs_remember(d, release, e))
+	/* A deploy that changes nothing else still leaves its flags for the next one. */
+	if (r->plan.changes || (!d->rollback && inputs_have_new_flags(d)) ? apply(d, release, r, e)
+	                                                                  : unchanged_verify(d, e))
 		return -1;
 	r->outcome = r->plan.changes ? "deployed" : "unchanged";
-	if (sites_verify(d, &r->plan, e)) {
-		r->outcome = "failed";
-		if (r->plan.changes && json_has(d->history, "record/previous"))
-			deploy_say(d, "To return to release %s: triton deploy --rollback -p %s",
-			           json_text(d->history, "record/previous"), d->project.name);
-		show_snapshots(d, &r->plan);
-		return -1;
-	}
-	r->addresses = show_addresses(d);
 	return 0;
+}
+
+static int attempt(void *result, struct err *e)
+{
+	struct result *r = result;
+	struct deploy *d = r->d;
+	const struct json *release = NULL;
+
+	r->plan = (struct plan){ 0 };
+	deploy_on_interruption("\ntriton deploy: interrupted before it has changed any service\n");
+	if (deploy_survey(d, e) || deploy_queue(d, e))
+		return -1;
+	if (d->rollback)
+		d->fingerprint = arena_printf(d->a, "rollback%s", d->to ?: "");
+	if (!deploy_repeats(d) &&
+	    !(release = (d->rollback ? release_before : release_of_folder)(d, e)))
+		return -1;
+	if (deploy_repeats(d))
+		return deploy_follow(d, deploy_repeats(d), e);
+	if (deploy_turn_await(d, e))
+		return -1;
+	copy_plan(d, release);
+	if (!d->findings.refusals.n)
+		return plan_carry_out(d, release, r, e);
+	r->outcome = "refused";
+	show_refusals(d);
+	return err_set(e, EINVAL, "nothing has changed");
 }
 
 /* --- the command line --- */
@@ -382,17 +327,16 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 int tool_deploy(int argc, char **argv)
 {
 	struct deploy d = { .a = &d.admin.arena, .timeout = "2m", .findings.a = &d.admin.arena };
-	struct result r = { .outcome = "failed" };
+	struct result r = { .d = &d };
 	struct err e = { 0 };
 	int rc;
 
 	if (options_read(&d, argc, argv, &e))
 		return admin_misuse("deploy", e.msg);
-	signal(SIGPIPE, SIG_IGN);
-	rc = run(&d, &r, &e);
-	stack_lock_release(&d);
-	sync_disconnect(&d.tree.stream);
+	rc = deploy_attempts(&d, attempt, &r, &e);
+	deploy_release(&d);
 	if (d.admin.json)
-		show_json(&d, &r.plan, r.outcome, r.addresses, rc ? e.msg : "");
+		show_json(&d, &r.plan, r.outcome ?: operation_outcome(d.operation), d.addresses,
+		          rc ? e.msg : "");
 	return admin_finish(&d.admin, "deploy", rc, &e);
 }

@@ -1,9 +1,9 @@
 /* `triton deploy --from`: a first deploy onto volumes that are filled from another project's. */
 #include "tool/deploy/deploy.h"
 
+#include "base/clock.h"
 #include "model/compose_rules.h"
 #include "model/door.h"
-#include "model/messages.h"
 #include "model/route_labels.h"
 
 #include <errno.h>
@@ -27,13 +27,12 @@ static int repeat_check(struct deploy *d, const struct json *origin, const char 
 /* Its database has the password that the source's env file gave it. */
 static int source_survey(struct deploy *d, const char *source, struct err *e)
 {
-	const char *own = d->project.name;
 	const struct json *history;
 
-	d->project.name = source;
-	d->copy.source = deploy_get(d, d->a, project_target(d, ""), e);
-	history = d->copy.source ? history_read(d, e) : NULL;
-	d->project.name = own;
+	d->dc.project = source;
+	d->copy.source = remote_get(&d->dc, d->a, project_target(&d->dc, ""), e);
+	history = d->copy.source ? history_read(&d->dc, e) : NULL;
+	d->dc.project = d->project.name;
 	if (!history)
 		return -1;
 	if (!json_has(history, "record/releases"))
@@ -43,13 +42,13 @@ static int source_survey(struct deploy *d, const char *source, struct err *e)
 	    !json_find(json_at(d->copy.source, "snapshots"), "label", d->copy.label))
 		return err_set(e, ENOENT, "%s has no snapshot %s; see `triton project show %s`",
 		               source, d->copy.label, source);
-	json_set(d->a, d->history, "inputs", json_at(history, "inputs"));
+	json_set(d->a, d->dc.history, "inputs", json_at(history, "inputs"));
 	return 0;
 }
 
 int copy_survey(struct deploy *d, struct err *e)
 {
-	const struct json *origin = json_at(d->history, "record/copy_of");
+	const struct json *origin = json_at(d->dc.history, "record/copy_of");
 	struct str source, label;
 
 	if (!d->copy.from)
@@ -59,10 +58,8 @@ int copy_survey(struct deploy *d, struct err *e)
 	source = arena_str(d->a, source);
 	if (!project_name_is_valid(source) || str_is(source, d->project.name))
 		return err_set(e, EINVAL, "--from takes another project's name, or PROJECT@LABEL");
-	if (!d->has_record)
-		return err_set(e, ENOTSUP, "--from " MSG_UPGRADE_UNFINISHED);
-	if (json_has(origin, "filled") || json_first(d->stack.services) ||
-	    json_first(d->stack.containers))
+	if (json_has(origin, "filled") || json_first(d->dc.stack.services) ||
+	    json_first(d->dc.stack.containers))
 		return repeat_check(d, origin, source.p, e);
 	return source_survey(d, source.p, e);
 }
@@ -129,33 +126,16 @@ void copy_snapshot_note(struct deploy *d, const struct json *shown)
 		     json_text(shown, "name"));
 }
 
-/* --- the data --- */
-
-int copy_volumes_fill(struct deploy *d, struct err *e)
+void copy_request_fill(struct deploy *d, struct operation_request *q)
 {
-	const char *label = d->copy.label ?: snapshot_label(d->a, COPY_SNAPSHOT);
-	struct json *body =
-		json_make(d->a, "{'holder':'%s','of':{'project':'%s','online':%s}}", d->lock.token,
-	                  json_text(d->copy.source, "name"), JSON_BOOL_ARG(d->project.online));
-	struct strs sources = { 0 }, copies = { 0 };
+	const char *label = d->copy.label ?: snapshot_label(d->a, COPY_SNAPSHOT, clock_wall_ns());
 
-	JSON_EACH (it, json_set(d->a, body, "volumes", d->copy.volumes)) {
-		strs_add(d->a, &copies, str_of(it->name));
-		if (!d->copy.label && !strs_has(&sources, str_of(it->text)))
-			strs_add(d->a, &sources, str_of(it->text));
+	q->copy.of = (struct project_origin){ str_of(json_text(d->copy.source, "name")),
+		                              str_of(label), .online = d->project.online };
+	q->volumes = (struct strs){ 0 };
+	JSON_EACH (it, d->copy.volumes) {
+		pairs_add(d->a, &q->copy.volumes, str_of(it->name), str_of(it->text));
+		if (!d->copy.label && !strs_has(&q->volumes, str_of(it->text)))
+			strs_add(d->a, &q->volumes, str_of(it->text));
 	}
-	if (snapshots_take(d, sources, label, e))
-		return err_wrap(e, "nothing has changed");
-	json_put(d->a, body, "of/snapshot", json_string(d->a, d->snapshot ?: label));
-	if (!deploy_send(d, "POST", project_target(d, "/copy"), body, e))
-		return err_wrap(e, "nothing has changed");
-	d->snapshots.n = 0; /* they are not this project's */
-	d->snapshot = NULL;
-	deploy_say(d, "Copying the data");
-	if (restores_await(d, copies, "installed", e))
-		return err_wrap(e,
-		                "the copy has not started; repeat the command, or run `triton "
-		                "project remove %s`",
-		                d->project.name);
-	return 0;
 }

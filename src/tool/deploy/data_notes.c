@@ -38,7 +38,7 @@ static bool stays_mounted(const struct plan *plan, const char *source)
 
 static const struct json *spec_before(struct deploy *d, const struct step *step)
 {
-	return json_at(step->present, "Spec") ?: json_member(d->stack.released, step->name.p);
+	return json_at(step->present, "Spec") ?: json_member(d->dc.stack.released, step->name.p);
 }
 
 static void left_data_note(struct deploy *d, const struct plan *plan, const struct step *step,
@@ -78,7 +78,7 @@ static void unmounted_data_note(struct deploy *d, const struct json *task, const
 
 	if (!*id || !json_is(task, "DesiredState", "running"))
 		return;
-	JSON_EACH (change, deploy_get(d, &a, changes, &ignored))
+	JSON_EACH (change, remote_get(&d->dc, &a, changes, &ignored))
 		has_written |= json_int(change, "Kind") != KIND_DELETED &&
 		               path_is_within(json_text(change, "Path"), target);
 	if (has_written)
@@ -96,14 +96,15 @@ void removed_data_note(struct deploy *d, const struct plan *plan)
 
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		JSON_EACH (mount, json_at(plan->steps.v[i].spec, CONTAINER "Mounts")) {
-			const char *name = volume_behind(&d->stack, mount);
+			const char *name = volume_behind(&d->dc.stack, mount);
 
 			if (d->copy.source || !mount_holds_data(mount) ||
-			    json_find(d->stack.volumes, "Name", name))
+			    json_find(d->dc.stack.volumes, "Name", name))
 				continue;
-			removed = removed
-			                  ?: deploy_get(d, d->a, STR("/triton/v1/removed-volumes"),
-			                                &ignored);
+			removed =
+				removed
+					?: remote_get(&d->dc, d->a,
+			                              STR("/triton/v1/removed-volumes"), &ignored);
 			if (json_find(removed, "name", name))
 				note(&d->findings,
 				     "%s starts empty; for the data that it had, first run `triton "
@@ -116,16 +117,16 @@ void removed_data_note(struct deploy *d, const struct plan *plan)
 /* A service that is gone already, as after `docker stack rm`, has no step that removes it. */
 static void former_services_note(struct deploy *d, const struct plan *plan)
 {
-	JSON_EACH (spec, d->stack.released) {
+	JSON_EACH (spec, d->dc.stack.released) {
 		struct step gone = { .name = str_of(spec->name),
 			             .action = ACTION_REMOVE,
 			             .spec = spec };
 
-		if (FIND_BY(&plan->steps, name, gone.name) || strs_has(&d->untouched, gone.name))
+		if (FIND_BY(&plan->steps, name, gone.name) || strs_has(&d->dc.untouched, gone.name))
 			continue;
 		JSON_EACH (had, json_at(spec, MOUNTS))
-			if (mount_holds_data(had) &&
-			    json_find(d->stack.volumes, "Name", volume_behind(&d->stack, had)))
+			if (mount_holds_data(had) && json_find(d->dc.stack.volumes, "Name",
+			                                       volume_behind(&d->dc.stack, had)))
 				left_data_note(d, plan, &gone, json_text(had, "Target"));
 	}
 }
@@ -150,7 +151,7 @@ void mount_changes_note(struct deploy *d, const struct plan *plan)
 	}
 }
 
-/* The interruption of a deploy does not end its migration. */
+/* A client of 0.7.0 may have left it, or the data center runs it again for older data. */
 void running_migrations_note(struct deploy *d, const struct plan *plan)
 {
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n; step++)
@@ -161,12 +162,4 @@ void running_migrations_note(struct deploy *d, const struct plan *plan)
 			     "first "
 			     "run `triton service wait %s`",
 			     spec_key(step->spec), step->name.p);
-}
-
-void interrupted_snapshot_note(struct deploy *d)
-{
-	if (json_has(d->history, "deploying/snapshot"))
-		note(&d->findings, "the data from before the interrupted %s is in the snapshot %s",
-		     json_has(d->history, "deploying/stops") ? "restore" : "deploy",
-		     json_text(d->history, "deploying/snapshot"));
 }

@@ -1,6 +1,5 @@
 /* Where a service will not do what it did under Compose. Each is told once, when it is new. */
 #include "tool/deploy/deploy.h"
-#include "tool/deploy/rules.h"
 
 static bool has_dependencies(const struct json *spec)
 {

@@ -45,7 +45,7 @@ static int content_name(struct deploy *d, struct source_file *s, const char *cal
 	char *name = arena_cstr(d->a, arena_printf(d->a, "%s_%s", d->project.name, called));
 	struct str digest = sha256_hex(d->a, s->bytes);
 	const struct json *answer =
-		deploy_send(d, "POST", STR("/triton/v1/secrets/fingerprint"),
+		remote_send(&d->dc, "POST", STR("/triton/v1/secrets/fingerprint"),
 	                    json_make(d->a, "{'data':'%s %s %d %.*s'}", d->project.name, called,
 	                              s->is_template, STR_ARG(digest)),
 	                    e);
@@ -75,7 +75,7 @@ static int content_read(struct deploy *d, struct source_file *s, const char *pat
 /* The mount, secret or config that the service has at this path, or NULL. */
 static const struct json *present_at(const struct survey *v, const char *target)
 {
-	const struct json *spec = stack_last_spec(&v->d->stack, v->key);
+	const struct json *spec = stack_last_spec(&v->d->dc.stack, v->key);
 	bool above;
 
 	target = arena_cstr(v->d->a,
@@ -92,7 +92,7 @@ static const char *version_of(struct deploy *d, const struct json *mount)
 
 	if (json_is(mount, "ImageOptions/Subpath", VERSION_TOP) && digest_is(source))
 		return version_path(d, digest_hex(source));
-	return path_is_within(source.p, tree_path(d, "/versions").p) ? source.p : NULL;
+	return path_is_within(source.p, tree_path(&d->dc, "/versions").p) ? source.p : NULL;
 }
 
 /* A link or ".." may lead anywhere, so the plan says where. Returns whether it may be sent. */
@@ -214,18 +214,19 @@ static int bind_read(struct survey *v, struct source_file *s, const struct json 
 	s->kind = SOURCE_LIVE;
 	s->shown = path_relative(d, path);
 	s->name = tree_live_path(d, s->shown);
-	s->version = stack_version_at(d->a, &d->stack, s->name);
+	s->version = stack_version_at(d->a, &d->dc.stack, s->name);
 	if (is_ignored(excludes, base, s->key) || !outside_note(d, s, path))
 		return 0;
 	if (stat(path, &st))
 		return errno == ENOENT ? bind_miss(d, s, present, e)
 		                       : err_sys(e, "cannot read %s", path);
-	writers = is_data(d, path, &st) ? 1 << WRITER_CONTAINER : tree_writers(d, s->name, e);
+	writers = is_data(d, path, &st) ? 1 << WRITER_CONTAINER
+	                                : tree_writers(d, tree_source_path(d, s->name), e);
 	if (writers < 0)
 		return -1;
 	if (writers & 1 << WRITER_CONTAINER)
 		return folder_list(d, s, path, e);
-	s->is_pristine = d->has_record && d->has_tree && is_writable(d, path, false);
+	s->is_pristine = deploy_has_tree(d) && is_writable(d, path, false);
 	if (!s->is_pristine && fits_a_secret(v, &st))
 		return bound_file_read(v, s, &st, e);
 	if (!is_writable(d, path, false)) {
@@ -277,7 +278,7 @@ static int bind_survey(struct survey *v, const char *key, const struct json *bin
 	if (ours && bind_read(v, &s, present_at(v, json_text(bind, "target")), &why)) {
 		failure_refuse(v->d, key, &why);
 		s.kind = SOURCE_LIVE;
-	} else if (s.kind == SOURCE_LIVE && !v->d->has_tree) {
+	} else if (s.kind == SOURCE_LIVE && !deploy_has_tree(v->d)) {
 		refuse(&v->d->findings,
 		       "%s: an operator's account has no place for the data of %s; add :ro, or use "
 		       "an ordinary account (`triton account add`)",
@@ -348,7 +349,7 @@ static int external_find(struct deploy *d, const char *noun, const char *name, s
 {
 	struct str target = target_filtered(d->a, arena_printf(d->a, "/%ss", noun).p,
 	                                    json_format(d->a, "{'names':['%s']}", name));
-	const struct json *found = deploy_get(d, d->a, target, e);
+	const struct json *found = remote_get(&d->dc, d->a, target, e);
 
 	if (found && !found->first)
 		return err_set(e, ENOENT,
@@ -404,7 +405,7 @@ int files_survey(struct deploy *d, struct err *e)
 	}
 	if (origin_survey(d, e))
 		return -1;
-	sync_disconnect(&d->tree.stream);
+	sync_disconnect(&d->dc.tree);
 	return 0;
 }
 
@@ -412,7 +413,7 @@ int files_survey(struct deploy *d, struct err *e)
 
 static void comparison_end(struct deploy *d)
 {
-	sync_disconnect(&d->tree.stream);
+	sync_disconnect(&d->dc.tree);
 	for (size_t i = 0; i < d->overwrites.n; i++)
 		if (!strs_has(&d->overwritten, d->overwrites.v[i]))
 			refuse(&d->findings,
@@ -436,30 +437,49 @@ void files_compare(struct deploy *d)
 		}
 		folder_report(d, s->folder);
 		if (s->kind == SOURCE_LIVE)
-			checkout_add(d, s->folder);
+			ARENA_APPEND(d->a, &d->checkouts, s->folder);
 	}
 	if (project_wants_volume(d))
-		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
+		d->dc.stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
 	comparison_end(d);
 }
 
+/* Going back deletes what a deploy from the folder of that release would. */
+static int version_compare(struct deploy *d, const char *live, const char *version, struct err *e)
+{
+	struct folder *f = arena_new(d->a, struct folder);
+
+	for (size_t i = 0; i < d->checkouts.n; i++)
+		if (strcmp(d->checkouts.v[i]->live, live) == 0)
+			return 0;
+	*f = (struct folder){ .live = live,
+		              .version = version,
+		              .rules = { .prune = d->prune, .folder = d->folder_id } };
+	if (!json_at(d->dc.history, "base"))
+		f->present = stack_version_at(d->a, &d->dc.stack, live);
+	if (tree_open(d, e) || folder_read_version(&d->dc, f, e))
+		return -1;
+	folder_limit_to_present(f);
+	overwrites_mark(d, f);
+	files_merge(&f->files, &f->rules);
+	ARENA_APPEND(d->a, &d->checkouts, f);
+	folder_report(d, f);
+	return 0;
+}
+
+/* A path that was empty in that release has no version, so only its mount names it. */
 void files_compare_release(struct deploy *d, const struct json *release)
 {
-	struct strs seen = { 0 };
-	const struct folder *f;
 	struct err why;
 
-	JSON_EACH (spec, release) {
-		JSON_EACH (version, json_parse(d->a, str_of(json_text(spec, SPEC_FILES)), NULL)) {
-			if (strs_has(&seen, str_of(version->name)))
-				continue;
-			strs_add(d->a, &seen, str_of(version->name));
-			if (tree_open(d, &why) ||
-			    !(f = checkout_of_version(d, version->text, version->name, &why)))
+	JSON_EACH (spec, release)
+		JSON_EACH (version, spec_versions(d->a, spec))
+			if (version_compare(d, version->name, version->text, &why))
 				failure_refuse(d, spec_key(spec), &why);
-			else
-				folder_report(d, f);
-		}
-	}
+	JSON_EACH (spec, release)
+		JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
+			if (stack_version_at(d->a, &d->dc.stack, json_text(mount, "Source")) &&
+			    version_compare(d, json_text(mount, "Source"), NULL, &why))
+				failure_refuse(d, spec_key(spec), &why);
 	comparison_end(d);
 }

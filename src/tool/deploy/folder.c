@@ -188,7 +188,7 @@ static void owners_set(struct deploy *d, struct folder *f, const struct source_f
 	const struct file_row *top = file_row_find(&f->files, STR(""));
 	uint32_t local = top ? top->wanted.uid : 0;
 
-	f->rules.sets_owner = s->has_one_user && d->has_record && !owner_stays(d, f, s, top);
+	f->rules.sets_owner = s->has_one_user && !owner_stays(d, f, s, top);
 	for (size_t i = 0; i < f->files.n; i++) {
 		struct file_state *it = &f->files.v[i]->wanted;
 
@@ -219,6 +219,27 @@ static bool needs_new_version(const struct folder *f)
 	return false;
 }
 
+/* A copy has no data yet, so its source's stands for that. */
+static int data_read(struct deploy *d, struct folder *f, struct err *e)
+{
+	const char *live = f->live;
+	int rc;
+
+	f->live = tree_source_path(d, live);
+	d->dc.project = d->copy.source ? json_text(d->copy.source, "name") : d->project.name;
+	rc = live_read(&d->dc, f, e);
+	d->dc.project = d->project.name;
+	f->live = live;
+	return rc;
+}
+
+void overwrites_mark(struct deploy *d, struct folder *f)
+{
+	for (size_t i = 0; i < d->overwrites.n; i++)
+		if (folder_overwrite(f, d->overwrites.v[i]))
+			strs_add(d->a, &d->overwritten, d->overwrites.v[i]);
+}
+
 int folder_compare(struct deploy *d, struct source_file *s, struct err *e)
 {
 	struct folder *f = s->folder;
@@ -227,8 +248,8 @@ int folder_compare(struct deploy *d, struct source_file *s, struct err *e)
 		                         .prune = d->prune,
 		                         .folder = d->folder_id };
 	f->had_version = f->present;
-	stored_read(d, f);
-	if (digests_take(f, e) || (f->live && live_read(d, f, e)))
+	stored_read(&d->dc, f, !f->live && deploy_needs_proof(d));
+	if (digests_take(f, e) || (f->live && data_read(d, f, e)))
 		return -1;
 	if (f->live) {
 		git_mark_tracked(f);
@@ -239,28 +260,12 @@ int folder_compare(struct deploy *d, struct source_file *s, struct err *e)
 	owners_set(d, f, s);
 	files_merge(&f->files, &f->rules);
 	f->is_new = needs_new_version(f) ||
-	            (d->has_record && f->present && f->files.n && !version_image(d->a, f->present));
+	            (f->present && f->files.n && !version_image(d->a, f->present));
 	s->version = f->version = f->is_new ? version_foreseen(d, f) : f->present;
 	return 0;
 }
 
 /* --- reporting --- */
-
-static bool has_fate(const struct folder *f, const struct file_row *row, enum file_fate fate)
-{
-	if (!f->live)
-		return fate == FILE_DELETED && row->stored.mode && row->leaves_version;
-	return row->fate == fate;
-}
-
-size_t folder_count(const struct folder *f, enum file_fate fate)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < f->files.n; i++)
-		count += has_fate(f, f->files.v[i], fate);
-	return count;
-}
 
 static bool is_directory(const struct file_row *row)
 {
@@ -274,7 +279,7 @@ static struct strs files_with(struct arena *a, const struct folder *f, enum file
 	for (size_t i = 0; i < f->files.n; i++) {
 		const struct file_row *row = f->files.v[i];
 
-		if (has_fate(f, row, fate) && (!is_directory(row) || fate == FILE_CONFLICTS))
+		if (folder_has_fate(f, row, fate) && (!is_directory(row) || fate == FILE_CONFLICTS))
 			strs_add(a, &paths, arena_printf(a, "%s%s", f->shown, row->path.p));
 	}
 	return paths;
@@ -289,11 +294,15 @@ static const char *named(struct arena *a, struct strs paths)
 	        .p;
 }
 
-static const char *overwrite_flag(struct arena *a, const struct folder *f, struct strs paths)
+/* The flag for their directory would also replace files that the sentence does not name. */
+static const char *overwrite_flags(struct arena *a, struct strs paths)
 {
-	return arena_printf(a, "--overwrite %s",
-	                    shell_quote(a, paths.n == 1 ? paths.v[0] : str_of(f->shown)).p)
-	        .p;
+	struct strs flags = { 0 };
+
+	for (size_t i = 0; i < paths.n && i < NAMED_MAX; i++)
+		strs_add(a, &flags,
+		         arena_printf(a, "--overwrite %s", shell_quote(a, paths.v[i]).p));
+	return arena_cstr(a, strs_join(a, &flags, ' '));
 }
 
 /* As a checkout's is that has only a .gitkeep. */
@@ -356,22 +365,26 @@ void folder_report(struct deploy *d, const struct folder *f)
 	auto_arena a = ARENA_INIT;
 	struct strs paths;
 
+	if (f->ledger_damaged)
+		note(found,
+		     "%s: the list of the files that were sent is damaged, so no file is deleted",
+		     f->shown);
 	deletions_report(d, f);
 	overwrites_report(d, f);
 	if ((paths = files_with(&a, f, FILE_CONFLICTS)).n && f->path)
 		refuse(found,
 		       "both this folder and a container have changed %s; send yours with %s, or "
 		       "keep the server's with a line in .tritonignore",
-		       named(&a, paths), overwrite_flag(&a, f, paths));
+		       named(&a, paths), overwrite_flags(&a, paths));
 	else if (paths.n)
 		note(found, "what a container has changed stays: %s; %s replaces that",
-		     named(&a, paths), overwrite_flag(&a, f, paths));
+		     named(&a, paths), overwrite_flags(&a, paths));
 	if ((paths = files_with(&a, f, FILE_FOREIGN)).n)
 		note(found, "what a container has written stays: %s; %s sends yours",
-		     named(&a, paths), overwrite_flag(&a, f, paths));
+		     named(&a, paths), overwrite_flags(&a, paths));
 	if ((paths = files_with(&a, f, FILE_STAYS_DELETED)).n)
 		note(found, "what a container has deleted stays deleted: %s; %s sends it again",
-		     named(&a, paths), overwrite_flag(&a, f, paths));
+		     named(&a, paths), overwrite_flags(&a, paths));
 	if ((paths = files_with(&a, f, FILE_SPARED)).n)
 		note(found, "what another folder has sent stays: %s; --prune deletes that",
 		     named(&a, paths));

@@ -27,9 +27,9 @@ const char *git_commit(struct deploy *d)
 /* A shallow clone lacks older commits anyway, so it gets no note. */
 void stale_checkout_note(struct deploy *d)
 {
-	const char *number = json_text(d->history, "record/current");
+	const char *number = json_text(d->dc.history, "record/current");
 	const struct json *live =
-		json_find(json_at(d->history, "record/releases"), "number", number);
+		json_find(json_at(d->dc.history, "record/releases"), "number", number);
 	struct str commit, dirty, said;
 
 	str_cut(str_of(json_text(live, "commit")), '-', &commit, &dirty);

@@ -3,6 +3,7 @@
  * another one. */
 #include "tool/deploy/deploy.h"
 
+#include "base/clock.h"
 #include "base/find.h"
 #include "os/path.h"
 #include "store/restored.h"
@@ -11,11 +12,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 
 #define READ_BY_DOCKER                                                                           \
 	"docker_* buildx_* buildkit_* *_proxy ld_* dyld_* ssl_cert_* godebug xdg_* tmpdir home " \
 	"path"
 #define WORKS_MAX 4 /* at a time */
+#define QUIET_MS  10000
+#define POLL_MS   5
 
 /* One run of docker. Services with the same build, or the same image, share it. */
 struct work {
@@ -24,7 +28,8 @@ struct work {
 	struct strs env; /* before that of this process */
 	char *id_file;
 	pid_t pid;
-	int output; /* 0: the user sees it as it comes */
+	int output;
+	off_t shown; /* bytes of that */
 	bool done;
 };
 DEFINE_LIST(works, struct work);
@@ -85,10 +90,10 @@ static struct json *image_inspect(struct deploy *d, const char *name, struct err
 	struct str checked =
 		admin_query(&d->admin, admin_path(&d->admin, "/triton/deploy/images/", name, ""),
 	                    "project", d->project.name);
-	struct json *image = deploy_get(d, d->a, d->has_record ? checked : target, e);
+	struct json *image = remote_get(&d->dc, d->a, checked, e);
 	struct err absent;
 
-	if (!image && e->code == EIO && d->has_record && deploy_get(d, d->a, target, &absent))
+	if (!image && e->code == EIO && remote_get(&d->dc, d->a, target, &absent))
 		e->code = EPERM;
 	return image;
 }
@@ -115,34 +120,10 @@ int images_pin(struct deploy *d, struct err *e)
 		str_cut(str_of(pinned), ':', &repository, &tag);
 		target = arena_printf(d->a, "/images/%s/tag?repo=%.*s&tag=%s",
 		                      json_text(image, "Id"), STR_ARG(repository), tag.p);
-		if (!deploy_send(d, "POST", target, NULL, e))
+		if (!remote_send(&d->dc, "POST", target, NULL, e))
 			return -1;
 	}
 	return 0;
-}
-
-/* Another project's name may begin with this one's, so only known services count. */
-void images_tidy(struct deploy *d, const char *in_use)
-{
-	struct err ignored;
-
-	JSON_EACH (service, d->stack.services) {
-		const char *repository = own_repository(d, spec_key(json_at(service, "Spec")));
-		struct str pattern =
-			arena_printf(d->a, "%s:" PINNED_TAG "????????????", repository);
-		struct str target =
-			target_filtered(d->a, "/images/json",
-		                        json_format(d->a, "{'reference':['%s']}", repository));
-
-		JSON_EACH (image, deploy_get(d, d->a, target, &ignored))
-			JSON_EACH (tag, json_at(image, "RepoTags"))
-				if (str_glob(pattern, str_of(tag->text)) &&
-				    !strstr(in_use, tag->text))
-					deploy_send(d, "DELETE",
-					            admin_path(&d->admin, "/images/", tag->text,
-					                       "?force=1&noprune=1"),
-					            NULL, &ignored);
-	}
 }
 
 /* --- what the account has --- */
@@ -170,9 +151,10 @@ static bool can_be_updated(const struct json *service, const struct json *image)
  * user who may deploy can do that. */
 static bool was_retagged(struct deploy *d, const struct json *service, const struct json *image)
 {
-	const struct json *present = json_find(d->stack.services, "Spec/" SPEC_KEY, service->name);
+	const struct json *present =
+		json_find(d->dc.stack.services, "Spec/" SPEC_KEY, service->name);
 
-	return image && json_has(d->history, "has_users") &&
+	return image && json_has(d->dc.history, "has_users") &&
 	       !json_is(service, "pull_policy", "never") &&
 	       !strchr(json_text(image, "Pinned"), '@') &&
 	       str_starts(str_of(json_text(present, "Spec/" CONTAINER "Image")),
@@ -393,12 +375,12 @@ static bool work_must_wait(struct deploy *d, const struct works *all, const stru
 	return false;
 }
 
-static int work_start(struct deploy *d, struct work *w, bool visible, struct err *e)
+static int work_start(struct deploy *d, struct work *w, struct err *e)
 {
 	const struct json *build = json_at(w->service, "build");
 	auto_fd in = unnamed_file(str_of(json_text(build, "dockerfile_inline")), e);
 
-	if (in < 0 || (!visible && (w->output = unnamed_file(STR(""), e)) < 0))
+	if (in < 0 || (w->output = unnamed_file(STR(""), e)) < 0)
 		return -1;
 	ARGUMENT(d, w, "docker");
 	ARGUMENT(d, w, build ? "build" : "pull");
@@ -414,30 +396,52 @@ static int work_start(struct deploy *d, struct work *w, bool visible, struct err
 	w->pid = subprocess_start(&(struct subprocess){ .argv = subprocess_argv(d->a, w->argv),
 	                                                .env = subprocess_argv(d->a, w->env),
 	                                                .in = in,
-	                                                .out = w->output ?: STDERR_FILENO,
+	                                                .out = w->output,
 	                                                .errors = w->output },
 	                          e);
 	return w->pid < 0 ? -1 : 0;
 }
 
+static void output_show(struct work *w)
+{
+	char chunk[4096];
+
+	for (ssize_t n; (n = pread(w->output, chunk, sizeof chunk, w->shown)) > 0; w->shown += n)
+		fwrite(chunk, 1, (size_t)n, stderr);
+}
+
+/* Returns its exit status. Its output is shown if it fails or takes long. */
+static int work_await(struct work *w)
+{
+	int64_t quiet_until_ms = clock_mono_ms() + QUIET_MS;
+	siginfo_t ended = { 0 };
+	int status;
+
+	while (waitid(P_PID, (id_t)w->pid, &ended, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+	       !ended.si_pid) {
+		if (clock_mono_ms() > quiet_until_ms)
+			output_show(w);
+		clock_sleep_ms(POLL_MS);
+	}
+	status = subprocess_wait(w->pid);
+	if (status || w->shown)
+		output_show(w);
+	return status;
+}
+
 /* A build is known by its id, since another deploy may move the tag meanwhile. */
 static int work_finish(struct deploy *d, struct work *w, struct err *e)
 {
-	int status = subprocess_wait(w->pid);
-	auto_fd output = w->output ?: -1,
-		id = w->id_file ? open(w->id_file, O_RDONLY | O_CLOEXEC) : -1;
-	struct str image = str_of(image_name(d, w->service)), said;
+	int status = work_await(w);
+	auto_fd output = w->output, id = w->id_file ? open(w->id_file, O_RDONLY | O_CLOEXEC) : -1;
+	struct str image = str_of(image_name(d, w->service));
 
 	w->done = true;
 	if (w->id_file)
 		unlink(w->id_file);
-	if (status) {
-		if (output >= 0 && lseek(output, 0, SEEK_SET) == 0 &&
-		    read_to_end(d->a, output, 64 << 20, &said, e) == 0)
-			fputs(said.p, stderr);
+	if (status)
 		return err_set(e, EIO, "the image of %s could not be %s; no service has changed",
 		               words_join(d->a, w->keys), w->id_file ? "built" : "pulled");
-	}
 	if (id >= 0 && read_to_end(d->a, id, 256, &image, e))
 		return -1;
 	for (size_t i = 0; i < w->keys.n; i++)
@@ -446,7 +450,7 @@ static int work_finish(struct deploy *d, struct work *w, struct err *e)
 	return 0;
 }
 
-/* Returns how many have run, or -1. The first shows its progress, the others only a failure. */
+/* Returns how many have run, or -1. */
 static int batch_run(struct deploy *d, struct works *all, struct err *e)
 {
 	struct work *batch[WORKS_MAX];
@@ -456,7 +460,7 @@ static int batch_run(struct deploy *d, struct works *all, struct err *e)
 	for (size_t i = 0; i < all->n && n < WORKS_MAX && !rc; i++) {
 		if (all->v[i].done || work_must_wait(d, all, &all->v[i]))
 			continue;
-		rc = work_start(d, &all->v[i], n == 0, e);
+		rc = work_start(d, &all->v[i], e);
 		if (!rc)
 			batch[n++] = &all->v[i];
 	}

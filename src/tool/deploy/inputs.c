@@ -2,6 +2,7 @@
  * where it would lose something. Its inputs are an object:
  *
  *     file, env-file, profile    the values of those flags; OUTSIDE for a path outside the folder
+ *     host                       the same, which only a failed first deploy leaves to the next
  *     variables                  the names that its env files have defined, never their values
  *     folder                     a number that tells this very directory from any copy of it
  *
@@ -81,7 +82,7 @@ static const char *path_inside(struct deploy *d, const char *path)
 
 static const struct json *last_inputs(const struct deploy *d)
 {
-	return json_at(d->history, "inputs");
+	return json_at(d->dc.history, "inputs");
 }
 
 /* Returns what is wrong with one of the paths, or NULL. */
@@ -106,6 +107,27 @@ static void flags_describe(struct arena *a, const char *flag, struct strs values
 {
 	for (size_t i = 0; i < values.n; i++)
 		strs_add(a, out, arena_printf(a, "%s %s", flag, shell_quote(a, values.v[i]).p));
+}
+
+/* A failed first deploy may not have created the services that would remember them. */
+static void hosts_recall(struct deploy *d)
+{
+	struct strs all = { 0 };
+	struct str name, target, service, port;
+
+	if (json_has(d->dc.history, "record/current") || json_at(d->dc.history, "former") ||
+	    d->copy.source)
+		return;
+	JSON_EACH (flag, json_at(last_inputs(d), "host")) {
+		str_cut(str_of(flag->text), '=', &name, &target);
+		str_cut(target, ':', &service, &port);
+		if (!strs_has(&d->project.hosts, str_of(flag->text)) &&
+		    json_member(json_at(d->project.compose, "services"), arena_cstr(d->a, service)))
+			strs_add(d->a, &all, str_of(flag->text));
+	}
+	for (size_t i = 0; i < d->project.hosts.n; i++)
+		strs_add(d->a, &all, d->project.hosts.v[i]);
+	d->project.hosts = all;
 }
 
 /* An env file that is gone must not give way to .env, which may have another copy's secrets. */
@@ -134,7 +156,7 @@ int inputs_recall(struct deploy *d, struct err *e)
 			strs_add(d->a, &d->profiles, str_of(profile->text));
 		flags_describe(d->a, "--profile", d->profiles, &used);
 	}
-	if (used.n)
+	if (used.n && !d->turn.attempts)
 		deploy_say(d, "Using %.*s, as the last deploy did",
 		           STR_ARG(strs_join(d->a, &used, ' ')));
 	return used.n || d->lacking_env_file;
@@ -234,7 +256,7 @@ static struct strs variables_lost(struct deploy *d, struct strs defined)
 	const char *written;
 	struct str name;
 
-	JSON_EACH (spec, stack_last_specs(d->a, &d->stack))
+	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack))
 		JSON_EACH (setting, json_at(spec, CONTAINER "Env"))
 			if (would_empty(d, spec, setting->text, &name) && !environment_has(name.p))
 				strs_add(d->a, last_inputs(d) ? &emptied : &doubtful, name);
@@ -294,7 +316,7 @@ static void env_files_check(struct deploy *d)
 	const struct json *written = NULL;
 	struct err unreadable;
 
-	JSON_EACH (spec, d->prune ? NULL : stack_last_specs(d->a, &d->stack)) {
+	JSON_EACH (spec, d->prune ? NULL : stack_last_specs(d->a, &d->dc.stack)) {
 		struct strs lost = { 0 };
 		const char *file;
 		struct str name;
@@ -348,8 +370,9 @@ static bool has_left_data(const struct stack *s)
 /* The name of a project with neither services nor data is free for another application. */
 static int services_check(struct deploy *d, struct err *e)
 {
-	const struct json *specs = has_left_data(&d->stack) ? stack_last_specs(d->a, &d->stack)
-	                                                    : release_of_stack(d->a, &d->stack);
+	const struct json *specs = has_left_data(&d->dc.stack)
+	                                   ? stack_last_specs(d->a, &d->dc.stack)
+	                                   : release_of_stack(d->a, &d->dc.stack);
 	const struct json *all = NULL;
 	struct strs leaving = { 0 };
 
@@ -364,9 +387,9 @@ static int services_check(struct deploy *d, struct err *e)
 			strs_add(d->a, &leaving, str_of(key));
 			continue;
 		}
-		if (!json_member(d->stack.services, spec->name))
+		if (!json_member(d->dc.stack.services, spec->name))
 			continue;
-		strs_add(d->a, &d->untouched, str_of(spec->name));
+		strs_add(d->a, &d->dc.untouched, str_of(spec->name));
 		note(&d->findings, "%s stays as it is, since its profile is not named", key);
 	}
 	if (leaving.n && leaving.n == json_count(specs) && !d->prune)
@@ -374,7 +397,7 @@ static int services_check(struct deploy *d, struct err *e)
 		       "this folder has none of the services that %s has (%s); if it is another "
 		       "application, name it with -p, and otherwise add --prune",
 		       d->project.name, words_join(d->a, leaving));
-	untouched_hide(d, d->a, d->stack.services);
+	untouched_hide(&d->dc, d->a, d->dc.stack.services);
 	return 0;
 }
 
@@ -386,8 +409,8 @@ static void other_env_file_note(struct deploy *d)
 
 	was = json_at(last_inputs(d), "env-file") ? was : ".env";
 	if (json_has(last_inputs(d), "variables") &&
-	    (json_first(d->stack.services) || json_first(d->stack.released)) && *was && *now &&
-	    strcmp(was, now) != 0)
+	    (json_first(d->dc.stack.services) || json_first(d->dc.stack.released)) && *was &&
+	    *now && strcmp(was, now) != 0)
 		note(&d->findings,
 		     "%s gets its variables from %s, and no longer from %s; for another project, "
 		     "add -p",
@@ -408,10 +431,13 @@ int inputs_check(struct deploy *d, struct err *e)
 		if (d->profiles.v[i].n)
 			json_append(d->a, d->inputs, "profile",
 			            json_string(d->a, d->profiles.v[i].p));
+	hosts_recall(d);
+	for (size_t i = 0; i < d->project.hosts.n; i++)
+		json_append(d->a, d->inputs, "host", json_string(d->a, d->project.hosts.v[i].p));
 	variables_check(d);
 	env_files_check(d);
 	other_env_file_note(d);
-	JSON_EACH (spec, stack_last_specs(d->a, &d->stack))
+	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack))
 		emptied_note(d, spec);
 	return services_check(d, e);
 }

@@ -1,6 +1,6 @@
 /* Every key of the Compose specification, and what a deploy does with it. A unit test holds
  * docs/applications/compose-keys.md to this table. */
-#include "tool/deploy/plan.h"
+#include "tool/deploy/release.h"
 
 #include "base/find.h"
 

@@ -66,11 +66,11 @@ static void served_note(struct deploy *d, const struct plan *plan, const struct 
 
 int layout_ask(struct deploy *d, const struct plan *plan, const char *holder, struct err *e)
 {
-	const struct json *body = d->has_record ? question_make(d, plan, holder) : NULL, *answer;
+	const struct json *body = question_make(d, plan, holder), *answer;
 
 	if (!body)
 		return 0;
-	if (!(answer = deploy_send(d, "POST", project_target(d, "/layout"), body, e)))
+	if (!(answer = remote_send(&d->dc, "POST", project_target(&d->dc, "/layout"), body, e)))
 		return strstr(e->msg, MSG_NO_SUCH_PAGE) ? 0 : -1; /* a node of 0.7.0 */
 	served_note(d, plan, answer);
 	return 0;

@@ -1,5 +1,5 @@
-/* One deploy of a project runs at a time. Each change of the lock names the version that it has
- * read. */
+/* The project's lock (store/project/queue.c), which a client has from its confirmed plan to the
+ * hand-over. A data center of 0.7.0 has no queue, and there it has the lock to the end. */
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
@@ -13,74 +13,90 @@
 #include <unistd.h>
 
 #define HEARTBEAT_MS 2000
-#define SILENCE_MS   20000 /* after which the holder counts as gone; no two clocks are compared */
-#define WATCH_MS     250
+#define SILENCE_MS   20000 /* after which a holder counts as gone; no two clocks are compared */
+#define WATCH_MS     200
 
-/* Has "lock_holder" and "lock_version". */
-static struct json *lock_read(struct deploy *d, struct err *e)
+static struct json *state_read(struct deploy *d, struct arena *a, struct err *e)
 {
-	struct json *config;
-
-	if (d->has_record)
-		return json_at(deploy_get(d, d->a, project_target(d, "/deploy?brief=1"), e),
-		               "record");
-	config = config_find(d, CONFIG_OF_LOCK, e);
-	if (json_has(config, "ID")) {
-		json_set(d->a, config, "lock_holder",
-		         json_at(config, "Spec/Labels/" LABEL_LOCK_HOLDER));
-		json_set(d->a, config, "lock_version", json_at(config, "Version/Index"));
-	}
-	return config;
+	return remote_get(&d->dc, a,
+	                  target_of(a, "/triton/v1/projects/", d->project.name, "/deploy?brief=1"),
+	                  e);
 }
 
-static const char *holder_of(const struct json *lock)
+static const char *holder_of(const struct json *state)
 {
-	return json_text(lock, "lock_holder");
+	return json_text(state, "record/lock_holder");
 }
 
-static int lock_put(struct deploy *d, const struct json *was, const char *holder, struct err *e)
+static bool is_ours(const struct deploy *d, const struct json *state)
 {
-	const struct json *body = json_make(d->a, "{'holder':'%s','version':%lld}", holder ?: "",
-	                                    (long long)json_int(was, "lock_version"));
-
-	if (d->has_record)
-		return deploy_send(d, "POST", project_target(d, "/lock"), body, e) ? 0 : -1;
-	return config_put(d, CONFIG_OF_LOCK, was, holder,
-	                  STR("See the label " LABEL_LOCK_HOLDER ".\n"), e);
+	return strcmp(holder_of(state), d->lock.token) == 0;
 }
 
-static struct json *lock_if_ours(struct deploy *d, struct err *e)
+static int lock_post(struct deploy *d, const struct json *body, struct err *e)
 {
-	struct json *lock = lock_read(d, e);
-
-	if (!lock || strcmp(holder_of(lock), d->lock.token) == 0)
-		return lock;
-	return err_set_null(e, EBUSY, "another deploy has taken over %s, or the stack was removed",
-	                    d->project.name);
+	return remote_send(&d->dc, "POST", project_target(&d->dc, "/lock"), body, e) ? 0 : -1;
 }
 
-int stack_lock_check(struct deploy *d, struct err *e)
+/* `wish` is "waits" or "leaves". */
+static int queue_post(struct deploy *d, const char *wish, struct err *e)
 {
-	return lock_if_ours(d, e) ? 0 : -1;
+	return lock_post(d, json_make(d->dc.a, "{'holder':'%s','%s':true}", d->lock.token, wish),
+	                 e);
 }
 
-/* A process of its own renews the lock while the deploy blocks, and frees it however that ends. */
+/* Names the version that it has read, so it never takes the lock from somebody else. */
+static int exchange(struct deploy *d, const struct json *state, const char *holder, struct err *e)
+{
+	return lock_post(d,
+	                 json_make(d->dc.a, "{'holder':'%s','version':%lld}", holder,
+	                           (long long)json_int(state, "record/lock_version")),
+	                 e);
+}
+
+int lock_verify(struct deploy *d, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const struct json *state = state_read(d, &a, e);
+
+	if (!state || is_ours(d, state))
+		return state ? 0 : -1;
+	return err_set(e, EBUSY, "another deploy has taken over %s, or the stack was removed",
+	               d->project.name);
+}
+
+/* --- the process that keeps it --- */
+
+/* A lock that has been lost is not asked for again, since the plan may be outdated. */
+static int renew(struct deploy *d, bool has_ended, struct err *e)
+{
+	const struct json *state;
+
+	if (has_ended && remote_has_operations(&d->dc))
+		return queue_post(d, "leaves", e);
+	if (!(state = state_read(d, d->dc.a, e)))
+		return -1;
+	d->lock.is_held |= is_ours(d, state);
+	if (is_ours(d, state))
+		return exchange(d, state, has_ended ? "" : d->lock.token, e);
+	return d->lock.is_held ? 0 : queue_post(d, "waits", e);
+}
+
+/* It goes on while the command blocks, and gives the lock up however that ends. */
 static _Noreturn void lock_keep(struct deploy *d, int parent)
 {
-	bool ended = false;
+	bool has_ended = false;
 
 	setsid();
 	signal(SIGTERM, SIG_IGN);
-	while (!ended) {
+	while (!has_ended) {
 		auto_arena a = ARENA_INIT;
-		const struct json *lock;
 		struct err e;
 
-		d->a = &a;
-		d->connected = false; /* so each heartbeat is one attempt */
-		ended = fd_readable(parent, HEARTBEAT_MS);
-		lock = lock_if_ours(d, &e);
-		if (!lock || lock_put(d, lock, ended ? NULL : d->lock.token, &e))
+		d->dc.a = &a;
+		d->dc.is_patient = false;
+		has_ended = fd_readable(parent, HEARTBEAT_MS);
+		if (renew(d, has_ended, &e))
 			http_client_release(&d->admin.http);
 	}
 	_exit(0);
@@ -103,53 +119,84 @@ static int keeper_start(struct deploy *d, struct err *e)
 	return 0;
 }
 
-static int busy(struct deploy *d, const struct json *lock, struct err *e)
+void lock_release(struct deploy *d)
 {
-	return err_set(e, EBUSY,
-	               "another deploy of %s is under way (%s); try again when it has ended",
-	               d->project.name, table_clean(d->a, str_of(holder_of(lock))).p);
+	if (d->lock.keeper > 0) {
+		close(d->lock.pipe);
+		subprocess_wait(d->lock.keeper);
+	}
+	d->lock.keeper = 0;
+	d->lock.token = NULL;
+	d->lock.is_held = false;
 }
+
+/* --- taking it --- */
 
 /* One heartbeat may still have been on its way when its deploy was killed; two show that it lives.
  */
-static struct json *lock_await(struct deploy *d, struct err *e)
+static int take_unless_alive(struct deploy *d, struct err *e)
 {
-	struct json *lock = lock_read(d, e);
-	int64_t first = json_int(lock, "lock_version"), until_ms = clock_mono_ms() + SILENCE_MS;
+	const struct json *state = state_read(d, d->a, e);
+	int64_t first = json_int(state, "record/lock_version"),
+		until_ms = clock_mono_ms() + SILENCE_MS;
 
-	if (*holder_of(lock))
+	if (*holder_of(state))
 		deploy_say(d, "Waiting to see whether another deploy is still under way");
-	while (*holder_of(lock) && clock_mono_ms() < until_ms) {
-		if (json_int(lock, "lock_version") >= first + 2) {
-			busy(d, lock, e);
-			return NULL;
-		}
+	while (*holder_of(state) && clock_mono_ms() < until_ms &&
+	       json_int(state, "record/lock_version") < first + 2) {
 		clock_sleep_ms(WATCH_MS);
-		lock = lock_read(d, e);
+		state = state_read(d, d->a, e);
 	}
-	return lock;
+	return state ? exchange(d, state, d->lock.token, e) : -1;
 }
 
-int stack_lock_take(struct deploy *d, struct err *e)
+int lock_request(struct deploy *d, struct err *e)
 {
-	const struct json *lock = lock_await(d, e);
-	struct err ignored;
+	const struct json *state;
 	char host[64] = "";
 
-	if (!lock)
-		return -1;
 	gethostname(host, sizeof host - 1);
 	d->lock.token = arena_printf(d->a, "%s on %s", rand_hex(d->a, 12).p, host).p;
-	if (lock_put(d, lock, d->lock.token, e) == 0)
-		return keeper_start(d, e);
-	lock = lock_read(d, &ignored);
-	return *holder_of(lock) ? busy(d, lock, e) : -1;
+	if ((remote_has_operations(&d->dc) ? queue_post(d, "waits", e) : take_unless_alive(d, e)) ||
+	    !(state = state_read(d, d->a, e)))
+		return -1;
+	d->lock.is_held = is_ours(d, state) && !json_has(d->dc.history, "locked");
+	return keeper_start(d, e);
 }
 
-void stack_lock_release(struct deploy *d)
+static void waiting_say(struct deploy *d, const struct json *state, const char **said)
 {
-	if (d->lock.keeper <= 0)
+	const char *whom = !json_has(state, "locked") ? "a deploy that has come first"
+	                   : json_has(state, "record/operation")
+	                           ? holder_of(state)
+	                           : arena_printf(d->a, "another deploy (%s)", holder_of(state)).p;
+
+	if (strcmp(whom, *said) == 0)
 		return;
-	close(d->lock.pipe);
-	subprocess_wait(d->lock.keeper);
+	deploy_say(d, "Waiting for %s", whom);
+	*said = arena_cstr(d->a, str_of(whom));
+}
+
+int lock_await(struct deploy *d, struct err *e)
+{
+	const char *said = "";
+	bool has_asked = false;
+
+	while (!d->lock.is_held) {
+		auto_arena a = ARENA_INIT;
+		const struct json *state = state_read(d, &a, e);
+
+		if (!state)
+			return -1;
+		if ((d->lock.is_held = is_ours(d, state)))
+			break;
+		if (json_has(state, "locked") || has_asked) {
+			waiting_say(d, state, &said);
+			clock_sleep_ms(json_has(state, "locked") ? WATCH_MS : 5 * WATCH_MS);
+		}
+		has_asked = !json_has(state, "locked");
+		if (has_asked && queue_post(d, "waits", e) && !remote_is_outage(e))
+			return -1;
+	}
+	return 0;
 }

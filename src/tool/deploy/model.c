@@ -165,7 +165,7 @@ static int platform_fit(struct deploy *d, struct json *service, struct err *e)
 	    !str_is(os, "linux"))
 		return 0;
 	str_cut(rest, '/', &cpu, &rest);
-	if (!(nodes = deploy_get(d, d->a, STR("/nodes"), e)))
+	if (!(nodes = remote_get(&d->dc, d->a, STR("/nodes"), e)))
 		return -1;
 	JSON_EACH (node, nodes) {
 		struct str has = architecture_name(
@@ -190,8 +190,8 @@ static int addresses_check(struct deploy *d, const struct json *service, struct 
 
 		if (!json_has(on, "ipv4_address") && !json_has(on, "ipv6_address"))
 			continue;
-		verdict = deploy_send(
-			d, "POST", STR("/triton/v1/services/check"),
+		verdict = remote_send(
+			&d->dc, "POST", STR("/triton/v1/services/check"),
 			json_make(d->a, "{'TaskTemplate':{'ContainerSpec':{'Image':'any'}}}"), e);
 		if (!verdict)
 			return -1;

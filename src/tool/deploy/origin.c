@@ -29,7 +29,7 @@ static int entry_judge(void *scan, const struct sync_message *entry, struct err 
 {
 	struct scan *s = scan;
 	auto_arena a = ARENA_INIT;
-	struct str file = arena_printf(&a, "%s%.*s", s->d->tree.origin, STR_ARG(entry->path));
+	struct str file = arena_printf(&a, "%s%.*s", s->d->dc.origin, STR_ARG(entry->path));
 
 	(void)e;
 	if (s->obstacle)
@@ -50,8 +50,8 @@ static int obstacle_find(struct scan *s, struct err *e)
 {
 	struct deploy *d = s->d;
 	struct str target =
-		admin_query(&d->admin, project_target(d, "/deploy"), "folder", d->tree.origin);
-	const struct json *state = deploy_get(d, d->a, target, e);
+		admin_query(&d->admin, project_target(&d->dc, "/deploy"), "folder", d->dc.origin);
+	const struct json *state = remote_get(&d->dc, d->a, target, e);
 
 	if (!state)
 		return -1;
@@ -59,25 +59,25 @@ static int obstacle_find(struct scan *s, struct err *e)
 		s->obstacle = json_text(state, "folder_obstacle");
 		return 0;
 	}
-	return tree_list(d, (struct sync_message){ .path = str_of(d->tree.origin) }, entry_judge, s,
-	                 e);
+	return tree_list(&d->dc, (struct sync_message){ .path = str_of(d->dc.origin) }, entry_judge,
+	                 s, e);
 }
 
 int origin_survey(struct deploy *d, struct err *e)
 {
-	struct scan s = { d, d->has_record ? NULL : "not every node has been upgraded" };
+	struct scan s = { d, NULL };
 
-	if (!d->tree.origin || d->stack.folder || !touches_data(d, d->tree.origin, true))
+	if (!d->dc.origin || d->dc.stack.folder || !touches_data(d, d->dc.origin, true))
 		return 0;
-	if (!s.obstacle && obstacle_find(&s, e))
+	if (obstacle_find(&s, e))
 		return -1;
 	if (s.obstacle)
 		note(&d->findings,
 		     "what containers have written below %s stays in use, in the account's tree "
 		     "and "
 		     "in no snapshot or copy of the project, since %s",
-		     d->tree.origin, s.obstacle);
+		     d->dc.origin, s.obstacle);
 	else
-		d->stack.folder = d->tree.origin;
+		d->dc.stack.folder = d->dc.origin;
 	return 0;
 }

@@ -21,11 +21,11 @@ static bool entry_find(struct deploy *d, const struct json *image, const char *f
 	auto_buf text = BUF_INIT(ACCOUNTS_FILE_MAX);
 	struct err unreadable;
 
-	if (d->has_record && hex.n)
-		tree_fetch(
-			d,
-			arena_printf(d->a, "%s/%s%s", tree_path(d, PROJECT_IMAGES).p, hex.p, file),
-			&text, &unreadable);
+	if (hex.n)
+		tree_fetch(&d->dc,
+		           arena_printf(d->a, "%s/%s%s", tree_path(&d->dc, PROJECT_IMAGES).p, hex.p,
+		                        file),
+		           &text, &unreadable);
 	for (rest = buf_as_str(&text); str_next(&rest, '\n', &line);) {
 		struct str name, password, id, gid;
 
@@ -129,7 +129,7 @@ static void doubt_note(struct deploy *d, const struct source_file *s, const stru
 		     "it has another user; give them the same `user`, or let both use the files by "
 		     "their modes",
 		     s->shown, json_text(c->user, "uid"), c->user->name);
-	else if (!c->user && c->root && owner && !json_first(d->stack.services))
+	else if (!c->user && c->root && owner && !json_first(d->dc.stack.services))
 		note(&d->findings,
 		     "%s keeps its owner %u, since %s starts as root; if its program cannot use "
 		     "the files, set `user`",

@@ -10,8 +10,9 @@
 
 bool deploy_needs_proof(struct deploy *d)
 {
-	return json_has(d->history, "has_users") &&
-	       (!d->has_tree || str_contains(json_print(d->a, d->project.compose), DOCKER_SOCKET));
+	return json_has(d->dc.history, "has_users") &&
+	       (!deploy_has_tree(d) ||
+	        str_contains(json_print(d->a, d->project.compose), DOCKER_SOCKET));
 }
 
 static struct json *request_for(struct deploy *d, const char *name, const struct json *definition)
@@ -58,9 +59,10 @@ static int network_create(struct deploy *d, const char *name, struct err *e)
 		members_copy(d->a, subnet,
 		             json_append(d->a, body, "IPAM/Config", json_make(d->a, "{}")),
 		             of_subnet);
-	if (!(made = deploy_send(d, "POST", STR("/networks/create"), body, e)))
+	if (!(made = remote_send(&d->dc, "POST", STR("/networks/create"), body, e)))
 		return err_wrap(e, "network %s", name);
-	json_set(d->a, json_append(d->a, d->stack.networks, "", body), "Id", json_at(made, "Id"));
+	json_set(d->a, json_append(d->a, d->dc.stack.networks, "", body), "Id",
+	         json_at(made, "Id"));
 	return 0;
 }
 
@@ -79,7 +81,7 @@ static int content_confirm(struct deploy *d, const struct source_file *s, struct
 	json_put(d->a, body, "Labels/" LABEL_DEPLOY_CONTENT, json_string(d->a, s->shown));
 	json_set(d->a, body, "Data",
 	         json_string(d->a, arena_cstr(d->a, base64_encode(d->a, s->bytes))));
-	return deploy_send(d, "POST", target, body, e)
+	return remote_send(&d->dc, "POST", target, body, e)
 	               ? 0
 	               : err_wrap(e, "cannot confirm the contents of %s", s->shown);
 }
@@ -88,7 +90,7 @@ static int content_create(struct deploy *d, const struct source_file *s, struct 
 {
 	const struct json *definition = json_at(d->project.compose, s->key.p);
 	bool secret = s->kind == SOURCE_SECRET;
-	struct json *present = secret ? d->stack.secrets : d->stack.configs, *body;
+	struct json *present = secret ? d->dc.stack.secrets : d->dc.stack.configs, *body;
 
 	if (!s->bytes.n)
 		return 0;
@@ -100,21 +102,22 @@ static int content_create(struct deploy *d, const struct source_file *s, struct 
 	json_set(d->a, json_append(d->a, present, "", json_make(d->a, "{}")), "Spec", body);
 	json_set(d->a, body, "Data",
 	         json_string(d->a, arena_cstr(d->a, base64_encode(d->a, s->bytes))));
-	if (!deploy_send(d, "POST", secret ? STR("/secrets/create") : STR("/configs/create"), body,
-	                 e))
+	if (!remote_send(&d->dc, "POST", secret ? STR("/secrets/create") : STR("/configs/create"),
+	                 body, e))
 		return err_wrap(e, "%s", s->shown);
 	return 0;
 }
 
-int deploy_prepare(struct deploy *d, const struct json *release, struct err *e)
+int deploy_prepare(struct deploy *d, const struct json *release, struct operation_request *q,
+                   struct err *e)
 {
 	JSON_EACH (spec, release)
 		JSON_EACH (on, json_at(spec, "TaskTemplate/Networks"))
-			if (!json_find(d->stack.networks, "Name", json_text(on, "Target")) &&
+			if (!json_find(d->dc.stack.networks, "Name", json_text(on, "Target")) &&
 			    network_create(d, json_text(on, "Target"), e))
 				return -1;
 	for (size_t i = 0; i < d->project.sources.n; i++)
 		if (content_create(d, &d->project.sources.v[i], e))
 			return -1;
-	return images_pin(d, e) ?: files_upload(d, release, e);
+	return images_pin(d, e) ?: files_upload(d, release, q, e);
 }

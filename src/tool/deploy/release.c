@@ -1,8 +1,7 @@
-/* A whole release, and what its specs say. */
+/* A whole release. */
 #include "tool/deploy/translate.h"
 
 #include "base/find.h"
-#include "codec/crypto/sha256.h"
 #include "model/binds.h"
 #include "model/service.h"
 
@@ -29,115 +28,6 @@ void note(struct findings *f, const char *format, ...)
 	finding_add(f->a, &f->notes, arena_vprintf(f->a, format, ap));
 	va_end(ap);
 }
-
-const char *short_hash(struct arena *a, struct str bytes)
-{
-	return arena_cstr(a, str_head(sha256_hex(a, bytes), 16));
-}
-
-/* --- reading a spec --- */
-
-const char *spec_key(const struct json *spec)
-{
-	return json_text(spec, json_has(spec, SPEC_KEY) ? SPEC_KEY : "Name");
-}
-
-bool spec_is_job(const struct json *spec)
-{
-	return json_at(spec, "Mode/ReplicatedJob") || json_at(spec, "Mode/GlobalJob");
-}
-
-bool spec_runs_once(const struct json *spec)
-{
-	return spec_is_job(spec) && !json_has(spec, "Labels/triton.schedule") &&
-	       !json_has(spec, CONTAINER "Labels/triton.schedule");
-}
-
-bool spec_depends_on(const struct json *spec, const char *name)
-{
-	return str_lists(str_of(json_text(spec, SPEC_AFTER)), ',', str_of(name));
-}
-
-struct strs spec_hosts(struct arena *a, const struct json *spec)
-{
-	struct strs hosts = { 0 };
-
-	JSON_EACH (label, json_at(spec, "Labels")) {
-		if (!str_starts(str_of(label->name), STR("triton.http.")) ||
-		    !str_ends(str_of(label->name), STR(".host")))
-			continue;
-		for (const char *at = label->text; *(at += strspn(at, ", \r\n"));) {
-			size_t n = strcspn(at, ", \r\n");
-
-			if (!strs_has(&hosts, str_make(at, n)))
-				strs_add(a, &hosts, arena_str(a, str_make(at, n)));
-			at += n;
-		}
-	}
-	return hosts;
-}
-
-bool mount_holds_data(const struct json *mount)
-{
-	struct str source = str_of(json_text(mount, "Source"));
-
-	return source.n && !json_has(mount, "ReadOnly") && !json_is(mount, "Type", "image") &&
-	       !str_starts(source, STR("/dev/")) && !str_ends(source, STR("/run/docker.sock")) &&
-	       !str_lists(STR("/etc/localtime /etc/timezone"), ' ', source);
-}
-
-const char *spec_writes(const struct json *spec)
-{
-	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
-		if (mount_holds_data(mount))
-			return json_text(mount, "Target");
-	return NULL;
-}
-
-bool spec_publishes(const struct json *spec, const struct json *port)
-{
-	JSON_EACH (own, json_at(spec, "EndpointSpec/Ports"))
-		if (json_has(own, "PublishedPort") &&
-		    json_is(own, "PublishedPort", json_text(port, "PublishedPort")) &&
-		    json_is(own, "Protocol", json_text(port, "Protocol")))
-			return true;
-	return false;
-}
-
-const char *version_image(struct arena *a, const char *version)
-{
-	struct str below, hex;
-
-	tree_path_project(str_of(version), &below);
-	hex = path_name_after(below, STR(PROJECT_IMAGES), &below);
-	return hex.n ? arena_printf(a, "sha256:%.*s", STR_ARG(hex)).p : NULL;
-}
-
-/* In the middle of a deploy they differ, and the service that was updated last has the newer. */
-const char *stack_version_at(struct arena *a, const struct stack *s, const char *live)
-{
-	const char *version = NULL, *updated = "";
-
-	JSON_EACH (service, s->services) {
-		const struct json *own = json_member(
-			json_parse(a, str_of(json_text(service, "Spec/" SPEC_FILES)), NULL), live);
-
-		if (own && strcmp(json_text(service, "UpdatedAt"), updated) >= 0) {
-			version = own->text;
-			updated = json_text(service, "UpdatedAt");
-		}
-	}
-	return version;
-}
-
-bool path_is_within(const char *path, const char *top)
-{
-	size_t n = strlen(top);
-
-	return strncmp(path, top, n) == 0 && (strcmp(top, "/") == 0 || !path[n] || path[n] == '/');
-}
-
-/* --- making a release --- */
 
 /* Compose allows dots, which the names of tasks need for themselves. */
 static const char *service_name(struct arena *a, const struct project *p, const char *key)
@@ -191,8 +81,7 @@ static void waiters_collect(struct arena *a, const struct json *release, const c
 	}
 }
 
-/* With this label a migration changes, and so runs, exactly when one of its waiters changes. The
- * repeat of an interrupted deploy finds it done. */
+/* With this label a migration changes, and so runs, exactly when one of its waiters changes. */
 static void job_tie(struct arena *a, const struct json *release, struct json *job)
 {
 	struct json *waiters = json_make(a, "{}");
@@ -248,15 +137,6 @@ struct json *release_make(const struct project *p, const struct stack *s, struct
 	JSON_EACH (spec, release)
 		if (spec_runs_once(spec))
 			job_tie(f->a, release, spec);
-	return release;
-}
-
-struct json *release_of_stack(struct arena *a, const struct stack *s)
-{
-	struct json *release = json_make(a, "{}");
-
-	JSON_EACH (service, s->services)
-		json_set(a, release, service->name, json_at(service, "Spec"));
 	return release;
 }
 

@@ -1,17 +1,6 @@
 /* What a plan says about a route that comes to let more people in. */
 #include "tool/deploy/deploy.h"
 
-struct route_requests spec_routes(struct arena *a, const struct json *spec)
-{
-	struct container_config config = { 0 };
-	struct route_requests routes;
-
-	JSON_EACH (label, json_at(spec, "Labels"))
-		pairs_add(a, &config.labels, str_of(label->name), str_of(label->text));
-	route_labels_parse(a, &config, &routes, NULL);
-	return routes;
-}
-
 /* The route with the longest path that will get the requests for this one, or NULL. */
 static const struct route_request *successor_find(struct arena *a, const struct plan *plan,
                                                   struct str host, struct str path)
@@ -50,7 +39,7 @@ static void route_compare(struct deploy *d, const struct plan *plan,
 
 void opened_routes_note(struct deploy *d, const struct plan *plan)
 {
-	JSON_EACH (spec, stack_last_specs(d->a, &d->stack)) {
+	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack)) {
 		struct route_requests all = spec_routes(d->a, spec);
 
 		for (size_t i = 0; i < all.n; i++)

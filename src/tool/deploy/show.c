@@ -5,18 +5,14 @@
 #include "model/binds.h"
 #include "model/door.h"
 #include "model/firewall.h"
-#include "tool/deploy/rules.h"
 #include "tool/request.h"
 
-#include <arpa/inet.h>
-#include <signal.h>
 #include <sys/param.h>
 
-#define LOG_MAX          (64 << 20)
-#define FRAME_HEAD       8
 #define REPORT_MS        5000
 #define CERTIFICATE_MS   30000
 #define ANONYMOUS_DIGITS 64
+#define ANNOUNCED_BYTES  (8 << 20)
 #define POLL_MS          250
 
 void deploy_say(const struct deploy *d, const char *format, ...)
@@ -31,22 +27,10 @@ void deploy_say(const struct deploy *d, const char *format, ...)
 	fflush(to);
 }
 
-struct strs words_of(struct arena *a, const struct json *list)
+void show_sending(struct deploy *d, const char *path, int64_t bytes)
 {
-	struct strs all = { 0 };
-
-	JSON_EACH (word, list)
-		strs_add(a, &all, str_of(word->text));
-	return all;
-}
-
-const char *words_join(struct arena *a, struct strs words)
-{
-	auto_buf b = BUF_INIT(SIZE_MAX);
-
-	for (size_t i = 0; i < words.n; i++)
-		buf_printf(&b, "%s%.*s", i ? ", " : "", STR_ARG(words.v[i]));
-	return arena_cstr(a, buf_as_str(&b));
+	if (bytes >= ANNOUNCED_BYTES)
+		deploy_say(d, "Sending %s (%s)", path, table_size(d->a, bytes).p);
 }
 
 void show_refusals(struct deploy *d)
@@ -88,7 +72,7 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 		               ? "its volumes stay; connections fail until its successor is ready"
 		               : "its volumes stay";
 	if (!step->present &&
-	    json_find(d->stack.containers, "Labels/" COMPOSE_SERVICE, spec_key(spec)))
+	    json_find(d->dc.stack.containers, "Labels/" COMPOSE_SERVICE, spec_key(spec)))
 		return "takes over from `docker compose`, with a pause";
 	if ((step->action != ACTION_UPDATE && step->action != ACTION_RESTART) || spec_is_job(spec))
 		return "";
@@ -157,7 +141,7 @@ void show_public(struct deploy *d, const struct plan *plan)
 	struct strs opened = public_of(d, plan), closed = { 0 }, before;
 	struct plan present = { 0 };
 
-	JSON_EACH (service, d->stack.services)
+	JSON_EACH (service, d->dc.stack.services)
 		ARENA_APPEND(d->a, &present.steps,
 		             (struct step){ .spec = json_at(service, "Spec") });
 	before = public_of(d, &present);
@@ -174,7 +158,7 @@ void show_public(struct deploy *d, const struct plan *plan)
 /* A removed service gets its names back only if the file still has it. */
 static void former_hosts_note(struct deploy *d, const struct plan *plan)
 {
-	const struct json *former = json_at(d->history, "record/hosts");
+	const struct json *former = json_at(d->dc.history, "record/hosts");
 	bool creates = false;
 
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
@@ -215,7 +199,7 @@ static void guards_note(struct deploy *d, const struct plan *plan)
 {
 	struct err ignored;
 	const struct json *guarded =
-		deploy_get(d, d->a, STR("/triton/v1/firewall/containers"), &ignored);
+		remote_get(&d->dc, d->a, STR("/triton/v1/firewall/containers"), &ignored);
 
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];
@@ -254,17 +238,17 @@ static struct strs shared_paths(struct deploy *d, const struct plan *plan)
 {
 	struct strs paths = { 0 };
 
-	for (size_t i = 0; i < plan->steps.n && d->has_tree; i++) {
+	for (size_t i = 0; i < plan->steps.n && deploy_has_tree(d); i++) {
 		JSON_EACH (mount, json_at(plan->steps.v[i].spec, CONTAINER "Mounts")) {
 			const char *source = json_text(mount, "Source");
-			const struct json *volume = json_find(d->stack.volumes, "Name", source);
+			const struct json *volume = json_find(d->dc.stack.volumes, "Name", source);
 
 			if (*source != '/')
 				source = volume ? json_text(volume, "Options/device")
 				                : json_text(mount, "VolumeOptions/DriverConfig/"
 				                                   "Options/device");
 			if (mount_holds_data(mount) &&
-			    strcmp(volume_behind(&d->stack, mount), BIND_TREE) == 0 && *source &&
+			    strcmp(volume_behind(&d->dc.stack, mount), BIND_TREE) == 0 && *source &&
 			    !strs_has(&paths, str_of(source)))
 				strs_add(d->a, &paths, str_of(source));
 		}
@@ -276,7 +260,7 @@ static void tree_note(struct deploy *d, const struct plan *plan)
 {
 	struct strs paths = shared_paths(d, plan);
 
-	if (paths.n && d->has_record)
+	if (paths.n)
 		note(&d->findings,
 		     "the account's tree, which all projects share, holds %s; a restore of this "
 		     "project leaves that as it is",
@@ -287,7 +271,7 @@ static const char *release_describe(struct deploy *d)
 {
 	const char *number = arena_printf(d->a, "%lld", (long long)d->release).p;
 	const struct json *entry =
-		json_find(json_at(d->history, "record/releases"), "number", number);
+		json_find(json_at(d->dc.history, "record/releases"), "number", number);
 
 	if (!entry)
 		return "the deploy before";
@@ -310,10 +294,10 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];
 		const char *effect = effect_of(d, step);
-		struct str line =
-			arena_printf(d->a, "%-*s  %-7s  %s%s%s", width, spec_key(step->spec),
-		                     action_name(step->action), words_join(d->a, step->changes),
-		                     step->changes.n && *effect ? "; " : "", effect);
+		struct str line = arena_printf(d->a, "%-*s  %-7s  %s%s%s", width,
+		                               spec_key(step->spec), step_action_name(step->action),
+		                               words_join(d->a, step->changes),
+		                               step->changes.n && *effect ? "; " : "", effect);
 
 		deploy_say(d, "  %.*s", STR_ARG(str_trim(line)));
 	}
@@ -340,115 +324,39 @@ void show_plan(struct deploy *d, const struct plan *plan)
 	show_notes(d, 0);
 }
 
-/* --- logs --- */
-
-/* Without a terminal, each piece has a head that ends with its length. */
-static struct str unframed(struct arena *a, struct str stream)
-{
-	auto_buf b = BUF_INIT(LOG_MAX);
-	uint32_t length;
-
-	while (stream.n >= FRAME_HEAD && !stream.p[1]) {
-		memcpy(&length, stream.p + FRAME_HEAD - sizeof length, sizeof length);
-		stream = str_drop(stream, FRAME_HEAD);
-		buf_str(&b, str_head(stream, ntohl(length)));
-		stream = str_drop(stream, ntohl(length));
-	}
-	buf_str(&b, stream);
-	for (size_t i = 0; i < b.n; i++)
-		if (b.p[i] == '\t' || b.p[i] == '\r')
-			b.p[i] = ' ';
-	return arena_str(a, buf_as_str(&b));
-}
-
-void show_log(struct deploy *d, const char *key, const struct json *task, const char *tail,
-              size_t *shown)
-{
-	auto_arena a = ARENA_INIT;
-	struct str target = arena_printf(&a, "/tasks/%s/logs?stdout=1&stderr=1&tail=%s",
-	                                 json_text(task, "ID"), tail);
-	struct str text, line;
-	struct err e;
-
-	if (!task)
-		return;
-	if (admin_open(&d->admin, "GET", target, STR_NONE, &e) ||
-	    http_body(&d->admin.http, &a, LOG_MAX, &text, &e)) {
-		http_client_release(&d->admin.http);
-		deploy_say(d, "%s: its output cannot be read: %s", key, e.msg);
-		return;
-	}
-	text = unframed(&a, text);
-	for (size_t n = 0; text.n && str_next(&text, '\n', &line); n++) {
-		if (n < *shown)
-			continue;
-		deploy_say(d, "  %s | %.*s", key, STR_ARG(line));
-		++*shown;
-	}
-}
-
-/* As happens to the check that runs while its container is stopped. */
-static bool was_cut_short(const struct json *result)
-{
-	int64_t status = json_int(result, "ExitCode");
-
-	return status < 0 || status == 128 + SIGKILL;
-}
-
-void show_failed_check(struct deploy *d, const char *key, const struct json *task)
-{
-	const char *id = json_text(task, "Status/ContainerStatus/ContainerID");
-	const struct json *container, *last = NULL;
-	struct str output, line;
-	struct err ignored;
-
-	if (!*id)
-		return;
-	container = deploy_get(d, d->a, arena_printf(d->a, "/containers/%s/json", id), &ignored);
-	JSON_EACH (result, json_at(container, "State/Health/Log"))
-		if (!json_int(last, "ExitCode") || !was_cut_short(result))
-			last = result;
-	if (!json_int(last, "ExitCode"))
-		return;
-	deploy_say(d, "%s: its health check has failed with status %lld", key,
-	           (long long)json_int(last, "ExitCode"));
-	for (output = str_of(json_text(last, "Output"));
-	     output.n && str_next(&output, '\n', &line);)
-		deploy_say(d, "  %s | %.*s", key, STR_ARG(line));
-}
-
 /* --- the end --- */
 
 /* The tree holds the files of the account's other projects too, so it is not to be restored. */
-void show_snapshots(struct deploy *d, const struct plan *plan)
+void show_snapshots(struct deploy *d)
 {
-	struct strs paths = shared_paths(d, plan);
-	const struct json *entry =
-		json_find(json_at(d->history, "record/snapshots"), "label", d->snapshot ?: "");
-	bool has_release = json_int(entry, "release");
+	const char *label = json_text(d->operation, "snapshot");
+	const char *earlier = json_text(d->operation, "earlier_snapshot");
+	struct plan present =
+		release_plan(d->a, &d->dc.stack, release_of_stack(d->a, &d->dc.stack), true);
+	bool has_release = json_int(json_find(json_at(d->dc.history, "record/snapshots"), "label",
+	                                      *earlier ? earlier : label),
+	                            "release");
+	struct strs paths = shared_paths(d, &present);
 	struct str volume, name;
 
-	if (d->first_snapshot) {
-		deploy_say(d, "Data is not rolled back. To get it as it was before the interrupted "
-		              "deploy, without later writes:");
-		deploy_say(d, "  triton project restore %s %s", d->project.name, d->first_snapshot);
-	}
-	if (d->snapshots.n && d->first_snapshot)
-		deploy_say(d, "Or as it was just now, with whatever that deploy had done to it:");
-	else if (d->snapshots.n)
-		deploy_say(d, "Data is not rolled back. To get it as it was before this deploy, "
-		              "without later writes:");
+	if (!has_release && !json_has(d->operation, "snapshots"))
+		return;
+	deploy_say(d,
+	           "Data is not rolled back. To get it as it was before %s deploy, without later "
+	           "writes:",
+	           *earlier ? "the interrupted" : "this");
 	if (has_release)
-		deploy_say(d, "  triton project restore %s %s", d->project.name, d->snapshot);
-	for (size_t i = 0; i < d->snapshots.n; i++) {
-		str_cut(d->snapshots.v[i], '@', &volume, &name);
+		deploy_say(d, "  triton project restore %s %s", d->project.name,
+		           *earlier ? earlier : label);
+	JSON_EACH (it, json_at(d->operation, "snapshots")) {
+		str_cut(str_of(it->text), '@', &volume, &name);
 		if (!str_is(volume, BIND_TREE) && !has_release)
 			deploy_say(d, "  triton volume restore %s %s", shell_quote(d->a, volume).p,
-			           name.p);
+			           shell_quote(d->a, name).p);
 		for (size_t k = 0; k < paths.n && str_is(volume, BIND_TREE); k++)
 			deploy_say(d, "  triton volume get %s %s >files%.0zu.tar",
-			           d->snapshots.v[i].p, shell_quote(d->a, paths.v[k]).p,
-			           k ? k + 1 : 0);
+			           shell_quote(d->a, str_of(it->text)).p,
+			           shell_quote(d->a, paths.v[k]).p, k ? k + 1 : 0);
 	}
 }
 
@@ -457,18 +365,18 @@ static bool order_retry(struct deploy *d, const char *host)
 {
 	struct str target = admin_path(&d->admin, "/triton/v1/door/renew/", host, "?retry=1");
 
-	return d->has_record && admin_do(&d->admin, "POST", target, &(struct err){ 0 }) == 0;
+	return admin_do(&d->admin, "POST", target, &(struct err){ 0 }) == 0;
 }
 
 /* The address should work once it is shown. A CA that is slow or refuses fails no deploy. */
 static void certificate_await(struct deploy *d, const char *host, int64_t until_ms)
 {
-	bool waits = d->lock.token; /* This deploy has changed something. */
+	bool waits = d->operation; /* This deploy has changed something. */
 
 	for (bool first = true;; first = false) {
 		auto_arena a = ARENA_INIT;
 		struct err ignored;
-		const struct json *door = deploy_get(d, &a, STR("/triton/v1/door"), &ignored);
+		const struct json *door = remote_get(&d->dc, &a, STR("/triton/v1/door"), &ignored);
 		const struct json *route = json_find(json_at(door, "routes"), "name", host);
 		const char *problem =
 			json_is(route, "problem", DOOR_NOT_YET) ? "" : json_text(route, "problem");
@@ -510,8 +418,8 @@ static void taken_ports_await(struct deploy *d)
 	struct err ignored;
 
 	while (d->found_listener && clock_mono_ms() < until_ms &&
-	       services_refresh(d, &ignored) == 0) {
-		JSON_EACH (service, d->stack.services)
+	       services_refresh(&d->dc, &ignored) == 0) {
+		JSON_EACH (service, d->dc.stack.services)
 			if (json_at(service, "Progress/taken_ports"))
 				return;
 		clock_sleep_ms(POLL_MS);
@@ -537,7 +445,7 @@ struct strs show_addresses(struct deploy *d)
 	int64_t until_ms = clock_mono_ms() + CERTIFICATE_MS;
 	struct strs all = { 0 };
 
-	JSON_EACH (service, d->stack.services) {
+	JSON_EACH (service, d->dc.stack.services) {
 		struct strs hosts = hosts_of(d, json_at(service, "Spec"));
 
 		for (size_t i = 0; i < hosts.n; i++) {
@@ -550,7 +458,7 @@ struct strs show_addresses(struct deploy *d)
 		}
 	}
 	taken_ports_await(d);
-	JSON_EACH (service, d->stack.services)
+	JSON_EACH (service, d->dc.stack.services)
 		JSON_EACH (port, json_at(service, "Endpoint/Ports"))
 			if (!port_is_taken(d, service, port))
 				strs_add(d->a, &all, port_address(d, service, port));
@@ -575,13 +483,18 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 		d->project.name ?: "", outcome, error, json_strings(a, d->files_read).p,
 		json_strings(a, d->findings.refusals).p, json_strings(a, d->findings.notes).p,
 		json_strings(a, public_of(d, plan)).p,
-		json_strings(a, d->dry_run ? plan->snapshots : d->snapshots).p,
+		json_strings(a, d->dry_run ? plan->snapshots
+	                                   : words_of(a, json_at(d->operation, "snapshots")))
+			.p,
 		json_strings(a, addresses).p);
 
 	json_set(a, all, "deleted", json_parse(a, json_strings(a, d->deleted), NULL));
-	json_set(a, all, "snapshot", json_string(a, d->snapshot ?: ""));
+	json_set(a, all, "snapshot", json_string(a, json_text(d->operation, "snapshot")));
 	json_set(a, all, "copied", d->copy.volumes);
-	json_set(a, all, "release", json_number(a, json_int(d->history, "record/current")));
+	json_set(a, all, "release",
+	         json_number(a, json_int(d->operation, "release")
+	                                ?: json_int(d->dc.history, "record/current")));
+	json_set(a, all, "operation", json_at(d->operation, "number"));
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];
 
@@ -589,7 +502,8 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 		            json_make(a,
 		                      "{'name':'%s','service':'%s','action':'%s','changes':%s,'"
 		                      "effect':'%s'}",
-		                      spec_key(step->spec), step->name.p, action_name(step->action),
+		                      spec_key(step->spec), step->name.p,
+		                      step_action_name(step->action),
 		                      json_strings(a, step->changes).p, effect_of(d, step)));
 	}
 	admin_puts(json_print(a, all));

@@ -2,7 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
+#include "base/list.h"
 #include "tool/act_as.h"
 #include "tool/docker_context.h"
 #include "tool/sync.h"
@@ -10,7 +10,10 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/param.h>
 #include <unistd.h>
+
+#define ATTEMPTS_MAX 10
 
 int deploy_timeout_read(struct deploy *d, struct err *e)
 {
@@ -18,7 +21,7 @@ int deploy_timeout_read(struct deploy *d, struct err *e)
 
 	if (!clock_parse_span(str_of(d->timeout), &timeout_ns) || timeout_ns < NS_PER_SECOND)
 		return err_set(e, EINVAL, "--timeout takes a time such as 90s or 10m");
-	d->timeout_ms = timeout_ns / NS_PER_MS;
+	d->timeout_ms = MIN(timeout_ns, 7 * NS_PER_DAY) / NS_PER_MS;
 	return 0;
 }
 
@@ -35,6 +38,17 @@ int deploy_account_choose(struct admin *c, struct err *e)
 	return c->as ? 0 : sync_choose_account(c, e);
 }
 
+static int request_open(struct remote *dc, const char *method, struct str target, struct str body,
+                        struct err *e)
+{
+	return admin_open(list_entry(dc->http, struct admin, http), method, target, body, e);
+}
+
+struct remote deploy_remote(struct admin *c)
+{
+	return (struct remote){ &c->arena, .http = &c->http, .open = request_open };
+}
+
 int deploy_project_read(struct deploy *d, struct err *e)
 {
 	if (!project_name_is_valid(str_of(d->project.name)))
@@ -42,17 +56,12 @@ int deploy_project_read(struct deploy *d, struct err *e)
 		               "a project's name has up to %d letters, digits, '-' and '_'; choose "
 		               "one with -p",
 		               PROJECT_NAME_MAX);
-	if (deploy_account_choose(&d->admin, e) || stack_read(d, e) ||
-	    !(d->history = history_read(d, e)))
+	d->dc.project = d->project.name;
+	if (deploy_account_choose(&d->admin, e) || remote_read(&d->dc, e))
 		return -1;
-	d->project.is_copy = d->copy.from || json_has(d->history, "record/copy_of/project");
+	d->project.is_copy = d->copy.from || json_has(d->dc.history, "record/copy_of/project");
 	if (!d->copy.from)
-		d->project.online = json_has(d->history, "record/copy_of/online");
-	d->stack.released = json_at(d->history, "former") ?: json_at(d->history, "current");
-	if (json_has(d->history, "record/has_volume"))
-		d->stack.bound_volume = project_volume_name(d->a, str_of(d->project.name)).p;
-	if (json_has(d->history, "record/folder"))
-		d->stack.folder = d->tree.origin = json_text(d->history, "record/folder");
+		d->project.online = json_has(d->dc.history, "record/copy_of/online");
 	return 0;
 }
 
@@ -72,8 +81,8 @@ static int folder_read(struct deploy *d, struct err *e)
 	if (deploy_project_read(d, unread ? &unknown : e))
 		return -1;
 	if (d->rollback)
-		return unread && !json_has(d->history, "inputs/file") &&
-		                       !json_has(d->history, "inputs/env-file")
+		return unread && !json_has(d->dc.history, "inputs/file") &&
+		                       !json_has(d->dc.history, "inputs/env-file")
 		               ? err_wrap(e, "name the project with -p")
 		               : 0;
 	if (copy_survey(d, e))
@@ -93,68 +102,166 @@ int deploy_survey(struct deploy *d, struct err *e)
 	if (d->rollback && d->name)
 		return deploy_project_read(d, e);
 	rc = folder_read(d, e) ?: d->rollback ? 0 : inputs_check(d, e);
-	if (rc || !d->rollback)
+	if (rc || (!d->rollback && !d->turn.attempts))
 		fputs(lines_clean(d->a, d->compose_said).p, stderr);
 	return rc;
 }
 
+/* --- waiting for its turn --- */
+
+int deploy_attempts(struct deploy *d, int (*attempt)(void *ctx, struct err *e), void *ctx,
+                    struct err *e)
+{
+	struct deploy asked;
+	int rc;
+
+	signal(SIGPIPE, SIG_IGN);
+	d->dc = deploy_remote(&d->admin);
+	asked = *d;
+	while ((rc = attempt(ctx, e)) && e->code == ESTALE && d->turn.attempts < ATTEMPTS_MAX) {
+		sync_disconnect(&d->dc.tree);
+		asked.admin = d->admin;
+		asked.lock = d->lock;
+		asked.turn = d->turn;
+		*d = asked;
+		d->turn.attempts++;
+		d->release = d->release ?: d->turn.release;
+		d->dc.is_patient = true;
+	}
+	return rc;
+}
+
+int deploy_queue(struct deploy *d, struct err *e)
+{
+	const struct json *history = d->dc.history;
+
+	if (!d->turn.attempts)
+		d->turn.known = json_int(history, "operation/number") -
+		                json_has(history, "record/operation");
+	if (d->dry_run || d->lock.token || !remote_has_operations(&d->dc) ||
+	    !(json_has(history, "locked") || json_has(history, "record/waiting")))
+		return 0;
+	return lock_request(d, e);
+}
+
+/* Whoever has interrupted a rollback may not know that it has ended, and a second one would undo
+ * it. */
+int64_t deploy_repeats(const struct deploy *d)
+{
+	const struct json *op = json_at(d->dc.history, "operation");
+	bool is_unknown = json_is(op, "kind", "rollback") && json_is(op, "phase", "done") &&
+	                  !json_has(op, "watched") && !d->to &&
+	                  json_is(op, "target", json_text(d->dc.history, "record/current"));
+
+	if (d->dry_run || !d->fingerprint.n || json_has(op, "cancelled_by") ||
+	    !(str_is(d->fingerprint, json_text(op, "fingerprint")) ||
+	      (str_is(d->fingerprint, "rollback") && json_is(op, "kind", "rollback"))))
+		return 0;
+	return json_int(op, "number") > d->turn.known || is_unknown ? json_int(op, "number") : 0;
+}
+
+static int refuse_outdated(struct deploy *d, struct err *e)
+{
+	return err_set(e, remote_has_operations(&d->dc) ? ESTALE : EBUSY,
+	               "another deploy has changed %s since the plan was made; try again",
+	               d->project.name);
+}
+
+int deploy_turn_await(struct deploy *d, struct err *e)
+{
+	if (!d->lock.token || d->lock.is_held)
+		return 0;
+	return lock_await(d, e) ?: refuse_outdated(d, e);
+}
+
 /* --- changing --- */
 
+/* The lock is not held while the user reads the plan. */
 static int confirm(struct deploy *d, const char *question, struct err *e)
 {
-	int answer = d->yes ? 1 : tty_confirm(question, e);
+	int answer;
 
-	if (answer < 0)
+	if (d->yes || !question)
+		return 0;
+	lock_release(d);
+	if ((answer = tty_confirm(question, e)) < 0)
 		return err_set(e, ENOTTY, "there is no terminal to ask; add --yes");
 	return answer ? 0 : err_set(e, ECANCELED, "nothing has changed");
 }
 
-int services_refresh(struct deploy *d, struct err *e)
+static bool history_is_same(const struct json *was, const struct json *now)
 {
-	struct json *now = stack_read_services(d, d->a, e);
+	static const char *const compared[] = { "record/releases",  "record/current",
+		                                "deploying",        "record/has_volume",
+		                                "record/operation", "operation/number" };
 
-	d->stack.services = now ?: d->stack.services;
-	return now ? 0 : -1;
+	for (size_t i = 0; i < sizeof compared / sizeof *compared; i++)
+		if (!json_alike(json_at(now, compared[i]), json_at(was, compared[i])))
+			return false;
+	return true;
 }
 
-/* The lock is not held while the user reads the plan. A number of replicas may follow the load. */
+/* A number of replicas may follow the load. */
 static int plan_verify(struct deploy *d, struct err *e)
 {
-	const struct json *was = d->stack.services, *history = history_read(d, e);
+	struct remote *dc = &d->dc;
+	const struct json *was = dc->stack.services;
+	struct json *history = history_read(dc, e);
 	bool same;
 
-	if (!history || stack_read(d, e))
+	if (!history || stack_read(dc, e))
 		return -1;
-	same = history_is_same(d, history) && json_count(was) == json_count(d->stack.services);
-	JSON_EACH (service, d->stack.services)
+	same = history_is_same(dc->history, history) &&
+	       json_count(was) == json_count(dc->stack.services);
+	JSON_EACH (service, dc->stack.services)
 		same &= json_alike(json_at(service, "Spec/TaskTemplate"),
 		                   json_at(json_member(was, service->name), "Spec/TaskTemplate"));
-	d->history = json_copy(d->a, history);
-	if (same)
-		return 0;
-	return err_set(e, EBUSY, "another deploy has changed %s since the plan was made; try again",
-	               d->project.name);
+	dc->history = history;
+	return same ? 0 : refuse_outdated(d, e);
 }
 
-/* The data center finishes a deploy that was interrupted after its last request. That version may
- * have served for weeks, so the next failure must not go back beyond it. */
-static bool has_reached_its_goal(struct deploy *d)
+/* A client of 0.7.0 was interrupted after its last request. That version may have served for weeks,
+ * so the next failure must not go back beyond it. */
+static bool has_reached_its_goal(struct remote *dc)
 {
-	JSON_EACH (service, d->stack.services)
+	JSON_EACH (service, dc->stack.services)
 		if (!json_has(service, "Progress/settled") &&
 		    !json_has(service, "Progress/schedule"))
 			return false;
-	return !json_first(d->stack.containers) &&
-	       json_has(d->history, "deploying/stops") ==
-	               json_has(d->history, "deploying/restored") &&
-	       !release_plan(d->a, &d->stack, json_at(d->history, "goal"), false).changes;
+	return json_at(dc->history, "base") && !json_first(dc->stack.containers) &&
+	       json_has(dc->history, "deploying/stops") ==
+	               json_has(dc->history, "deploying/restored") &&
+	       !release_plan(dc->a, &dc->stack, json_at(dc->history, "deploying/goal"), false)
+	                .changes;
+}
+
+static int interrupted_deploy_end(struct deploy *d, struct err *e)
+{
+	struct remote *dc = &d->dc;
+	bool changed = release_plan(d->a, &dc->stack, json_at(dc->history, "base"), true).changes;
+	const struct json *body = json_make(d->a, "{'holder':'%s','succeeded':true,'changed':%s}",
+	                                    d->lock.token, JSON_BOOL_ARG(changed));
+	struct json *now;
+
+	if (!remote_send(dc, "POST", project_target(dc, "/end"), body, e) ||
+	    !(now = history_read(dc, e)))
+		return -1;
+	dc->history = now;
+	return 0;
 }
 
 int deploy_lock_confirmed(struct deploy *d, const char *question, struct err *e)
 {
-	if ((question && confirm(d, question, e)) || stack_lock_take(d, e) || plan_verify(d, e))
+	if (confirm(d, question, e) || (!d->lock.token && lock_request(d, e)) || lock_await(d, e) ||
+	    plan_verify(d, e))
 		return -1;
-	return json_at(d->history, "base") && has_reached_its_goal(d) ? history_end(d, true, e) : 0;
+	return has_reached_its_goal(&d->dc) ? interrupted_deploy_end(d, e) : 0;
+}
+
+void deploy_release(struct deploy *d)
+{
+	lock_release(d);
+	sync_disconnect(&d->dc.tree);
 }
 
 static struct str interruption_advice;
@@ -170,27 +277,4 @@ void deploy_on_interruption(const char *advice)
 	interruption_advice = str_of(advice);
 	signal(SIGINT, advice ? interrupted : SIG_DFL);
 	signal(SIGTERM, advice ? interrupted : SIG_DFL);
-}
-
-int deploy_undo(struct deploy *d, const struct plan *failed, struct err *e)
-{
-	struct plan back;
-
-	deploy_say(d, "Going back");
-	if (stack_lock_check(d, e) || services_refresh(d, e))
-		return -1;
-	d->returning = true;
-	d->release = json_int(d->history, "record/current");
-	back = release_plan(d->a, &d->stack, json_at(d->history, "base"), true);
-	if (deploy_roll_out(d, &back, ROLLOUT_UNDO, e))
-		return -1;
-	for (size_t i = 0; i < failed->steps.n; i++) {
-		const struct json *spec = failed->steps.v[i].spec;
-
-		if (!spec_is_job(spec) &&
-		    !json_member(json_at(d->history, "base"), json_text(spec, "Name")) &&
-		    compose_containers_do(d, spec, "POST", "/start", e))
-			return -1;
-	}
-	return history_end(d, false, e);
 }

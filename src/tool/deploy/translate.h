@@ -2,7 +2,7 @@
 #ifndef TOOL_DEPLOY_TRANSLATE_H
 #define TOOL_DEPLOY_TRANSLATE_H
 
-#include "tool/deploy/plan.h"
+#include "tool/deploy/release.h"
 
 struct translation {
 	struct arena *a;

@@ -1,30 +1,7 @@
 /* The labels that give a service Compose's rules (model/compose_rules.h). */
-#include "tool/deploy/rules.h"
-
-#include "base/find.h"
 #include "tool/deploy/translate.h"
 
-#define SPEC_RULES "Labels/" LABEL_DEPLOY_RULES
-/* The keys of those whose health it waits for. */
-#define SPEC_AWAITS "Labels/deploy.triton.awaits"
-
-bool spec_has_rule(const struct json *spec, const char *rule)
-{
-	return str_lists(str_of(json_text(spec, SPEC_RULES)), ',', str_of(rule));
-}
-
-bool spec_awaits_health(const struct json *spec, const char *key)
-{
-	return !spec_has_rule(spec, RULE_COMPOSE) ||
-	       str_lists(str_of(json_text(spec, SPEC_AWAITS)), ',', str_of(key));
-}
-
-void spec_drop_rules(struct arena *a, struct json *spec)
-{
-	json_put(a, spec, SPEC_RULES, NULL);
-	json_put(a, spec, SPEC_AWAITS, NULL);
-	json_put(a, spec, "Labels/" LABEL_DEPLOY_CONTAINER, NULL);
-}
+#include "base/find.h"
 
 static bool is_required(const struct translation *t)
 {

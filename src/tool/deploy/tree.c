@@ -1,12 +1,4 @@
-/* The project's files in the account's tree (api/project/tree.h), below /deploy/PROJECT:
- *
- *     files/PATH      a path to which containers write; merge.h has the rules for it
- *     outside/BIND    the same for a path above the project's directory
- *     origin          a link to where `triton sync` had put the project, in place of those two
- *     sent/BIND       the ledger of each (ledger.c)
- *     images/HEX      a version (version.c)
- *
- * No path depends on the laptop. A file crosses the network once; the nodes make the copies. */
+/* Where the project's files are in the account's tree (deploy/tree.h), and what is sent there. */
 #include "tool/deploy/folder.h"
 
 #include "codec/hex.h"
@@ -17,73 +9,9 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-struct str tree_path(struct deploy *d, const char *below)
-{
-	return arena_printf(d->a, PROJECTS_PATH "/%s%s", d->project.name, below);
-}
-
 bool tree_exists(const struct deploy *d)
 {
-	return json_find(d->stack.volumes, "Name", BIND_TREE) || d->stack.bound_volume;
-}
-
-/* --- the session --- */
-
-static int session_open(struct deploy *d, struct err *e)
-{
-	return sync_connect_with(&d->admin, d->has_record ? "?lazy=1" : "?create=1",
-	                         &d->tree.stream, e);
-}
-
-/* After a failure, the rest of the answer may still be on its way. */
-static int ask(struct deploy *d, struct sync_message *m, sync_entry_fn *each, void *ctx,
-               struct err *e)
-{
-	if (session_open(d, e) == 0 && sync_ask(&d->tree.stream, m, each, ctx, e) == 0)
-		return 0;
-	sync_disconnect(&d->tree.stream);
-	return -1;
-}
-
-struct listing {
-	struct sync_message asked;
-	sync_entry_fn *each;
-	void *ctx;
-};
-
-static int entry_pass(void *ctx, const struct sync_message *found, struct err *e)
-{
-	const struct listing *l = ctx;
-	struct sync_message entry = *found;
-
-	entry.path = str_drop(found->path, l->asked.path.n);
-	entry.hashes = l->asked.hashes;
-	return l->each(l->ctx, &entry, e);
-}
-
-int tree_list(struct deploy *d, struct sync_message m, sync_entry_fn *each, void *ctx,
-              struct err *e)
-{
-	m.kind = SYNC_LIST;
-	return ask(d, &m, entry_pass, &(struct listing){ m, each, ctx }, e);
-}
-
-static int data_add(void *out, const struct sync_message *m, struct err *e)
-{
-	buf_str(out, m->data);
-	return buf_ok(out) ? 0 : err_set(e, EFBIG, "it is too large");
-}
-
-int tree_fetch(struct deploy *d, struct str path, struct buf *out, struct err *e)
-{
-	return ask(d, &(struct sync_message){ SYNC_READ, .path = path }, data_add, out, e);
-}
-
-int tree_has(struct deploy *d, const char *path, struct err *e)
-{
-	struct sync_message m = { SYNC_STAT, .path = str_of(path) };
-
-	return ask(d, &m, NULL, NULL, e) ?: m.mode != 0;
+	return json_find(d->dc.stack.volumes, "Name", BIND_TREE) || d->dc.stack.bound_volume;
 }
 
 static int writer_add(void *writers, const struct sync_message *entry, struct err *e)
@@ -95,32 +23,33 @@ static int writer_add(void *writers, const struct sync_message *entry, struct er
 	return 0;
 }
 
+const char *tree_source_path(struct deploy *d, const char *live)
+{
+	struct str below;
+
+	if (!d->copy.source || !tree_path_project(str_of(live), &below).n)
+		return live;
+	return arena_printf(d->a, PROJECTS_PATH "/%s%.*s", json_text(d->copy.source, "name"),
+	                    STR_ARG(below))
+	        .p;
+}
+
 int tree_writers(struct deploy *d, const char *path, struct err *e)
 {
 	int writers = 0;
 
-	if (!tree_exists(d))
+	if (!tree_exists(d) && !d->copy.source)
 		return 0;
-	return tree_list(d, (struct sync_message){ .path = str_of(path) }, writer_add, &writers, e)
+	return tree_list(&d->dc, (struct sync_message){ .path = str_of(path) }, writer_add,
+	                 &writers, e)
 	               ?: writers;
-}
-
-int tree_send(struct deploy *d, const struct sync_message *change, struct err *e)
-{
-	return session_open(d, e) ?: sync_send(&d->tree.stream, change, e);
-}
-
-int tree_await(struct deploy *d, struct err *e)
-{
-	return ask(d, &(struct sync_message){ .kind = SYNC_FLUSH }, NULL, NULL, e);
 }
 
 int tree_push(struct deploy *d, const char *shown, const struct sync_plan *plan, struct err *e)
 {
-	if (plan->bytes)
-		deploy_say(d, "Sending %s (%s)", shown, table_size(d->a, plan->bytes).p);
-	return session_open(d, e)
-	               ?: sync_push(&d->tree.stream, plan, sync_show_progress,
+	show_sending(d, shown, plan->bytes);
+	return tree_connect(&d->dc, e)
+	               ?: sync_push(&d->dc.tree, plan, sync_show_progress,
 	                            &(struct sync_totals){ 0 }, e);
 }
 
@@ -156,7 +85,7 @@ static bool binds_synced_files(const struct deploy *d)
 {
 	struct str top = arena_printf(d->a, "%s/", d->directory);
 
-	JSON_EACH (service, d->stack.services)
+	JSON_EACH (service, d->dc.stack.services)
 		JSON_EACH (mount, json_at(service, "Spec/" CONTAINER "Mounts"))
 			if (str_starts(arena_printf(d->a, "%s/", json_text(mount, "Source")), top))
 				return true;
@@ -170,9 +99,9 @@ static int own_entry_note(void *deploy, const struct sync_message *entry, struct
 
 	(void)e;
 	d->tree.has_project = true;
-	if (str_is(entry->path, "/origin") && S_ISLNK(entry->mode) && !d->stack.folder &&
-	    !json_has(d->history, "record/copy_of/project"))
-		d->tree.origin = arena_cstr(d->a, entry->data);
+	if (str_is(entry->path, "/origin") && S_ISLNK(entry->mode) && !d->dc.stack.folder &&
+	    !json_has(d->dc.history, "record/copy_of/project"))
+		d->dc.origin = arena_cstr(d->a, entry->data);
 	return 0;
 }
 
@@ -183,26 +112,28 @@ static int origin_find(struct deploy *d, struct err *e)
 {
 	int synced;
 
-	if (json_first(d->stack.containers) && !json_first(d->stack.services)) {
-		if (json_find(d->stack.volumes, "Name", d->stack.bound_volume ?: ""))
+	if (json_first(d->dc.stack.containers) && !json_first(d->dc.stack.services)) {
+		if (json_find(d->dc.stack.volumes, "Name", d->dc.stack.bound_volume ?: ""))
 			return err_set(
 				e, EEXIST,
 				"the project's data is in the volume %s, but `docker compose up` "
 				"runs on other files; to go on with the former, run `docker "
 				"compose down`, and with the latter, `docker volume rm %s`",
-				d->stack.bound_volume, d->stack.bound_volume);
-		d->tree.origin = json_text(d->stack.containers->first,
-		                           "Labels/" COMPOSE_PROJECT ".working_dir");
+				d->dc.stack.bound_volume, d->dc.stack.bound_volume);
+		d->dc.origin = json_text(d->dc.stack.containers->first,
+		                         "Labels/" COMPOSE_PROJECT ".working_dir");
 		return 0;
 	}
-	synced = d->tree.has_project || d->stack.bound_volume ? 0 : tree_has(d, d->directory, e);
+	synced = d->tree.has_project || d->dc.stack.bound_volume
+	                 ? 0
+	                 : tree_has(&d->dc, d->directory, e);
 	if (synced > 0 && !binds_synced_files(d)) /* any bind leaves its empty directory */
 		synced = tree_writers(d, d->directory, e);
 	if (synced <= 0)
 		return synced;
 	if (binds_synced_files(d) ||
 	    str_eq_nocase(str_of(strrchr(d->directory, '/') + 1), str_of(d->project.name)))
-		d->tree.origin = d->directory;
+		d->dc.origin = d->directory;
 	else
 		note(&d->findings,
 		     "%s does not use the files that `triton sync` has put at %s; to keep them, "
@@ -214,15 +145,15 @@ static int origin_find(struct deploy *d, struct err *e)
 /* Whoever may deploy the project can write the link, so it must not lead to another's data. */
 int tree_open(struct deploy *d, struct err *e)
 {
-	const struct sync_message list = { .path = tree_path(d, ""), .data = STR("*/*") };
+	const struct sync_message list = { .path = tree_path(&d->dc, ""), .data = STR("*/*") };
 	struct str origin, below;
 
 	if (d->tree.is_known || !tree_exists(d))
 		return 0;
-	if (tree_list(d, list, own_entry_note, d, e) ||
-	    (!d->tree.origin && !d->rollback && !d->project.is_copy && origin_find(d, e)))
+	if (tree_list(&d->dc, list, own_entry_note, d, e) ||
+	    (!d->dc.origin && !d->rollback && !d->project.is_copy && origin_find(d, e)))
 		return -1;
-	origin = str_of(d->tree.origin);
+	origin = str_of(d->dc.origin);
 	if (origin.p &&
 	    (!sync_path_is_clean(origin) || tree_path_has_projects(origin) ||
 	     (tree_path_project(origin, &below).n && !path_is_within(origin.p, list.path.p))))
@@ -238,21 +169,13 @@ const char *tree_live_path(struct deploy *d, const char *relative)
 {
 	bool above;
 
-	if (d->tree.origin)
-		return arena_cstr(d->a,
-		                  path_clean(d->a,
-		                             arena_printf(d->a, "%s/%s", d->tree.origin, relative),
-		                             &above));
+	if (d->dc.origin)
+		return arena_cstr(
+			d->a, path_clean(d->a, arena_printf(d->a, "%s/%s", d->dc.origin, relative),
+		                         &above));
 	if (relative[1] == '.')
-		return arena_printf(d->a, "%s/%s", tree_path(d, "/outside").p,
+		return arena_printf(d->a, "%s/%s", tree_path(&d->dc, "/outside").p,
 		                    short_hash(d->a, str_of(relative)))
 		        .p;
-	return arena_printf(d->a, "%s%s", tree_path(d, "/" PROJECT_FILES).p, relative + 1).p;
-}
-
-const char *tree_shown_path(struct deploy *d, const char *live)
-{
-	const char *top = d->tree.origin ?: tree_path(d, "/" PROJECT_FILES).p;
-
-	return path_is_within(live, top) ? arena_printf(d->a, ".%s", live + strlen(top)).p : live;
+	return arena_printf(d->a, "%s%s", tree_path(&d->dc, "/" PROJECT_FILES).p, relative + 1).p;
 }

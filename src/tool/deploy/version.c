@@ -27,15 +27,14 @@
 
 const char *version_path(struct deploy *d, struct str hex)
 {
-	return arena_printf(d->a, "%s/%.*s/" VERSION_TOP, tree_path(d, PROJECT_IMAGES).p,
+	return arena_printf(d->a, "%s/%.*s/" VERSION_TOP, tree_path(&d->dc, PROJECT_IMAGES).p,
 	                    STR_ARG(hex))
 	        .p;
 }
 
 const char *version_foreseen(struct deploy *d, const struct folder *f)
 {
-	return d->has_record ? version_path(d, sha256_hex(d->a, str_of(f->shown)))
-	                     : tree_version_path(d, f);
+	return version_path(d, sha256_hex(d->a, str_of(f->shown)));
 }
 
 /* --- the layer --- */
@@ -260,7 +259,7 @@ static int image_send(struct deploy *d, struct layer *l, struct str *id, struct 
 
 	if (report < 0 || layer_write(l, e))
 		return -1;
-	deploy_say(d, "Sending %s (%s)", l->folder->shown, table_size(d->a, l->size).p);
+	show_sending(d, l->folder->shown, l->size);
 	if (pipe(ends) || (producer = fork()) < 0)
 		return err_sys(e, "cannot start a process");
 	close(ends[producer ? 1 : 0]);
@@ -281,8 +280,8 @@ static const struct json *parent_choose(struct deploy *d, const struct folder *f
 	int64_t bytes = 0;
 	struct err gone;
 
-	if (!id ||
-	    !(image = deploy_get(d, d->a, admin_path(&d->admin, "/images/", id, "/json"), &gone)))
+	if (!id || !(image = remote_get(&d->dc, d->a,
+	                                admin_path(&d->admin, "/images/", id, "/json"), &gone)))
 		return NULL;
 	for (size_t i = 0; i < f->files.n; i++)
 		bytes += f->files.v[i]->leaves_version ? 0 : f->files.v[i]->size;
@@ -298,8 +297,6 @@ int version_store(struct deploy *d, struct folder *f, struct err *e)
 	struct str id = STR("");
 	int rc;
 
-	if (!d->has_record)
-		return tree_version_store(d, f, e);
 	l.parent = parent_choose(d, f);
 	members_choose(&l);
 	rc = image_send(d, &l, &id, e);

@@ -5,7 +5,6 @@
 #include "tool/sync.h"
 
 #include <errno.h>
-#include <signal.h>
 
 const char project_usage[] =
 	"usage: triton project list                     addresses, health, releases, data at risk\n"
@@ -15,9 +14,13 @@ const char project_usage[] =
 	"       triton project restore [NAME] --backup  the same, from the scheduled backup\n"
 	"       triton project remove-snapshot [NAME] LABEL\n"
 	"       triton project remove [NAME]            with its names, images and data\n"
+	"       triton project wait [NAME]              follow its deploy or other operation\n"
+	"       triton project cancel [NAME]            make that operation go back\n"
 	"\n"
 	"A project is an application that `triton deploy` has made. Without NAME, it is that of\n"
 	"this folder. A restore and a removal show their plan and ask, and print the way back.\n"
+	"The data center finishes each change, also if this command is interrupted; `wait` ends\n"
+	"with the status that the command would have had.\n"
 	"AT RISK is the writes that the loss of a server would cost. To make a copy, run\n"
 	"`triton deploy -p NEW --from NAME`.\n";
 
@@ -47,13 +50,16 @@ static const struct verb {
 	int (*run)(struct project_call *c, struct err *e);
 	enum label_use label;
 	bool changes;
+	bool follows; /* an operation, whatever is left of the project */
 } verbs[] = {
-	{ "list", project_list, NO_LABEL, false },
-	{ "show", project_show, NO_LABEL, false },
-	{ "snapshot", project_snapshot, MAY_LABEL, true },
-	{ "restore", project_restore, NEEDS_LABEL, true },
-	{ "remove-snapshot", project_snapshot_remove, NEEDS_LABEL, true },
-	{ "remove", project_remove, NO_LABEL, true },
+	{ "list", project_list, NO_LABEL, false, false },
+	{ "show", project_show, NO_LABEL, false, false },
+	{ "snapshot", project_snapshot, MAY_LABEL, true, false },
+	{ "restore", project_restore, NEEDS_LABEL, true, false },
+	{ "remove-snapshot", project_snapshot_remove, NEEDS_LABEL, true, false },
+	{ "remove", project_remove, NO_LABEL, true, false },
+	{ "wait", project_wait, NO_LABEL, false, true },
+	{ "cancel", project_cancel, NO_LABEL, true, true },
 	{ 0 },
 };
 
@@ -116,7 +122,8 @@ static const struct verb *options_read(struct project_call *c, int argc, char **
 		v++;
 	if (!v->name)
 		return err_set_null(e, EINVAL,
-		                    "say list, show, snapshot, restore, remove-snapshot or remove; "
+		                    "say list, show, snapshot, restore, remove-snapshot, remove, "
+		                    "wait or cancel; "
 		                    "see `triton help project`");
 	return flags_check(c, v, e) || words_read(c, v, argv + 2, words - 1, e) ? NULL : v;
 }
@@ -127,7 +134,7 @@ int project_shown_read(struct project_call *c, struct err *e)
 {
 	struct deploy *d = &c->deploy;
 
-	return (c->shown = deploy_get(d, d->a, project_target(d, ""), e)) ? 0 : -1;
+	return (c->shown = remote_get(&d->dc, d->a, project_target(&d->dc, ""), e)) ? 0 : -1;
 }
 
 int project_plan_confirm(struct project_call *c, const char *question, struct err *e)
@@ -139,10 +146,33 @@ int project_plan_confirm(struct project_call *c, const char *question, struct er
 	return 0;
 }
 
-static int run(struct project_call *c, const struct verb *v, struct err *e)
+struct invocation {
+	struct project_call *c;
+	const struct verb *verb;
+	const char *label; /* as typed */
+};
+
+static int change(struct project_call *c, const struct verb *v, struct err *e)
 {
 	struct deploy *d = &c->deploy;
 
+	d->fingerprint = str_of(short_hash(
+		d->a, arena_printf(d->a, "%s %s %s", v->name, c->label ?: "", d->to ?: "")));
+	if (deploy_queue(d, e))
+		return -1;
+	if (deploy_repeats(d))
+		return deploy_follow(d, deploy_repeats(d), e);
+	return deploy_turn_await(d, e) ?: project_shown_read(c, e) ?: v->run(c, e);
+}
+
+static int attempt(void *invocation, struct err *e)
+{
+	const struct invocation *call = invocation;
+	const struct verb *v = call->verb;
+	struct project_call *c = call->c;
+	struct deploy *d = &c->deploy;
+
+	c->label = call->label;
 	if (v->run == project_list)
 		return deploy_account_choose(&d->admin, e) ?: v->run(c, e);
 	if (deploy_survey(d, e))
@@ -150,9 +180,27 @@ static int run(struct project_call *c, const struct verb *v, struct err *e)
 		               ? err_wrap(e, "with one word, %s is taken as a label", c->label)
 		               : -1;
 	d->findings = (struct findings){ .a = d->a };
-	if (v->changes && !d->has_record)
-		return err_set(e, ENOTSUP, "this " MSG_UPGRADE_UNFINISHED);
-	return project_shown_read(c, e) ?: v->run(c, e);
+	if (v->follows)
+		return v->run(c, e);
+	return v->changes ? change(c, v, e) : project_shown_read(c, e) ?: v->run(c, e);
+}
+
+static void operation_report(struct project_call *c)
+{
+	struct deploy *d = &c->deploy;
+	const struct json *op = d->operation;
+
+	RESULT_SET(c, "outcome", "'%s'", operation_outcome(op));
+	RESULT_SET(c, "operation", "%s", json_text(op, "number"));
+	RESULT_SET(c, "kind", "'%s'", json_text(op, "kind"));
+	if (json_has(op, "release"))
+		RESULT_SET(c, "release", "%s", json_text(op, "release"));
+	if (json_is(op, "kind", "snapshot") && json_has(op, "snapshot"))
+		RESULT_SET(c, "label", "'%s'", json_text(op, "snapshot"));
+	if (json_is(op, "kind", "restore") && !json_is(op, "phase", "gone-back"))
+		RESULT_SET(c, "undo", "'%s'", operation_undo_label(op));
+	if (json_is(op, "phase", "done") && json_has(op, "has_begun"))
+		RESULT_SET(c, "addresses", "%s", json_strings(d->a, d->addresses).p);
 }
 
 /* Like a rollback, these read nothing of the folder but the project's name. */
@@ -168,16 +216,16 @@ int tool_project(int argc, char **argv)
 
 	if (!(verb = options_read(&c, argc, argv, &e)))
 		return admin_misuse("project", e.msg);
-	signal(SIGPIPE, SIG_IGN);
 	c.result = json_make(d->a, "{'outcome':'failed'}");
-	rc = run(&c, verb, &e);
-	stack_lock_release(d);
-	sync_disconnect(&d->tree.stream);
+	rc = deploy_attempts(d, attempt, &(struct invocation){ &c, verb, c.label }, &e);
+	deploy_release(d);
 	if (rc && strstr(e.msg, MSG_NO_SUCH_PAGE))
 		err_set(&e, ENOTSUP,
 		        "the data center's release knows no projects; upgrade it with `triton "
 		        "install`");
-	if (d->admin.json && verb->changes) {
+	if (d->operation)
+		operation_report(&c);
+	if (d->admin.json && (verb->changes || verb->follows)) {
 		RESULT_SET(&c, "project", "'%s'", d->project.name ?: "");
 		RESULT_SET(&c, "error", "'%s'", rc ? e.msg : "");
 		RESULT_SET(&c, "notes", "%s", json_strings(d->a, d->findings.notes).p);

@@ -1,15 +1,9 @@
 /* `triton project remove`. */
 #include "tool/project/verbs.h"
 
-#include "base/clock.h"
 #include "tool/deploy/translate.h"
 
 #include <errno.h>
-#include <sys/param.h>
-
-#define PAUSE_MIN_MS 100
-#define PAUSE_MAX_MS 2000
-#define QUIET_MS     10000
 
 static void part_show(struct project_call *c, const char *key, const char *title, struct strs names)
 {
@@ -58,36 +52,12 @@ static void plan_show(struct project_call *c)
 		           json_text(c->shown, "keep_removed"));
 }
 
-static int removal_await(struct project_call *c, struct err *e)
-{
-	struct deploy *d = &c->deploy;
-	struct json *body = json_make(d->a, "{'holder':'%s'}", d->lock.token);
-	int64_t said_ms = 0;
-
-	json_set(d->a, body, "volumes", json_at(c->result, "volumes"));
-	for (int pause_ms = PAUSE_MIN_MS;; pause_ms = MIN(2 * pause_ms, PAUSE_MAX_MS)) {
-		const struct json *answer =
-			deploy_send(d, "POST", project_target(d, "/remove"), body, e);
-
-		if (!answer)
-			return err_wrap(e, "%s",
-			                said_ms ? "the services are removed, but not the data"
-			                        : "it is not removed");
-		if (json_has(answer, "done"))
-			return 0;
-		if (!said_ms || clock_mono_ms() - said_ms > QUIET_MS) {
-			deploy_say(d, "Waiting for the services to stop");
-			said_ms = clock_mono_ms();
-		}
-		clock_sleep_ms(pause_ms);
-	}
-}
-
 static struct str deploy_command(struct deploy *d)
 {
 	struct str line = arena_printf(d->a, "triton deploy -p %s", d->project.name);
 
-	JSON_EACH (host, hosts_resolve(&d->project, &d->stack, &(struct findings){ .a = d->a })) {
+	JSON_EACH (host,
+	           hosts_resolve(&d->project, &d->dc.stack, &(struct findings){ .a = d->a })) {
 		struct str flag =
 			arena_printf(d->a, "%s=%s%s%s", host->name, json_text(host, "service"),
 		                     json_has(host, "port") ? ":" : "", json_text(host, "port"));
@@ -97,7 +67,7 @@ static struct str deploy_command(struct deploy *d)
 	return line;
 }
 
-static void way_back_show(struct project_call *c)
+static void way_back_show(struct project_call *c, struct str deploy_again)
 {
 	bool first = true;
 
@@ -111,11 +81,14 @@ static void way_back_show(struct project_call *c)
 		first = false;
 	}
 	if (!first)
-		deploy_say(&c->deploy, "  %s", deploy_command(&c->deploy).p);
+		deploy_say(&c->deploy, "  %s", deploy_again.p);
 }
 
 int project_remove(struct project_call *c, struct err *e)
 {
+	struct deploy *d = &c->deploy;
+	struct operation_request q;
+	struct str again;
 	int go;
 
 	if (json_has(c->shown, "removal_refusal"))
@@ -123,10 +96,11 @@ int project_remove(struct project_call *c, struct err *e)
 	plan_show(c);
 	if ((go = project_plan_confirm(c, "Remove it?", e)) <= 0)
 		return go;
-	if (removal_await(c, e))
+	q = deploy_request(d);
+	q.volumes = words_of(d->a, json_at(c->result, "volumes"));
+	again = deploy_command(d);
+	if (deploy_hand_over(d, OPERATION_REMOVE, &q, e))
 		return -1;
-	RESULT_SET(c, "outcome", "'removed'");
-	deploy_say(&c->deploy, "%s is removed", c->deploy.project.name);
-	way_back_show(c);
+	way_back_show(c, again);
 	return 0;
 }

@@ -51,7 +51,7 @@ int project_list(struct project_call *c, struct err *e)
 {
 	struct deploy *d = &c->deploy;
 	struct table t = table_make(d->a, "NAME|ADDRESS|HEALTH|>RELEASE|COMMIT|AT RISK|COPY OF");
-	const struct json *all = deploy_get(d, d->a, STR("/triton/v1/projects"), e);
+	const struct json *all = remote_get(&d->dc, d->a, STR("/triton/v1/projects"), e);
 
 	if (!all)
 		return -1;
@@ -132,6 +132,25 @@ static void history_print(struct arena *a, const struct json *p)
 	section_print(&releases);
 }
 
+/* The steps of one that is done are those of the services above. */
+static void operation_print(struct deploy *d, const struct json *op)
+{
+	struct table steps = table_make(d->a, "STEP|ACTION|STATE|WAITS FOR");
+
+	if (!op)
+		return;
+	putchar('\n');
+	deploy_say(d, "Operation %s, a %s by %s at %s: %s%s%s", json_text(op, "number"),
+	           operation_noun(operation_kind_named(TEXT(op, "kind"))), json_text(op, "author"),
+	           project_time(d->a, json_at(op, "began")), json_text(op, "phase"),
+	           json_has(op, "error") || json_has(op, "activity") ? "; " : "",
+	           json_text(op, json_has(op, "error") ? "error" : "activity"));
+	JSON_EACH (s, json_is(op, "phase", "done") ? NULL : json_at(op, "steps"))
+		table_row(&steps, TEXT(s, "name"), TEXT(s, "action"), TEXT(s, "state"),
+		          TEXT(s, "message"));
+	section_print(&steps);
+}
+
 int project_show(struct project_call *c, struct err *e)
 {
 	struct deploy *d = &c->deploy;
@@ -154,6 +173,7 @@ int project_show(struct project_call *c, struct err *e)
 	if (json_has(p, "shared_paths"))
 		deploy_say(d, "Shares   %s, in the account's tree and in none of its snapshots",
 		           list_of(d->a, p, "shared_paths").p);
+	operation_print(d, json_at(p, "operation"));
 	parts_print(d->a, p);
 	history_print(d->a, p);
 	return 0;

@@ -1,6 +1,7 @@
 /* `triton project snapshot` and `remove-snapshot`. */
 #include "tool/project/verbs.h"
 
+#include "base/clock.h"
 #include "model/volume_snapshot.h"
 
 #include <errno.h>
@@ -41,8 +42,8 @@ static int volumes_choose(struct project_call *c, struct strs *out, struct err *
 		if (!json_is(v, "state", "ready"))
 			return err_set(e, EBUSY, "volume %s is %s; see `triton volume list`", name,
 			               json_text(v, "state"));
-		if (!(taken = deploy_get(
-			      d, d->a,
+		if (!(taken = remote_get(
+			      &d->dc, d->a,
 			      admin_path(&d->admin, "/triton/v1/snapshots?volume=", name, ""), e)))
 			return -1;
 		if (json_find(taken, "name", c->label))
@@ -62,9 +63,10 @@ int project_snapshot(struct project_call *c, struct err *e)
 	struct deploy *d = &c->deploy;
 	const char *name = d->project.name;
 	struct strs volumes = { 0 };
+	struct operation_request q;
 	int go;
 
-	c->label = c->label ?: snapshot_label(d->a, "");
+	c->label = c->label ?: snapshot_label(d->a, "", clock_wall_ns());
 	if (label_check(c, e) || volumes_choose(c, &volumes, e))
 		return -1;
 	RESULT_SET(c, "label", "'%s'", c->label);
@@ -79,24 +81,18 @@ int project_snapshot(struct project_call *c, struct err *e)
 	copy_snapshot_note(d, c->shown);
 	if ((go = project_plan_confirm(c, NULL, e)) <= 0)
 		return go;
-	if (!json_has(d->history, "record/current") || json_at(d->history, "base"))
+	if (!json_has(d->dc.history, "record/current") || json_at(d->dc.history, "base"))
 		return err_set(e, EBUSY, "%s runs no release; finish a deploy of it first", name);
-	if (snapshots_take(d, volumes, c->label, e) ||
-	    !deploy_send(d, "POST", project_target(d, "/snapshots"),
-	                 json_make(d->a, "{'holder':'%s','label':'%s'}", d->lock.token, c->label),
-	                 e) ||
-	    project_shown_read(c, e))
-		return -1;
-	RESULT_SET(c, "outcome", "'taken'");
-	json_set(d->a, c->result, "release", json_at(snapshot_named(c), "release"));
-	deploy_say(d, "To go back to it: triton project restore %s %s", name, c->label);
-	return 0;
+	q = deploy_request(d);
+	q.deploy.snapshot = str_of(c->label);
+	q.volumes = volumes;
+	return deploy_hand_over(d, OPERATION_SNAPSHOT, &q, e);
 }
 
 int project_snapshot_remove(struct project_call *c, struct err *e)
 {
 	struct deploy *d = &c->deploy;
-	struct str target = project_target(d, arena_printf(d->a, "/snapshots/%s", c->label).p);
+	struct str target = project_target(&d->dc, arena_printf(d->a, "/snapshots/%s", c->label).p);
 	const struct json *snapshot = snapshot_named(c);
 	int go;
 
@@ -108,8 +104,8 @@ int project_snapshot_remove(struct project_call *c, struct err *e)
 	           d->project.name, project_time(d->a, json_at(snapshot, "created")));
 	if ((go = project_plan_confirm(c, "Delete it?", e)) <= 0)
 		return go;
-	if (!deploy_send(d, "DELETE", admin_query(&d->admin, target, "holder", d->lock.token), NULL,
-	                 e))
+	if (!remote_send(&d->dc, "DELETE", admin_query(&d->admin, target, "holder", d->lock.token),
+	                 NULL, e))
 		return -1;
 	RESULT_SET(c, "outcome", "'removed'");
 	deploy_say(d, "The snapshot is removed. " SNAPSHOT_SPACE_NOTE);

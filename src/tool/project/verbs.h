@@ -29,6 +29,10 @@ const char *project_time(struct arena *a, const struct json *time);
 int project_snapshot(struct project_call *c, struct err *e);
 int project_snapshot_remove(struct project_call *c, struct err *e);
 
+/* wait.c */
+int project_wait(struct project_call *c, struct err *e);
+int project_cancel(struct project_call *c, struct err *e);
+
 int project_restore(struct project_call *c, struct err *e); /* restore.c */
 int project_remove(struct project_call *c, struct err *e);  /* remove.c */
 

@@ -204,9 +204,9 @@ static void park(int64_t release, const char *version)
 
 static void lock(struct str holder)
 {
-	REQUIRE_OK(
-		RUN(&f, CMD_PROJECT_LOCK, project_lock, { SHOP, holder, project().lock_version }),
-		f.e);
+	REQUIRE_OK(RUN(&f, CMD_PROJECT_LOCK, project_lock,
+	               { SHOP, holder, .version = project().lock_version }),
+	           f.e);
 }
 
 static void begin(int64_t release, bool stops)

@@ -5,7 +5,7 @@
 #include "api/transfer/deploy_snapshots.h"
 #include "base/find.h"
 #include "model/template.h"
-#include "tool/deploy/plan.h"
+#include "tool/deploy/release.h"
 
 #define ROUNDS 60
 

@@ -21,12 +21,17 @@ import { ServiceLog } from './service-log.js';
  *   shared_with: string}} Data
  * @typedef {{label: string, author: string, created: string, release: number}} Snapshot
  * @typedef {{number: number, author: string, created: string, commit: string, kept: boolean}} Release
+ * @typedef {{name: string, action: string, state: string, message: string}} Step
+ * @typedef {{number: number, kind: string, phase: string, author: string, began: string,
+ *   ended?: string, activity: string, error: string, steps: Step[]}} Operation
  * @typedef {Summary & {services: Member[], volumes: Data[], snapshots: Snapshot[],
- *   releases: Release[], shared_paths: string[]}} Project
+ *   releases: Release[], shared_paths: string[], operation?: Operation}} Project
  */
 
 /** @type {Values} */
-const TONES = { down: 'bad', failing: 'bad', unknown: 'bad', degraded: 'warn', unfinished: 'warn' };
+const TONES = {
+  down: 'bad', failing: 'bad', unknown: 'bad', degraded: 'warn', unfinished: 'warn', changing: 'idle',
+};
 
 /** @param {Summary} p */
 const healthBadge = (p) => badge(p.health, TONES[p.health]);
@@ -63,6 +68,23 @@ function List() {
     }))),
   ];
 }
+
+/** @param {string} project @param {Operation} op */
+const operationCard = (project, op) => card(`Operation ${op.number}: ${op.kind}`, [
+  html`<p>${badge(op.phase, op.phase === 'gone-back' ? 'warn' : undefined)} Begun by ${op.author}
+    ${' '}${time(op.began)}. ${op.activity}</p>`,
+  op.error && notice(op.phase === 'failed' ? 'bad' : 'warn', '', op.error),
+  op.steps.length > 0 && table({
+    rows: op.steps,
+    columns: [
+      ['Step', (s) => s.name],
+      ['Action', (s) => s.action],
+      ['State', (s) => s.state, (s) => badge(s.state, s.state === 'waiting' ? 'idle' : undefined)],
+      ['Detail', (s) => s.message],
+    ],
+  }),
+  !op.ended && command(sh`triton project cancel ${project}`),
+]);
 
 /** @param {Project} p */
 const servicesCard = (p) => card('Services', table({
@@ -140,6 +162,7 @@ function Detail({ name, service }) {
       ['Deployed', p.deployed ? time(p.deployed) : muted('unknown'), p.author && `by ${p.author}`],
       ['At risk', p.at_risk, 'if a server is lost'],
       ['Data', count(p.volumes.length, 'volume'), count(p.snapshots.length, 'snapshot')]),
+    p.operation && p.operation.phase !== 'done' && operationCard(p.name, p.operation),
     p.hosts.length > 0 && h(ProjectTraffic, { hosts: p.hosts }),
     servicesCard(p),
     volumesCard(p),

@@ -4,7 +4,7 @@
  *     "TRITSENT1\n", the version as a text
  *     for each entry: its path as a text, mode (4 bytes), sender (4), tracked (1), digest (32)
  *     the SHA-256 of all that */
-#include "tool/deploy/merge.h"
+#include "deploy/merge.h"
 
 #include "codec/crypto/sha256.h"
 

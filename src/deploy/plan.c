@@ -1,23 +1,11 @@
-/* What it takes to get from the present stack to a release. */
-#include "tool/deploy/plan.h"
+#include "deploy/plan.h"
 
 #include "base/find.h"
 #include "model/binds.h"
-#include "tool/deploy/rules.h"
 
 #define NEW_IMAGE "new image"
 #define NEW_FILES "files"
-
-const char *action_name(enum action action)
-{
-	static const char *const names[] = {
-		[ACTION_NONE] = "unchanged", [ACTION_CREATE] = "create",
-		[ACTION_UPDATE] = "update",  [ACTION_RESTART] = "restart",
-		[ACTION_RUN] = "run",        [ACTION_REMOVE] = "remove",
-	};
-
-	return names[action];
-}
+#define RETRY     "it has failed"
 
 const struct json *task_newest(const struct json *tasks)
 {
@@ -29,10 +17,13 @@ const struct json *task_newest(const struct json *tasks)
 	return newest;
 }
 
+/* A data center of 0.7.0 does not say so itself. */
 bool service_has_finished(const struct json *service)
 {
 	const struct json *spec = json_at(service, "Spec");
 
+	if (json_has(service, "Progress/finished"))
+		return true;
 	return json_is(service, "Progress/state", "failed") &&
 	       json_is(task_newest(json_at(service, "Tasks")), "Status/State", "complete") &&
 	       !json_is(spec, "TaskTemplate/RestartPolicy/Condition", "any") &&
@@ -190,11 +181,16 @@ static struct step step_make(struct arena *a, const struct stack *s, const struc
 	}
 	if (step.action == ACTION_NONE && !returning && is_broken(step.present)) {
 		step.action = ACTION_RESTART;
-		add_once(a, &step.changes, STR("it has failed"));
+		add_once(a, &step.changes, STR(RETRY));
 	}
 	if (step.action != ACTION_NONE && spec_runs_once(spec) && !returning && !is_parked(spec))
 		step.action = ACTION_RUN;
 	return step;
+}
+
+bool step_only_retries(const struct step *step)
+{
+	return step->changes.n == 1 && str_is(step->changes.v[0], RETRY);
 }
 
 /* A service that is created again gets another address, and a proxy such as nginx looks a name up

@@ -1,4 +1,4 @@
-#include "tool/deploy/merge.h"
+#include "deploy/merge.h"
 
 #include "codec/crypto/sha256.h"
 #include "codec/hex.h"

@@ -9,8 +9,8 @@
  *    very folder sent it. --prune lifts the last condition.
  * 4. The ledger is in the same volume as the files, so a restore takes both back, and the next
  * deploy sends what has been lost. Without a ledger, nothing is deleted. */
-#ifndef TOOL_DEPLOY_MERGE_H
-#define TOOL_DEPLOY_MERGE_H
+#ifndef DEPLOY_MERGE_H
+#define DEPLOY_MERGE_H
 
 #include "base/map.h"
 #include "volume/sync/protocol.h"

@@ -1,0 +1,19 @@
+/* What the routes of the API know of operations (model/operation.h). Nothing blocks. */
+#ifndef API_PROJECT_OPERATIONS_H
+#define API_PROJECT_OPERATIONS_H
+
+#include "api/api.h"
+#include "model/operation.h"
+
+/* In the requests of a driver: ACCOUNT/PROJECT/NUMBER/TERM. */
+#define OPERATION_HEADER "Triton-Operation"
+
+/* As JSON for this caller, in the request's arena, with its log from line `first` on. */
+struct str operation_describe(struct req *r, struct view_txn *t, const struct operation *op,
+                              int64_t first);
+
+/* For a change of the project that names no holder of its lock, or that is no command. It fails if
+ * the caller is a driver that has been replaced, or a client of 0.7.0 whose lock has been taken. */
+int project_check_writer(struct req *r, struct str project, struct err *e);
+
+#endif

@@ -1,0 +1,220 @@
+/* Takes snapshots of several volumes, and follows their restores. */
+#include "deploy/run.h"
+
+#include "base/clock.h"
+
+#include <errno.h>
+#include <time.h>
+
+#define POLL_MS  50
+#define APART_MS 2000 /* that the snapshots of two volumes may be */
+
+static int progress_note(struct run *r, const struct json *status, struct err *e)
+{
+	const char *volume = json_text(status, "volume");
+	auto_arena a = ARENA_INIT;
+
+	run_set_activity(r, json_has(status, "bytes_total")
+	                            ? arena_printf(&a, "%s: %lld of %lld MiB", volume,
+	                                           (long long)json_int(status, "bytes_done") >> 20,
+	                                           (long long)json_int(status, "bytes_total") >> 20)
+	                            : arena_printf(&a, "%s: preparing", volume));
+	return run_pause(r, POLL_MS, e);
+}
+
+static struct str volume_target(struct arena *a, struct str volume, const char *suffix)
+{
+	return target_of(a, "/triton/v1/volumes/", arena_cstr(a, volume), suffix);
+}
+
+/* --- snapshots --- */
+
+const char *snapshot_label(struct arena *a, const char *prefix, int64_t time_ns)
+{
+	char digits[DEPLOY_SNAPSHOT_DIGITS];
+	struct tm t;
+
+	strftime(digits, sizeof digits, "%Y%m%d%H%M%S",
+	         gmtime_r(&(time_t){ time_ns / NS_PER_SECOND }, &t));
+	return arena_printf(a, "%s%s%03d", prefix, digits, (int)(time_ns / NS_PER_MS % 1000)).p;
+}
+
+/* Waits until none is being taken. Returns 1 if the last one is `name`, 0, or -1. With `needs`, its
+ * failure is an error. */
+static int snapshot_await(struct run *r, struct str volume, const char *name, bool needs,
+                          struct err *e)
+{
+	for (;;) {
+		auto_arena a = ARENA_INIT;
+		const struct json *status =
+			remote_get(&r->dc, &a, volume_target(&a, volume, "/snapshot"), e);
+		bool is_named = json_is(status, "name", name);
+
+		if (!status)
+			return -1;
+		if (is_named && needs && json_has(status, "error"))
+			return err_set(e, EIO, "%s", json_text(status, "error"));
+		if (is_named ? !needs || !json_has(status, "pending")
+		             : needs || !json_has(status, "pending"))
+			return is_named && !json_has(status, "error");
+		if (progress_note(r, status, e))
+			return -1;
+	}
+}
+
+/* Returns 1 if the volume has a snapshot with this label that the operation has taken, 0, or -1. */
+static int snapshot_exists(struct run *r, struct str volume, const char *label, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const struct json *all = remote_get(
+		&r->dc, &a,
+		target_of(&a, "/triton/v1/snapshots?volume=", arena_cstr(&a, volume), ""), e);
+	const struct json *it = json_find(all, "name", label);
+	int64_t created_ns = 0;
+
+	if (!it)
+		return all ? 0 : -1;
+	clock_parse(str_of(json_text(it, "created")), &created_ns);
+	return snapshot_name_is_automatic(str_of(label)) || created_ns >= r->op.began.ns;
+}
+
+/* That of the account's tree leaves the other projects out. */
+static int snapshot_begin(struct run *r, struct str volume, const char *label, struct err *e)
+{
+	struct arena *a = r->dc.a;
+	int has_begun = snapshot_await(r, volume, label, false, e);
+
+	if (has_begun >= 0 && r->is_resumed)
+		has_begun = has_begun ?: snapshot_exists(r, volume, label, e);
+	if (has_begun < 0 || (has_begun && r->is_resumed))
+		return has_begun < 0 ? -1 : 0;
+	return remote_send(
+		       &r->dc, "POST",
+		       target_with(a, volume_target(a, volume, "/snapshot?alone=1"), "name", label),
+		       NULL, e)
+	               ? 0
+	               : -1;
+}
+
+/* A scheduled snapshot may have followed it already. */
+static int snapshot_finish(struct run *r, struct str volume, const char *label, struct err *e)
+{
+	int is_taken = snapshot_await(r, volume, label, true, e);
+
+	if (!is_taken && !(is_taken = snapshot_exists(r, volume, label, e)))
+		return err_set(e, EIO, "another snapshot has begun");
+	return is_taken < 0 ? -1 : 0;
+}
+
+/* Takes them side by side, and moves the one for which it has waited last to the front. */
+int snapshots_take_together(struct run *r, struct strs volumes, const char *label, struct err *e)
+{
+	for (size_t i = 0; i < volumes.n; i++)
+		if (snapshot_begin(r, volumes.v[i], label, e))
+			return err_wrap(e, "no snapshot of %.*s", STR_ARG(volumes.v[i]));
+	for (size_t i = 0; i < volumes.n; i++) {
+		int64_t began_ms = clock_mono_ms();
+		struct str volume = volumes.v[i];
+
+		if (snapshot_finish(r, volume, label, e))
+			return err_wrap(e, "no snapshot of %.*s", STR_ARG(volume));
+		if (clock_mono_ms() - began_ms > APART_MS / 2) {
+			volumes.v[i] = volumes.v[0];
+			volumes.v[0] = volume;
+		}
+	}
+	return 0;
+}
+
+/* Automatic ones that a user may not remove expire. */
+void snapshots_discard(struct run *r, struct strs volumes, const char *label)
+{
+	struct arena *a = r->dc.a;
+	struct err ignored;
+
+	for (const struct str *volume = volumes.v; volume < volumes.v + volumes.n; volume++)
+		if (snapshot_await(r, *volume, label, true, &ignored) >= 0 &&
+		    snapshot_exists(r, *volume, label, &ignored) > 0)
+			remote_send(&r->dc, "DELETE",
+			            target_of(a, "/triton/v1/snapshots/", arena_cstr(a, *volume),
+			                      target_of(a, "@", label, "").p),
+			            NULL, &ignored);
+}
+
+/* A snapshot shows the moment at which it ends, so a large volume's is much later than a small
+ * one's. Then the first round only stores the bulk. In the second, the slowest volume goes first,
+ * and the others, which have little left to store, follow at once. Returns the label, or NULL. */
+static const char *rounds_take(struct run *r, struct strs volumes, const char *label, struct err *e)
+{
+	bool is_fixed = !snapshot_name_is_automatic(str_of(label));
+	const char *prefix =
+		is_fixed ? DEPLOY_SNAPSHOT
+			 : arena_cstr(r->dc.a, str_make(label, strcspn(label, ".") + 1));
+	const char *other = snapshot_label(r->dc.a, prefix, r->op.began.ns + NS_PER_MS);
+	const char *first = is_fixed ? other : label, *second = is_fixed ? label : other;
+	int64_t began_ms = clock_mono_ms();
+	size_t slow;
+	int rc;
+
+	if (snapshots_take_together(r, volumes, first, e))
+		return NULL;
+	slow = clock_mono_ms() - began_ms > APART_MS || r->is_resumed;
+	if (!slow && !is_fixed)
+		return label;
+	rc = snapshots_take_together(r, (struct strs){ volumes.v, slow }, second, e)
+	             ?: snapshots_take_together(
+				r, (struct strs){ volumes.v + slow, volumes.n - slow }, second, e);
+	if (!rc || !run_is_interrupted(r, e))
+		snapshots_discard(r, volumes, first);
+	return rc ? NULL : second;
+}
+
+int snapshots_take(struct run *r, struct strs volumes, const char *label, struct err *e)
+{
+	struct operation_progress *p = &r->op.progress;
+	struct strs used = { 0 }, order = { 0 };
+	const struct json *homes = NULL;
+	struct arena *a = r->dc.a;
+
+	if (volumes.n && !(homes = remote_get(&r->dc, a, STR("/triton/v1/volumes"), e)))
+		return -1;
+	for (size_t i = 0; i < volumes.n; i++) {
+		if (!json_has(json_find(homes, "name", arena_cstr(a, volumes.v[i])), "node"))
+			continue; /* no container has used it */
+		run_detail(r, "Taking a snapshot of %.*s", STR_ARG(volumes.v[i]));
+		strs_add(a, &used, volumes.v[i]);
+		strs_add(a, &order, volumes.v[i]);
+	}
+	if (used.n < 2 || r->op.kind == OPERATION_RESTORE
+	            ? snapshots_take_together(r, order, label, e)
+	            : !(label = rounds_take(r, order, label, e)))
+		return -1;
+	p->snapshots = (struct strs){ 0 };
+	for (size_t i = 0; i < used.n; i++)
+		strs_add(&r->lasting, &p->snapshots,
+		         arena_printf(&r->lasting, "%.*s@%s", STR_ARG(used.v[i]), label));
+	p->snapshot = used.n ? run_keep(r, str_of(label)) : STR_NONE;
+	return 0;
+}
+
+/* --- restores --- */
+
+int restores_await(struct run *r, struct strs volumes, const char *goal, struct err *e)
+{
+	for (size_t i = 0; i < volumes.n;) {
+		auto_arena a = ARENA_INIT;
+		const struct json *status =
+			remote_get(&r->dc, &a, volume_target(&a, volumes.v[i], "/restore"), e);
+
+		if (!status)
+			return -1;
+		if (json_is(status, "state", "failed"))
+			return err_set(e, EIO, "%.*s: %s", STR_ARG(volumes.v[i]),
+			               json_text(status, "error"));
+		if (json_has(status, goal))
+			i++;
+		else if (progress_note(r, status, e))
+			return -1;
+	}
+	return 0;
+}

@@ -1,0 +1,81 @@
+/* The pure half of `triton deploy`: from Compose's resolved file to a release (deploy/spec.h). */
+#ifndef TOOL_DEPLOY_RELEASE_H
+#define TOOL_DEPLOY_RELEASE_H
+
+#include "deploy/plan.h"
+
+enum source_kind {
+	SOURCE_FOREIGN, /* no part of the project: the path means what it does in any bind */
+	SOURCE_SECRET,
+	SOURCE_CONFIG,
+	SOURCE_VERSION, /* a read-only copy */
+	SOURCE_LIVE,    /* a path in the tree to which containers write */
+};
+
+/* What stands behind a bind, a secret or a config. */
+struct source_file {
+	struct str key; /* a bind's path, "secrets/NAME" or "configs/NAME" */
+	enum source_kind kind;
+	const char *shown;
+	const char *name;    /* of the secret or config; or a path to bind, but a version */
+	const char *version; /* the path of its copy, or NULL */
+	uint32_t mode, uid, gid;
+	struct str bytes; /* of the secret or config */
+	bool is_template;
+	bool has_owner;        /* its files get `uid` and `gid` */
+	bool has_one_user;     /* so those that are there get them too */
+	bool is_pristine;      /* a writable file that is no data yet, so two tasks may have it */
+	struct folder *folder; /* folder.h; NULL if nothing is sent */
+};
+
+struct project {
+	const char *name;
+	struct json *compose;
+	struct json
+		*images; /* by the file's service: the image, with its lasting name in "Pinned" */
+	struct json *users; /* by the file's service: "uid" and "gid", where files need them */
+	struct strs hosts;  /* as given to --host */
+	bool is_copy, online;
+	LIST_OF(struct source_file) sources;
+};
+
+/* Sentences for the user, each once. */
+struct findings {
+	struct arena *a;
+	struct strs refusals, notes;
+};
+__attribute__((format(printf, 2, 3))) void refuse(struct findings *f, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void note(struct findings *f, const char *format, ...);
+
+/* --- keys.c --- */
+
+enum key_fate { KEY_HONOURED, KEY_NOTED, KEY_REFUSED };
+
+struct compose_keys {
+	const char *section; /* '*' stands for any name; the items of a list are in its section */
+	enum key_fate fate;
+	const char *keys; /* with spaces between them */
+	const char *remark;
+};
+extern const struct compose_keys compose_keys[]; /* ends with the section NULL */
+
+void keys_review(const struct json *compose, struct findings *f);
+
+/* --- translate_copy.c --- */
+
+/* Gives a copy volumes and networks of its own in p->compose. */
+void copy_model_fit(struct project *p, struct findings *f);
+/* By the name of each volume of the release: that of `volumes`, as `triton project show` lists
+ * them, which has its data. */
+struct json *copy_volumes_match(const struct project *p, const struct json *release,
+                                const struct json *volumes, struct findings *f);
+
+/* --- release.c --- */
+
+struct json *release_make(const struct project *p, const struct stack *s, struct findings *f);
+/* The specs of the services, and the released one of each that was removed by hand or by an
+ * interrupted deploy. The guards compare with these, so that they hold after `docker stack rm`. */
+struct json *stack_last_specs(struct arena *a, const struct stack *s);
+const struct json *stack_last_spec(const struct stack *s, const char *key); /* or NULL */
+
+#endif
