@@ -1,37 +1,73 @@
 # shellcheck shell=bash disable=SC2016,SC2154,SC2164
 # nodes 0
 # The lives of test/projects/life.py, on disks that can be filled. PROJECT_SEEDS and PROJECT_EVENTS
-# choose others.
+# choose others, and PROJECT_SECONDS shortens the wait for what never comes. The log of each life is
+# build/test/project-life-SEED.log.
 . test/cluster/lib/people.sh
+. test/cluster/lib/door.sh
+. test/cluster/lib/power.sh
 . test/cluster/lib/small_disk.sh
 
 datacenter_begin() {
 	local i
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	older_need
+	FORMER=$("$ROOT/test/compat/build-release" 156f5c1)/triton
 	[ ! -e "$PEOPLE" ] || return 0
 	for i in 1 2 3; do small_disk $i 16384; done
 	NODES=3 cluster_create
+	place_create 9
 	"$ROOT/packaging/backup" >"$C/backup.tar"
 	operator system add "$C/backup.tar"
+	operator system add "$(door_image)"
+	operator door enable --acme none
 	echo secret >"$C/key"
-	mkdir "$C/dest"
+	mkdir "$C/dest" "$C/hooks"
+	mkfifo "$C/statuses"
+	people_begin
+	for i in 2 3; do VIA=$i person_add "owner-$i"; done
+	by owner alert add http://10.77.0.9:8099/ann --after 5s
+}
+
+# --- what a life asks for, besides the functions of the libraries ---
+
+leader_freeze() { kill -STOP "$(role_pid "$1" state)"; } # NODE
+leader_thaw() { kill -CONT "$(role_pid "$1" state)"; }   # NODE
+another_leads() {                                        # NODE
+	{ status_at $(($1 % 3 + 1)); status_at $((($1 + 1) % 3 + 1)); } | jq -se 'any(.state.leader)'
+}
+
+orders_follow() { # prints the status of each command on the standard input
+	local order
+	while read -ra order; do
+		if ("${order[@]}") >"$C/answer" 2>&1 </dev/null; then echo 0; else echo 1; fi
+	done
+}
+
+# --- the lives ---
+
+life_run() { # SEED EVENTS
+	local log=$ROOT/build/test/project-life-$1.log
+	# shellcheck disable=SC2094
+	on 9 env CLUSTER="$C" RUN="$RUN" PEOPLE="$PEOPLE" TRITON="${CLIENT:-$TRITON}" OLDER="$OLDER" FORMER="$FORMER" \
+		python3 -B test/projects/life.py "$1" "$2" <"$C/statuses" 2>"$log" | orders_follow >"$C/statuses"
+	[ "${PIPESTATUS[0]}" != 0 ] || return 0
+	sed -n '/^seed [0-9]* has/,$p' "$log" | grep . || tail -n 20 "$log"
+	fail "see $log; PROJECT_SEEDS=$1 PROJECT_EVENTS=EVENT:PROJECT,... repeats single events"
 }
 
 lives_run() { # SEEDS EVENTS
 	local seed
 	datacenter_begin
-	people_begin
-	older_need
+	trap '{ kill $receiver; link clear; ann volume prune -af; } >/dev/null 2>&1' EXIT
+	nsenter --net="/run/netns/$NS-9" python3 test/cluster/lib/receiver.py "$C/hooks" &
+	receiver=$!
 	for seed in ${PROJECT_SEEDS:-$1}; do
 		ann import - bb:1 <"$C/busybox.tar"
-		on 1 env CLUSTER="$C" RUN="$RUN" PEOPLE="$PEOPLE" TRITON="$TRITON" OLDER="$OLDER" LINK="$ROOT/build/harness/link"$'\n'"$C/link.sock" \
-			python3 -B test/projects/life.py "$seed" "${PROJECT_EVENTS:-$2}"
+		life_run "$seed" "${PROJECT_EVENTS:-$2}"
 	done
 }
-test_one_seeded_life() { lives_run 1 12; }
-test_restores_and_copies_meet_each_fault() {
-	lives_run 20 volumes_move,restore_is_interrupted,disk_is_full,backup_is_restored,copy_is_interrupted,guest_tries,node_is_lost
-	lives_run 6 deploy_fails_without_a_deleted_file,containers_are_left_behind,mount_is_mistyped,ci_lacks_the_variables,bad_migration_is_interrupted
-	lives_run 7 checkout_is_stale,stack_is_removed_and_comes_back,copy_goes_back
-}
+
+test_every_event_once() { lives_run 1 all; }
+test_every_event_in_each_project() { lives_run "12 14 16" all; }
 test_many_seeded_lives() { lives_run "$(seq 2 11)" 30; }

@@ -1,146 +1,143 @@
-"""The people, folders and projects of life.py, and the model of what each project must have."""
+"""The projects of a life, and the model of what each must have."""
 import copy
-import json
 import os
-import shutil
-import subprocess
-import time
+import random
+import sys
+from contextlib import contextmanager
 
-COMPOSE = """services:
-  web:
-    image: bb:1
-    command: httpd -f -h /static
-    stop_signal: SIGKILL
-    environment: {SECRET: "${SECRET}"}
-    volumes: [./static:/static:ro, ./data:/data]
-    deploy: {update_config: {monitor: 100ms}}
-"""
-# A volume that no container ties to the bound data.
-DATABASE = """  db:
-    image: bb:1
-    command: sleep 1000
-    stop_signal: SIGKILL
-    volumes: [rows:/rows]
-    deploy: {update_config: {monitor: 100ms}}
-volumes: {rows: {}}
-"""
-LOOK = """echo "page $(cat /static/index.html)"; echo "secret $SECRET"
-cd /data && find . -type f ! -name ballast | while read -r f; do echo "$f $(cat "$f")"; done"""
+from application import LOOK, Folder
+from findings import check, eventually
+from people import owner
+
+SEED = int(sys.argv[1])
+TOP = os.path.join(os.environ["PEOPLE"], f"folders-{SEED}")
+
+projects = []
 
 
-class Person:
-    """A home directory in which `triton setup` has run."""
-
-    def __init__(self, home, program):
-        self.name = os.path.basename(home)
-        self.program = program
-        self.env = dict(os.environ, HOME=home, SHELL="/bin/sh")
-
-    def start(self, *words, cwd="/", **variables):
-        return subprocess.Popen([self.program, *words], cwd=cwd, env={**self.env, **variables},
-                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                stderr=subprocess.PIPE, text=True, start_new_session=True)
-
-    def attempt(self, *words, **options):
-        process = self.start(*words, **options)
-        output, errors = process.communicate(timeout=300)
-        return subprocess.CompletedProcess(words, process.returncode, output, errors)
-
-    def triton(self, *words, **options):
-        done = self.attempt(*words, **options)
-        assert done.returncode == 0, f"triton {' '.join(words)}: {done.stdout}{done.stderr}"
-        return done.stdout
-
-    def docker(self, *words):
-        script = 'eval "$("$0" env)" && exec docker "$@"'
-        return subprocess.run(["sh", "-c", script, self.program, *words], env=self.env, text=True,
-                              capture_output=True, timeout=300, check=False)
+def files_of(seen):
+    return {path for path in seen if path.startswith("./")}
 
 
-def eventually(look, seconds=90):
-    until = time.monotonic() + seconds
-    while not (found := look()):
-        assert time.monotonic() < until, f"nothing after {seconds} s"
-        time.sleep(0.2)
-    return found
+def shown(name):
+    it = owner.json("project", "show", name)
+    check(it["health"] != "unfinished",
+          f"expected that {name} is never 'unfinished', but it is: {it['message']}")
+    return it
 
 
-class Folder:
-    def __init__(self, path):
-        self.path = path
-
-    def write(self, name, text):
-        path = os.path.join(self.path, name)
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        with open(path, "w") as file:
-            file.write(text)
-
-    def read(self, name):
-        with open(os.path.join(self.path, name)) as file:
-            return file.read()
-
-    def git(self, *words):
-        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.test", *words],
-                       cwd=self.path, check=True, capture_output=True)
-
-    def commit(self):
-        self.git("add", "-A")
-        self.git("commit", "--allow-empty", "-m", "change")
-
-    def clone(self, path):
-        shutil.rmtree(path, ignore_errors=True)
-        self.git("clone", ".", path)
-        return Folder(path)
-
-    def data(self):
-        top = os.path.join(self.path, "data")
-        paths = (os.path.join(at, name) for at, _, names in os.walk(top) for name in names)
-        return {"./" + os.path.relpath(path, top): self.read(path) for path in paths}
+def volumes():
+    return {v["name"]: v for v in owner.json("volume", "list")}
 
 
 class Project:
     """`seen` has its files by their paths in ./data, its "page" and its "secret"."""
 
-    def __init__(self, name, top, env_file):
-        self.name, self.env_file = name, env_file
+    def __init__(self, name, env_file=".env", replicas=1):
+        self.name, self.env_file, self.replicas = name, env_file, replicas
+        self.draw = random.Random(name)
         self.host = f"{name}.example.test"
+        self.host_flag = ("--host", f"{self.host}=web:80")
         self.secret = f"secret-of-{name}"
         self.seen = {}
         self.written = set()  # by a container, so no deploy may change them
         self.erased = set()  # by a container, so no deploy may bring them back
         self.given_up = set()  # by their author, so a deploy may delete them
         self.pages = {}  # by release
-        self.page_before = None
-        self.folder = folder = Folder(os.path.join(top, name))
-        folder.write("compose.yaml", COMPOSE)
+        self.page_before = None  # to which a rollback leads, if that is known and fits the data
+        self.schema = 0  # of the newest version
+        self.folder = folder = Folder(os.path.join(TOP, name))
+        folder.install(replicas)
         folder.write(".gitignore", "*.env\n/data/uploads/\n")
         folder.write(".env", "SECRET=of-another-copy\n")
         folder.write(env_file, f"SECRET={self.secret}\n")
-        for path in "static/index.html", "data/code/kept", "data/uploads/old":
+        for path in "data/code/kept", "data/uploads/old":
             folder.write(path, f"first-of-{name}")
         folder.git("init")
-        folder.commit()
+        self.version_add()
 
-    def inside(self, person, script):
-        def attempt():
-            done = person.attempt("service", "exec", f"{self.name}_web", "--", "sh", "-c", script)
-            return done.returncode == 0 and done
-        return eventually(attempt).stdout
+    def word(self):
+        return f"{self.draw.getrandbits(32):08x}"
 
-    def look(self, person):
-        return dict(line.split(" ", 1) for line in self.inside(person, LOOK).splitlines())
+    # --- its folder ---
 
-    def volume(self, person):
+    def version_add(self, trait=""):
+        """Commits it, and returns its page."""
+        self.schema += 1
+        self.folder.version_write(f"{self.name}.v{self.schema}", self.schema, trait)
+        self.folder.commit()
+        return self.folder.page
+
+    def edit(self, trait="", spared=frozenset()):
+        """Adds a version that also has other files in ./data, and returns its page."""
+        draw, folder = self.draw, self.folder
+        for _ in range(draw.randint(0, 3)):
+            known = sorted(set(folder.data()) - {"./code/kept"} - spared)
+            action = draw.choice(["add", "change", "remove"] if known else ["add"])
+            new = f"./{draw.choice(['code', 'code/deep', 'uploads'])}/{self.word()}"
+            path = new if action == "add" else draw.choice(known)
+            if action == "remove":
+                os.remove(os.path.join(folder.path, "data", path))
+                self.given_up.add(path)
+            else:
+                folder.write("data/" + path, self.word())
+        return self.version_add(trait)
+
+    @contextmanager
+    def changed_file(self, *changes):
+        good = text = self.folder.read("compose.yaml")
+        for old, new in changes:
+            assert old in text, f"the Compose file lacks {old!r}"
+            text = text.replace(old, new)
+        self.folder.write("compose.yaml", text)
+        try:
+            yield
+        finally:
+            self.folder.write("compose.yaml", good)
+
+    def labelled(self, label):
+        return self.changed_file(("  web:\n", f"  web:\n    labels: {{{label}}}\n"))
+
+    def checkout(self):
+        return self.folder.clone(os.path.join(TOP, "ci", self.name))
+
+    def doomed(self):
+        """The files that the next deploy may delete."""
+        return files_of(self.seen) & self.given_up - self.written
+
+    def has_data_of_folder(self):
+        local = self.folder.data()
+        return not self.doomed() and not self.written & set(local) and all(
+            self.seen.get(path) == local[path] for path in set(local) - self.erased)
+
+    # --- what runs ---
+
+    def inside(self, script):
+        words = ("service", "exec", f"{self.name}_web", "--", "sh", "-c", script)
+        return eventually(lambda: owner.attempt(*words), f"a task of {self.name}_web",
+                          lambda done: done.status == 0).stdout
+
+    def look(self):
+        return dict(line.split(" ", 1) for line in self.inside(LOOK).splitlines())
+
+    def volume(self):
         """That which has its bound data, as `triton volume list` describes it."""
-        by_name = {v["name"]: v for v in json.loads(person.triton("volume", "list", "--json"))}
-        return by_name.get(f"triton-binds.{self.name}", by_name["triton-binds"])
+        by_name = volumes()
+        return by_name.get(f"triton-binds.{self.name}") or by_name["triton-binds"]
+
+    def homes(self):
+        return {v["node"] for name, v in volumes().items()
+                if name in (f"{self.name}_rows", f"triton-binds.{self.name}") and v["node"]}
+
+    # --- going back in time ---
 
     def remember(self):
         return dict(self.seen), set(self.written), set(self.erased)
 
     def recall_data(self, memory):
-        seen, self.written, self.erased = memory
-        self.seen = {**seen, "page": self.seen["page"]}
+        page = self.seen["page"]
+        self.seen, self.written, self.erased = copy.deepcopy(memory)
+        self.seen["page"] = page
 
     def recall(self, memory):
         """Its code has gone back too, which need not be a change of the page."""
@@ -148,6 +145,7 @@ class Project:
         self.seen, self.written, self.erased = copy.deepcopy(memory)
 
     def copy(self, name):
+        """One without a host name."""
         twin = copy.deepcopy(self)
-        twin.name = name
+        twin.name, twin.host = name, None
         return twin

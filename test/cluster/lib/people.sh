@@ -10,7 +10,7 @@ by() { on 1 env HOME="$PEOPLE/$1" timeout 300 "${CLIENT:-$TRITON}" "${@:2}"; } #
 inside() { by owner service exec "$1" -- sh -c "$2"; }                         # SERVICE SCRIPT
 home_of() { by owner volume list --json | jq -r --arg name "$1" '.[] | select(.name == $name) | .node'; }
 
-person_add() { # NAME [FLAG of `user add`...]
+person_add() { # NAME [FLAG of `user add`...]: whose laptop talks to the node $VIA, or to node 1
 	local home=$PEOPLE/$1
 	mkdir -p "$home/.docker/cli-plugins"
 	ln -s "$COMPOSE" "$home/.docker/cli-plugins/"
@@ -20,7 +20,7 @@ person_add() { # NAME [FLAG of `user add`...]
 	else
 		cp "$A/ann/key.pem" "$home/key" && cp "$A/ann/line" "$home/key.pub"
 	fi
-	by "$1" setup -q -y -k "$home/key" -a ann https://10.77.0.1:8443
+	by "$1" setup -q -y -k "$home/key" -a ann "https://10.77.0.${VIA:-1}:8443" >/dev/null
 }
 
 people_begin() {
