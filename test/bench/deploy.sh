@@ -1,7 +1,9 @@
 # shellcheck shell=bash
-# `triton deploy`, beside `docker compose up -d --build --wait` on dockerd. Read by test/bench/run.
+# `triton deploy`, beside `docker compose up -d --build --wait` on dockerd and beside the last
+# release. Read by test/bench/run, and by test/bench/nodes for the part "driver".
 
 DEPLOY_PORT=18089
+DEPLOY_RELEASE=156f5c1 # RELEASED_BINARY spares its optimized build
 
 deploy_project() {
 	mkdir -p "$E2E/site/app"
@@ -38,24 +40,60 @@ deploy_timed() { # FIGURE FUNCTION HOST [ARGUMENT]
 	"${@:2}" && echo "$1 $3 $((${EPOCHREALTIME/./} - began)) " >>"$E2E/cli"
 }
 
+deploy_change() { # HOST TEXT
+	echo "$2" >"$E2E/site/app/index.html"
+	deploy_timed deploy-answer deploy_answer_await "$1" "$2" &
+	deploy_timed deploy-end deploy_on "$1"
+	wait $!
+}
+
+# Runs the command with an instance of the last release in place of ours.
+as_released() (
+	E2E=$E2E/released RUN=$RUN/released NAME=released-$$ NS=$NS-released OUT=$OUT-released
+	. test/e2e/lib/instance.sh
+	UID_BASE=$((UID_BASE + 8)) HOME=$E2E/home
+	"$@"
+)
+
+released_begin() { # BINARY
+	mkdir -m 711 "$E2E" "$RUN" && mkdir -p "$E2E"/{home,keys,docker} || return 1
+	cp -a "$E2E/../docker/cli-plugins" "$E2E/docker" && cp "$1" "$TRITON" || return 1
+	networks_create && serve_start && account_create me ed25519 && setup_account me &&
+		ours import -c 'CMD ["sh"]' -c 'ENV PATH=/bin:/usr/bin' "$E2E/../busybox.tar" busybox &&
+		deploy_project && deploy_on ours
+}
+
+deploy_rounds() {
+	local host round figure
+	rm -f "$E2E/cli"
+	for ((round = 0; round < ${ROUNDS:-7}; round++)); do
+		for host in ours peer; do
+			deploy_change $host $round
+			[ $host = peer ] || wc -l <"$E2E/deploy.log" >>"$E2E/deploy.lines"
+			deploy_timed deploy-same deploy_on $host
+		done
+		as_released deploy_change ours $round
+	done
+	# The release takes dockerd's column.
+	sed -n 's/^deploy-answer ours/deploy-former ours/p' "$E2E/cli" >"$E2E/former"
+	sed -n 's/^deploy-answer ours/deploy-former peer/p' "$E2E/released/cli" | cat "$E2E/former" - >>"$E2E/cli"
+	for figure in same answer end former; do cli_put deploy-$figure "ours peer"; done
+	put deploy-lines triton "$(sort -n "$E2E/deploy.lines" | tail -n 1)"
+}
+
 # Compose 5 refuses to build with this buildx, which has no version number.
 part_deploy() {
-	local plugins=("$E2E/docker/cli-plugins" "$HOME/.docker/cli-plugins") dir host round figure
+	local plugins=("$E2E/docker/cli-plugins" "$HOME/.docker/cli-plugins") dir released
+	released=${RELEASED_BINARY:-$(test/compat/build-release --optimized $DEPLOY_RELEASE)/triton} || return 1
 	buildx_install || return 1
 	for dir in "${plugins[@]}"; do ln -sf "$ROOT/build/cache/compose2/bin/docker-compose" "$dir"; done
 	deploy_project
 	deploy_on ours && deploy_on peer || return 1
-	rm -f "$E2E/cli"
-	for ((round = 0; round < ${ROUNDS:-7}; round++)); do
-		echo $round >"$E2E/site/app/index.html"
-		for host in ours peer; do
-			deploy_timed deploy-answer deploy_answer_await $host $round &
-			deploy_timed deploy-end deploy_on $host
-			wait $!
-			deploy_timed deploy-same deploy_on $host
-		done
-	done
-	for figure in same answer end; do cli_put deploy-$figure "ours peer"; done
+	(
+		trap 'as_released instance_destroy' EXIT
+		as_released released_begin "$released" >"$E2E/released.out" 2>&1 || { tail "$E2E/released.out" && exit 1; }
+		deploy_rounds
+	)
 	{ ours stack rm site && peer compose -p site down -v; } >/dev/null 2>&1
 	rm "${plugins[@]/%//docker-compose}"
 	buildx_remove
@@ -114,4 +152,49 @@ part_projects() {
 	for i in 1 2 3; do project_timed "a list of 200" project list || return 1; done
 	for i in '' {2..200}; do as me "$TRITON" project remove "whole$i" --yes >/dev/null; done
 	rm "$plugin"
+}
+
+# --- on three nodes ---
+
+driver_laptop() { on "$1" env -C "$C/driven" HOME="$C/laptop-$1" "$TRITON" "${@:2}"; } # NODE ARGUMENT...
+driver_operation() { driver_laptop 1 project show driven --json | jq -r "$1"; }        # FILTER
+
+# The node that the client talks to drives its deploy, and loses its cable while the migration runs.
+part_driver() {
+	local node round begin client
+	accounts_begin
+	account dee
+	mkdir "$C/driven"
+	cat >"$C/driven/compose.yaml" <<-'END'
+		x-code: &code {image: "bb:1", init: true, environment: [VERSION], deploy: {placement: {constraints: [node.hostname == n1]}}}
+		services:
+		  migrate: {<<: *code, command: sleep 3}
+		  web: {<<: *code, command: sleep 10000, depends_on: {migrate: {condition: service_completed_successfully}}}
+	END
+	cp "$A/dee/line" "$A/dee/key.pem.pub"
+	for node in 1 2 3; do
+		mkdir -p "$C/laptop-$node/.docker/cli-plugins"
+		ln -s "$ROOT/build/cache/compose2/bin/docker-compose" "$C/laptop-$node/.docker/cli-plugins/"
+		driver_laptop $node setup -q -y -k "$A/dee/key.pem" "https://10.77.0.$node:8443" >/dev/null
+	done
+	VERSION=0 driver_laptop 1 deploy --yes >/dev/null
+	[ "$(driver_operation .operation.node)" = n1 ] || fail "bench: \`project show\` names no driving node"
+	for round in $(seq "${ROUNDS:-3}"); do
+		node=$((2 + round % 2))
+		nsenter --net="/run/netns/$NS-$node" env -C "$C/driven" HOME="$C/laptop-$node" VERSION="$round" \
+			"$TRITON" deploy --yes >/dev/null 2>&1 &
+		client=$!
+		until_is 20 "n$node rolling-out" driver_operation '.operation | "\(.node) \(.phase)"'
+		kill -KILL $client
+		begin=$(now_ms)
+		link_down $node
+		until_is 60 true driver_operation ".operation.node | . != \"n$node\" and . != \"\""
+		echo $(($(now_ms) - begin)) >>"$C/took-over"
+		driver_laptop 1 project wait driven >/dev/null
+		link_up $node
+		until_ok 30 none_is_lost
+	done
+	figure "a deploy's driver is lost, until another goes on, s: worst (goal 30)" \
+		"$(sort -n "$C/took-over" | awk 'END { print $1 / 1000 }')"
+	driver_laptop 1 project remove driven --yes >/dev/null
 }
