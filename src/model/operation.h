@@ -23,8 +23,10 @@
  *
  *     deploy      verifying copying saving rolling-out checking finishing | done
  *     rollback    verifying saving rolling-out checking finishing | done
- *     restore     staging stopping saving switching | installing rolling-out checking finishing
- * done snapshot    saving | done remove      | removing done
+ *     restore     staging stopping saving switching | installing rolling-out checking
+ *                 finishing done
+ *     snapshot    saving | done
+ *     remove      | removing done
  *
  * It ends as failed in place of done or gone-back if the project does not work at its end, and
  * there is nothing better to run. The services then have the specs of one release, or of a first
