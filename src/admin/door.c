@@ -11,6 +11,7 @@
 #include "codec/crypto/x509.h"
 #include "codec/json_format.h"
 #include "codec/text.h"
+#include "model/door_dns.h"
 #include "model/messages.h"
 #include "model/secrets_key.h"
 #include "overlay/plan.h"
@@ -179,6 +180,7 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 		door->acme = STR(ACME_DEFAULT);
 	merge(&door->address, in->address);
 	merge(&door->domain, in->domain);
+	merge(&door->dns_name, in->dns_name);
 	merge(&door->acme, in->acme);
 	merge(&door->acme_ca, in->acme_ca);
 	merge(&door->email, in->email);
@@ -194,6 +196,10 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 			"--address takes a free IPv4 address of a pool; see `triton network list`");
 	if (door->domain.n && door_name_parse(&r->arena, door->domain, &door->domain, e))
 		return err_wrap(e, "--domain");
+	if (door->dns_name.n && door_dns_name_parse(&r->arena, door->dns_name, &door->dns_name, e))
+		return err_wrap(e, "--dns");
+	if (door->dns_name.n && records_need(r, RECORDS_OPERATIONS, "--dns", e))
+		return err_set(e, e->code, "--dns " MSG_UPGRADE_UNFINISHED);
 	if (door->acme.n && (!is_word(door->acme) || !str_starts(door->acme, STR("https://"))))
 		return err_set(e, EINVAL,
 		               "--acme takes the https URL of an ACME directory, or none");

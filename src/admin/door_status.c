@@ -5,10 +5,12 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/version.h"
+#include "model/door_dns.h"
 #include "store/service/door_image.h"
 #include "store/service/routes.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 static bool is_ordering(const struct certificate *cert)
 {
@@ -173,6 +175,23 @@ static int down_describe(struct view_txn *t, struct arena *a, struct door_status
 	return 0;
 }
 
+static int dns_describe(struct view_txn *t, struct arena *a, struct door_status *out, struct err *e)
+{
+	struct nodes all = { 0 };
+
+	if (out->enabled && out->dns_name.n && view_nodes(t, a, &all, e))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++) {
+		if (door_dns_address(n).n)
+			strs_add(a, &out->dns_servers, door_dns_address(n));
+		if (door_dns_is_silent(n))
+			strs_add(a, &out->dns_silent, n->name);
+	}
+	if (out->dns_servers.n)
+		qsort(out->dns_servers.v, out->dns_servers.n, sizeof(struct str), str_order);
+	return 0;
+}
+
 int admin_door_status(struct req *r, struct err *e)
 {
 	struct pairs domains = { 0 };
@@ -188,7 +207,8 @@ int admin_door_status(struct req *r, struct err *e)
 		                    .address = all.door.address,
 		                    .domain = all.door.domain,
 		                    .acme = all.door.acme,
-		                    .api_name = all.door.api_name };
+		                    .api_name = all.door.api_name,
+		                    .dns_name = all.door.dns_name };
 	if (who(r)->operator_)
 		out.former_accounts = (int64_t)view_count(&t, STR(KEY_ACME_FORMER "/"));
 	for (struct str rest = all.door.proxies, one;
@@ -204,7 +224,8 @@ int admin_door_status(struct req *r, struct err *e)
 	if (down_describe(&t, &r->arena, &out, e))
 		return -1;
 	if (who(r)->operator_ &&
-	    (nodes_describe(r, &t, &out, e) || door_image_read(&t, &r->arena, &out.image, e)))
+	    (nodes_describe(r, &t, &out, e) || dns_describe(&t, &r->arena, &out, e) ||
+	     door_image_read(&t, &r->arena, &out.image, e)))
 		return -1;
 	view_end(&t);
 	return reply(r, 200, door_status_fields, &out, e);

@@ -87,7 +87,16 @@ static void clear_interface(struct msghdr *m)
 		((struct in6_pktinfo *)CMSG_DATA(c))->ipi6_ifindex = 0;
 }
 
-static bool serve_datagram(struct dns_listener *l, const struct zone *z)
+static void respond(struct dns_listener *l, struct str query, struct dns_client client,
+                    struct buf *out)
+{
+	auto_arena a = ARENA_INIT;
+	struct dns_query q;
+
+	dns_respond(dns_parse(&a, query, &q) ? NULL : l->zone(l, q.name), query, client, out);
+}
+
+static bool serve_datagram(struct dns_listener *l)
 {
 	_Alignas(size_t) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
 	char query[DNS_EDNS_MAX];
@@ -109,7 +118,7 @@ static bool serve_datagram(struct dns_listener *l, const struct zone *z)
 		return false;
 	client.may_transfer = is_secondary(l, ip_of(&from));
 	client.throttled = throttle(l, ip_of(&from));
-	dns_respond(z, str_make(query, (size_t)n), client, &out);
+	respond(l, str_make(query, (size_t)n), client, &out);
 	io = (struct iovec){ out.p, out.n };
 	clear_interface(&m);
 	if (out.n)
@@ -123,7 +132,7 @@ static void udp_ready(struct loop_watch *w, uint32_t events)
 
 	(void)events;
 	for (int i = 0; i < UDP_BURST; i++)
-		if (!serve_datagram(l, l->zone(l)))
+		if (!serve_datagram(l))
 			break;
 }
 
@@ -157,8 +166,7 @@ static bool connection_read(struct connection *c)
 		if (query_end(c) > sizeof c->in)
 			return false;
 	}
-	dns_respond(c->listener->zone(c->listener), str_make(c->in + 2, c->received - 2), client,
-	            &c->out);
+	respond(c->listener, str_make(c->in + 2, c->received - 2), client, &c->out);
 	c->received = c->sent = 0;
 	return c->out.n && buf_ok(&c->out);
 }
@@ -275,7 +283,7 @@ int dns_listener_start(struct dns_listener *l, int udp, int tcp, struct err *e)
 	l->tcp = (struct loop_watch){ .fd = tcp, .ready = tcp_ready };
 	if (setsockopt(udp, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof on) &&
 	    setsockopt(udp, IPPROTO_IP, IP_PKTINFO, &on, sizeof on))
-		return err_sys(e, "enable packet info on the socket of --dns");
+		return err_sys(e, "enable packet info on a DNS socket");
 	return loop_add(l->loop, &l->udp, EPOLLIN, e) ? -1 : loop_add(l->loop, &l->tcp, EPOLLIN, e);
 }
 

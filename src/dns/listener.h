@@ -1,5 +1,5 @@
-/* The sockets of --dns: UDP with a rate limit, TCP with bounded connections, and NOTIFY to the
- * secondaries. Never blocks. dns/respond.h makes the messages. */
+/* The sockets of --dns, or of the door's name: UDP with a rate limit, TCP with bounded connections,
+ * and NOTIFY to the secondaries. Never blocks. dns/respond.h makes the messages. */
 #ifndef DNS_LISTENER_H
 #define DNS_LISTENER_H
 
@@ -16,7 +16,8 @@ struct dns_listener {
 	/* Set by the caller. */
 	struct loop *loop;
 	const struct dns_config *config;
-	const struct zone *(*zone)(struct dns_listener *l); /* NULL: respond with SERVFAIL */
+	/* What to answer a query for `name` from. NULL: respond with SERVFAIL. */
+	const struct zone *(*zone)(struct dns_listener *l, struct str name);
 
 	struct loop_watch udp, tcp;
 	struct list connections; /* the longest idle first */

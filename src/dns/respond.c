@@ -56,6 +56,7 @@ static void put_data(struct buf *b, const struct zone_record *r, uint32_t serial
 static void put_record(struct response *r, struct str owner, const struct zone_record *record)
 {
 	enum dns_type type = record->type;
+	uint32_t ttl = r->zone->ttl ?: CNS_TTL;
 	auto_buf data = BUF_INIT(DNS_UDP_MAX);
 
 	if (str_eq(owner, r->q.name))
@@ -64,7 +65,7 @@ static void put_record(struct response *r, struct str owner, const struct zone_r
 		name_wire(owner, &r->records);
 	put16(&r->records, type);
 	put16(&r->records, CLASS_IN);
-	buf_be32(&r->records, type == DNS_SOA ? NEGATIVE_TTL : type == DNS_NS ? NS_TTL : CNS_TTL);
+	buf_be32(&r->records, type == DNS_SOA ? NEGATIVE_TTL : type == DNS_NS ? NS_TTL : ttl);
 	put_data(&data, record, r->zone->serial);
 	put16(&r->records, data.n);
 	buf_str(&r->records, buf_as_str(&data));

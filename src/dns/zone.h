@@ -27,6 +27,7 @@ struct zone {
 	struct map names; /* -> struct zone_name */
 	struct strs apexes;
 	uint32_t serial;
+	uint32_t ttl; /* seconds, of all records but SOA and NS; 0: CNS_TTL */
 };
 
 void zone_release(struct zone *z);

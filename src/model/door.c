@@ -24,6 +24,7 @@ const struct field door_fields[] = {
 	FIELD(10, door, binding, "binding", FIELD_SECRET),
 	FIELD(30, door, connections, "connections", 0),
 	FIELD(77, door, proxies, "proxies", 0),
+	FIELD(140, door, dns_name, "dns_name", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(door, unknown),
 	FIELD_END,
 };
@@ -126,6 +127,7 @@ const struct field door_request_fields[] = {
 	FIELD(0, door_request, acme_eab, "acme_eab", FIELD_OMIT_EMPTY),
 	FIELD(0, door_request, connections, "connections", FIELD_OMIT_EMPTY),
 	FIELD(0, door_request, proxies, "trusted_proxy", FIELD_OMIT_EMPTY),
+	FIELD(0, door_request, dns_name, "dns_name", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -172,6 +174,9 @@ const struct field door_status_fields[] = {
 	FIELD(0, door_status, domains, "domains", 0),
 	FIELD(0, door_status, down, "down", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, proxies, "trusted_proxies", FIELD_OMIT_EMPTY),
+	FIELD(0, door_status, dns_name, "dns_name", FIELD_OMIT_EMPTY),
+	FIELD(0, door_status, dns_servers, "dns_servers", FIELD_OMIT_EMPTY),
+	FIELD(0, door_status, dns_silent, "dns_silent", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(0, door_status, image, "image", FIELD_OMIT_EMPTY, door_image_fields),
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
 	           struct door_node_status),

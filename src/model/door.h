@@ -97,6 +97,7 @@ struct door {
 		email;       /* the directory's URL, empty for none; PEM that it chains to */
 	int64_t connections; /* of each door; 0: DOOR_CONNECTIONS */
 	struct str proxies;  /* subnets whose X-Forwarded-For is believed, separated by commas */
+	struct str dns_name; /* model/door_dns.h; RECORDS_OPERATIONS */
 	struct str account_key, thumbprint; /* sealed PEM; RFC 7638 */
 	struct str binding; /* only in CMD_DOOR_SET: sealed, or "none", or empty to keep it */
 	struct str unknown;
@@ -248,7 +249,7 @@ extern const struct field door_report_fields[];
 /* --- `triton door` --- */
 
 struct door_request { /* an empty member keeps its value, and "none" clears it */
-	struct str address, domain, acme, acme_ca, email, acme_eab, connections, proxies;
+	struct str address, domain, acme, acme_ca, email, acme_eab, connections, proxies, dns_name;
 };
 extern const struct field door_request_fields[];
 
@@ -285,6 +286,9 @@ struct door_status {
 	struct strs down;        /* managers that are lost, whose doors follow no change */
 	struct strs proxies;     /* for operators */
 	struct door_image image; /* the same */
+	struct str dns_name;
+	struct strs dns_servers; /* for operators: the public addresses of the managers */
+	struct strs dns_silent;  /* the same: managers that are up and cannot open the port */
 	LIST_OF(struct door_node_status) nodes;
 	LIST_OF(struct route_status) routes;
 };

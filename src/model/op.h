@@ -115,6 +115,7 @@ enum op {
 	/* node -> dns */
 	OP_DNS_SOCKET   = 50,  /* dns_socket (fds: udp, tcp listener), event */
 	OP_DNS_CLOSE    = 51,  /* by_id of the network, event */
+	OP_DNS_DOOR     = 53,  /* (fds: udp, tcp listener for the door's name, in place of any before; none: close those), event */
 	OP_DNS_UPSTREAM = 52,  /* dns -> node: dns_upstream -> (fd: a socket in that container's network namespace). EAGAIN: it is starting */
 };
 

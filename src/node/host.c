@@ -4,9 +4,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "check/host_firewall.h"
+#include "model/door_dns.h"
 #include "node/child.h"
 #include "node/net/connectivity.h"
 #include "node/net/door.h"
+#include "node/net/door_dns.h"
 #include "node/net/sync.h"
 #include "os/fd.h"
 #include "os/net/events.h"
@@ -29,7 +31,8 @@ static struct {
 	struct node_role *n;
 	struct loop_watch events, verdict;
 	struct loop_timer timer;
-	uint64_t tested;   /* the digest of the host's filters, plus 1 with a door */
+	uint64_t tested; /* the digest of the host's filters, plus 1 with a door and 2 with its name
+	                  */
 	uint64_t admitted; /* their digest when Docker Engine was last looked for */
 	int64_t tested_ms, rest_ms;
 	char warning[1024];
@@ -76,6 +79,8 @@ static _Noreturn void test_firewall(int out)
 		listeners_parse(&a, str_of(door_has_node_ports() ? HOST_FIREWALL_DOOR : ""));
 	const struct finding *f;
 
+	if (door_dns_answers())
+		pairs_add(&a, &ports, STR(DOOR_DNS_LISTENER), STR("0.0.0.0:53"));
 	check_host_firewall(&c, &ports);
 	f = c.found.v;
 	if (!str_is(f->result, CHECK_PASSED)) {
@@ -129,7 +134,7 @@ static void look(struct loop_timer *t)
 {
 	int64_t since = clock_mono_ms() - self.tested_ms;
 	auto_arena a = ARENA_INIT;
-	bool door = door_has_node_ports();
+	unsigned door = door_has_node_ports() + 2u * door_dns_answers();
 	struct host_filters f;
 	struct err e;
 

@@ -5,6 +5,7 @@
 #include "node/linger.h"
 #include "node/net/sync.h"
 #include "node/net/door.h"
+#include "node/net/door_dns.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -670,6 +671,7 @@ void life_scan(struct node_role *n)
 	outgoing_sync(n, &t);
 	watchdog_sync(n, &t);
 	cloudapi_port_sync(n, &t);
+	door_dns_sync(n, &t);
 	drbd_volumes_sync(n, &t);
 	if (view_scan(&t, &s, key_prefix(&a, "w", n->id, STR_NONE), &e))
 		return;

@@ -3,6 +3,7 @@
 #include "node/telemetry/telemetry.h"
 #include "node/eviction.h"
 #include "node/net/connectivity.h"
+#include "node/net/door_dns.h"
 #include "node/net/sync.h"
 
 #include "base/clock.h"
@@ -232,6 +233,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
 	authority_describe(&in);
+	door_dns_describe(&a, &in);
 	in.memory_reserve = place_memory_reserve(in.memory);
 	in.wireguard = encryption_capability(n);
 	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_REGISTER, node_fields, &in, done, n);
@@ -268,7 +270,7 @@ void node_record_refresh(struct node_role *n, struct view_txn *t)
 	if (n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
 	    other_ips(n, &a, &ips, &e) || tenancy_read(t, &a, &tenancy, &e))
 		return;
-	if (balance_taken_ports_are(told.taken_ports) &&
+	if (balance_taken_ports_are(told.taken_ports) && door_dns_is_registered(&told) &&
 	    (str_is(tenancy_block(&tenancy), OUTGOING_NONE) || strs_eq(&subnets, &told.subnets)) &&
 	    (n->alone ? any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips) /* only its new networks care */
 	              : strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
@@ -332,8 +334,10 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 	}
 	if (role == ROLE_API)
 		guest_sockets_link_all(n);
-	if (role == ROLE_DNS)
+	if (role == ROLE_DNS) {
 		life_networks_to_dns(n);
+		door_dns_role_started(n);
+	}
 	return 0;
 }
 

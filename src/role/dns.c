@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
+#include "dns/door_zone.h"
 #include "dns/listener.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
@@ -31,6 +32,7 @@
 #define RESERVED_EACH   2                             /* clients ask for A and AAAA at once */
 #define RESERVED_MAX    512
 #define STALE_MS        30000                         /* without a leader */
+#define ISOLATED_MS     3000                          /* the same, for the door's name */
 
 struct dns {
 	struct loop       loop;
@@ -44,6 +46,8 @@ struct dns {
 	int64_t           started_ms;
 	struct arena      arena;
 	struct dns_listener listener;                 /* --dns */
+	struct dns_listener door_listener;            /* for the door's name alone; it owns its sockets */
+	struct door_zone  door;
 	struct loop_timer tick;
 	int64_t           leader_ms;                  /* when this node last knew a leader */
 	uint64_t          notified;                   /* public_zone.changes at the last NOTIFY */
@@ -114,19 +118,46 @@ static void look(struct loop_timer *t)
 /* --- the public zone ------------------------------------------------------------------------------------ */
 
 /* A node that is cut off sends resolvers on to the other name servers, if there are any. */
-static const struct zone *current_zone(struct dns_listener *l)
+static const struct zone *current_zone(struct dns *d)
 {
-	struct dns *d = DNS_OF(l, listener);
 	const struct zone *z;
 	auto_view t = { 0 };
 	struct err e;
 
-	if (l->config->servers.n > 1 && clock_mono_ms() - d->leader_ms > STALE_MS)
+	if (d->names.public.config.servers.n > 1 && clock_mono_ms() - d->leader_ms > STALE_MS)
 		return NULL;
 	z = view_begin(d->names.view, &t, &e) ? NULL : public_zone_get(&d->names.public, &t, d->names.zone, &e);
 	if (!z)
 		log_failed("the public zone cannot be built", &e);
 	return z;
+}
+
+static const struct zone *door_zone(struct dns *d)
+{
+	struct str isolated = clock_mono_ms() - d->leader_ms > ISOLATED_MS ? d->node_id : STR_NONE;
+	const struct zone *z;
+	auto_view t = { 0 };
+	struct err e;
+
+	z = view_begin(d->names.view, &t, &e) ? NULL : door_zone_get(&d->door, &t, isolated, &e);
+	if (!z)
+		log_failed("the zone of the door's name cannot be built", &e);
+	return z;
+}
+
+static const struct zone *zone_for(struct dns_listener *l, struct str name)
+{
+	struct dns *d = DNS_OF(l, listener);
+	const struct zone *door = door_zone(d);
+
+	return door && zone_apex_of(door, name).n ? door : current_zone(d);
+}
+
+/* The public zone has the names of all accounts, and only --dns publishes those. */
+static const struct zone *door_zone_only(struct dns_listener *l, struct str name)
+{
+	(void)name;
+	return door_zone(DNS_OF(l, door_listener));
 }
 
 static void status_answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *e)
@@ -144,9 +175,11 @@ static void tick(struct loop_timer *t)
 	struct dns *d = DNS_OF(t, tick);
 	const struct public_zone *p = &d->names.public;
 
-	if (d->state && p->config.servers.n > 1)
+	if (!d->listener.loop && !d->door_listener.loop)
+		return;
+	if (d->state)
 		ipc_chan_request(d->state, OP_STATE_STATUS, NULL, NULL, NULL, 0, STALE_MS, status_answered, d);
-	if (p->config.nsecondaries && current_zone(&d->listener) && d->notified != p->changes) {
+	if (d->listener.loop && p->config.nsecondaries && current_zone(d) && d->notified != p->changes) {
 		d->notified = p->changes;
 		dns_listener_notify(&d->listener, &p->zone);
 	}
@@ -164,11 +197,38 @@ static int start_public(struct dns *d, const char *address, const char *servers,
 		return 0;
 	if (!host_port_cut(str_of(address), &host, &port) || !ip_parse(host, &config->self))
 		return err_set(e, EINVAL, "%s is not IP:PORT", address);
-	d->listener = (struct dns_listener){ .loop = &d->loop, .config = config, .zone = current_zone };
+	d->listener = (struct dns_listener){ .loop = &d->loop, .config = config, .zone = zone_for };
 	d->leader_ms = clock_mono_ms();
-	d->tick.fire = tick;
 	loop_after(&d->loop, &d->tick, 0);
 	return dns_listener_start(&d->listener, spawn_fd("udp", 0), spawn_fd("tcp", 0), e);
+}
+
+static void door_close(struct dns *d)
+{
+	struct dns_listener *l = &d->door_listener;
+
+	if (!l->loop)
+		return;
+	dns_listener_stop(l);
+	close(l->udp.fd);
+	close(l->tcp.fd);
+	l->loop = NULL;
+}
+
+static int on_door(struct ipc_req *r, void *in, struct err *e)
+{
+	static const struct dns_config no_secondaries;
+	auto_fd udp = ipc_msg_take(r->msg, 0);
+	auto_fd tcp = ipc_msg_take(r->msg, 1);
+	struct dns *d = r->ctx;
+
+	(void)in;
+	door_close(d);
+	if (udp < 0 || tcp < 0 || d->successor.fire)
+		return 0;
+	d->door_listener = (struct dns_listener){ .loop = &d->loop, .config = &no_secondaries, .zone = door_zone_only };
+	loop_after(&d->loop, &d->tick, 0);
+	return dns_listener_start(&d->door_listener, fd_take(&udp), fd_take(&tcp), e);
 }
 
 /* --- outliving serve ------------------------------------------------------------------------------------ */
@@ -203,7 +263,7 @@ static bool find_clients(struct dns *d, struct arena *a, struct dns_clients *out
 	return out->n > 0;
 }
 
-/* The next serve binds the port of --dns. A new resolv.conf is for the next dns role as well. */
+/* The next serve binds the ports of --dns and of the door's name. A new resolv.conf is for the next dns role as well. */
 static void outlive_serve(struct dns *d)
 {
 	if (d->successor.fire)
@@ -214,6 +274,7 @@ static void outlive_serve(struct dns *d)
 		close(spawn_fd("udp", 0));
 		close(spawn_fd("tcp", 0));
 	}
+	door_close(d);
 	loop_cancel(&d->loop, &d->tick);
 	loop_cancel(&d->loop, &d->look);
 	d->successor.fire = await_successor;
@@ -350,6 +411,7 @@ static const struct ipc_op state_ops[] = { { 0 } };
 static const struct ipc_op node_ops[] = {
 	{ OP_DNS_SOCKET, ROLE_NODE, dns_socket_fields, sizeof(struct dns_socket), on_socket },
 	{ OP_DNS_CLOSE,  ROLE_NODE, by_id_fields,      sizeof(struct by_id),      on_close },
+	{ OP_DNS_DOOR,   ROLE_NODE, NULL,              0,                         on_door },
 	{ 0 }
 };
 
@@ -393,6 +455,7 @@ static int start(struct dns *d, char **argv, struct err *e)
 
 	signal(SIGPIPE, SIG_IGN);
 	d->look.fire = look;
+	d->tick.fire = tick;
 	d->started_ms = clock_mono_ms();
 	d->names.zone = c.zone;
 	d->node_id = str_of(argv[7]);
@@ -439,6 +502,8 @@ int role_dns(int argc, char **argv)
 		log_failed("dns role failed", &e);
 	if (d.listener.loop)
 		dns_listener_stop(&d.listener);
+	door_close(&d);
+	zone_release(&d.door.zone);
 	dns_names_release(&d.names);
 	ipc_chan_free(d.serve);
 	ipc_chan_free(d.state);

@@ -305,7 +305,7 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes neither --stopped nor --from", v->name);
 	if ((c.limits.containers || c.limits.memory || c.limits.disk || c.limits.addresses || c.limits.storage || c.limits.objects) && !(v->flags & ADMIN_TAKES_LIMITS))
 		return usage(command, "%s takes no limits", v->name);
-	if ((c.door.domain || c.door.address || c.door.email || c.door.acme || c.door.acme_ca || c.door.acme_eab || c.door.connections || c.door.proxies) && !(v->flags & ADMIN_TAKES_DOOR))
+	if ((c.door.domain || c.door.address || c.door.email || c.door.acme || c.door.acme_ca || c.door.acme_eab || c.door.connections || c.door.proxies || c.door.dns) && !(v->flags & ADMIN_TAKES_DOOR))
 		return usage(command, "%s takes no settings", v->name);
 	if ((c.alert.name || c.alert.after || c.alert.every || c.alert.heartbeat) && !(v->flags & ADMIN_TAKES_RECEIVER))
 		return usage(command, "%s takes no settings of a receiver", v->name);

@@ -6,7 +6,8 @@
 #include "base/map_values.h"
 #include "codec/json_format.h"
 #include "codec/text.h"
-#include "model/door.h"
+#include "model/door_dns.h"
+#include "model/messages.h"
 #include "tool/request.h"
 #include "tool/system_images.h"
 
@@ -15,6 +16,7 @@
 #define PATH     "/triton/v1/door"
 #define POLL_MS  200
 #define WAIT_MS  120000
+#define DNS_MS   10000
 #define FILE_MAX (64 << 10)
 
 const char door_usage[] =
@@ -22,7 +24,7 @@ const char door_usage[] =
 	"       triton door log [-f] [--tail N] [NAME]\n"
 	"       triton door enable [--domain DOMAIN] [--address IP] [--email ADDRESS]\n"
 	"                          [--acme URL] [--acme-ca FILE] [--acme-eab FILE]\n"
-	"                          [--connections N] [--trusted-proxy CIDR,...]\n"
+	"                          [--connections N] [--trusted-proxy CIDR,...] [--dns NAME]\n"
 	"       triton door renew NAME\n"
 	"       triton door disable\n"
 	"\n"
@@ -51,6 +53,8 @@ const struct option door_options[] = {
 	OPTION_VALUE(
 		admin, door.proxies, "trusted-proxy", 0, "CIDR,...",
 		"enable: believe the X-Forwarded-For of a CDN or load balancer at these addresses"),
+	OPTION_VALUE(admin, door.dns, "dns", 0, "NAME",
+	             "enable: the managers answer for this name with the doors that are up"),
 	OPTION_SWITCH(admin, follow, "follow", 'f', "log: wait for new requests"),
 	OPTION_VALUE(admin, tail, "tail", 'n', "N", "log: the last N requests (default 100)"),
 	ADMIN_OPTIONS,
@@ -111,6 +115,24 @@ static void print_routes(struct admin *c, const struct door_status *s)
 	table_print(&t, stdout);
 }
 
+static void print_dns(struct admin *c, const struct door_status *s)
+{
+	struct strs records = { 0 };
+
+	printf("Its name is %.*s, for your sites' CNAME records.\n",
+	       STR_ARG(table_clean(&c->arena, s->dns_name)));
+	for (size_t i = 0; i < s->dns_servers.n; i++)
+		door_dns_delegation(&c->arena, s->dns_name, s->dns_servers.v[i], &records);
+	if (records.n)
+		puts("That name needs these records at your DNS provider:");
+	for (size_t i = 0; i < records.n; i++)
+		printf("  %.*s\n", STR_ARG(table_clean(&c->arena, records.v[i])));
+	if (s->dns_silent.n)
+		printf("These managers do not answer for it, since they cannot open port 53: "
+		       "%.*s\n",
+		       STR_ARG(table_clean(&c->arena, strs_join(&c->arena, &s->dns_silent, ' '))));
+}
+
 static void print(struct admin *c, const struct door_status *s)
 {
 	char date[RFC3339_MAX];
@@ -124,6 +146,8 @@ static void print(struct admin *c, const struct door_status *s)
 		       STR_ARG(s->address.n ? s->address : STR("every manager")));
 	else
 		puts("The door is off.");
+	if (s->enabled && s->dns_name.n)
+		print_dns(c, s);
 	if (s->domains.n)
 		printf("Your domains: %.*s\n", STR_ARG(strs_join(&c->arena, &s->domains, ' ')));
 	if (s->proxies.n)
@@ -203,6 +227,28 @@ static int file_setting(struct admin *c, const char *path, struct str *out, stru
 	return out->n ? 0 : err_set(e, EINVAL, "%s is empty", path);
 }
 
+/* An earlier release ignores the setting. */
+static int await_dns(struct admin *c, struct door_status *now, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + DNS_MS;
+
+	if (!c->door.dns || strcmp(c->door.dns, "none") == 0)
+		return 0;
+	if (!now->dns_name.n)
+		return err_set(e, ENOTSUP, "--dns " MSG_UPGRADE_UNFINISHED);
+	while (now->dns_silent.n && clock_mono_ms() < until_ms) {
+		clock_sleep_ms(POLL_MS);
+		if (fetch(c, now, e))
+			return -1;
+	}
+	if (!now->dns_silent.n)
+		return 0;
+	return err_set(e, EADDRINUSE,
+	               "the name is set, but %.*s cannot open port 53, and keeps trying; stop the "
+	               "program that has it there",
+	               STR_ARG(now->dns_silent.v[0]));
+}
+
 static int door_enable(struct admin *c, char **word, struct err *e)
 {
 	struct door_request in = { str_of(c->door.address),
@@ -210,14 +256,21 @@ static int door_enable(struct admin *c, char **word, struct err *e)
 		                   str_of(c->door.acme),
 		                   .email = str_of(c->door.email),
 		                   .connections = str_of(c->door.connections),
-		                   .proxies = str_of(c->door.proxies) };
+		                   .proxies = str_of(c->door.proxies),
+		                   .dns_name = str_of(c->door.dns) };
 	struct door_status now;
 
 	(void)word;
+	if (c->door.dns && !*c->door.dns)
+		return err_set(e, EINVAL, "--dns takes a name such as door.example.com, or none");
 	if (file_setting(c, c->door.acme_ca, &in.acme_ca, e) ||
 	    file_setting(c, c->door.acme_eab, &in.acme_eab, e) ||
-	    system_image_send(c, "door", PATH, door_request_fields, &in, e) ||
-	    await(c, doors_serve, STR_NONE, &now, e))
+	    system_image_send(c, "door", PATH, door_request_fields, &in, e) || fetch(c, &now, e))
+		return -1;
+	/* The door of a lost node never serves, and that is when the name is needed most. */
+	if (!(c->door.dns && now.down.n) && await(c, doors_serve, STR_NONE, &now, e))
+		return -1;
+	if (await_dns(c, &now, e))
 		return -1;
 	print(c, &now);
 	return 0;

@@ -85,10 +85,11 @@ test_firewalld_is_opened_and_stays_so_after_a_reload() {
 	world_create 1 2
 	for i in 1 2; do server $i sh -c 'systemctl unmask firewalld && systemctl enable --now firewalld'; done
 	server 2 sh -c 'firewall-cmd --permanent --zone=internal --add-interface=e0 && firewall-cmd --reload'
-	has "$(triton_install --domain example.test --yes $N1 $N2)" "$N2: open firewalld"
+	has "$(triton_install --domain example.test --dns --yes $N1 $N2)" "$N2: open firewalld"
 	site_deploy
 	for i in 1 2; do server $i firewall-cmd --reload; done
 	until_is 20 hello site 2
+	has "$(on 9 dig -r +short @198.51.100.2 door.dc1.example.test)" 198.51.100.1
 	is "$(triton_install --domain example.test --json $N1 $N2 | jq -c .done)" '[]'
 	deploy network create both
 	deploy run -d --name far --network both -e constraint:node==n2 busybox sleep 1000

@@ -122,3 +122,25 @@ test_preview_sites_share_a_wildcard_once_the_domain_is_delegated() {
 	fi
 	as ann rm -f pr1 pr2 && as bob rm -f home
 }
+
+# Node 1 opens the port by itself, and node 2 has it from --dns.
+test_the_doors_name_has_only_public_addresses_behind_nat() {
+	local i
+	command -v dig >/dev/null || skip "there is no dig"
+	grep -q 'DNS  ' "$C/2/serve.out" || { node_stop 2 && serve_start 2 --dns 10.77.0.2:53; }
+	door_prepare
+	: >>"$C/laptop.pids"
+	operator door enable --acme none --dns door.dc1.nat.test
+	has "$(operator status)" "none has a public IPv4 address"
+	for i in 1 2; do operator node label n$i triton.public-ip=192.0.2.$i; done
+	until_is 10 "192.0.2.1 192.0.2.2" lookup door.dc1.nat.test
+	until_ok 10 on 9 dig -r +time=1 @10.77.0.1 door.dc1.nat.test
+	has "$(operator door status)" "door.dc1.nat.test. NS ns-192-0-2-2.dc1.nat.test."
+	has "$(lookup dc1.triton.local SOA)" nobody.invalid
+	operator node drain n2
+	until_is 5 192.0.2.1 lookup door.dc1.nat.test
+	operator node activate n2
+	operator door enable --dns none
+	for i in 1 2; do operator node label n$i triton.public-ip; done
+	until_is 5 '' on 1 ss -Hlntu 'sport = :53'
+}

@@ -3,6 +3,7 @@
 
 #include "api/object/blobs.h"
 #include "base/map_values.h"
+#include "model/door_dns.h"
 #include "store/project/read.h"
 #include "store/service/door_image.h"
 #include "store/service/routes.h"
@@ -190,6 +191,31 @@ int find_closed_doors(struct problem_search *s, struct err *e)
 		else if (behind.n)
 			problem_reportf(s, p, "%.*s", STR_ARG(behind));
 	}
+	return 0;
+}
+
+int find_silent_name_servers(struct problem_search *s, struct err *e)
+{
+	struct nodes all = { 0 };
+	bool any_is_public = false;
+	struct door door;
+
+	if (door_read(s->t, s->a, &door, e) ||
+	    (door_dns_name(&door).n && view_nodes(s->t, s->a, &all, e)))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++) {
+		any_is_public |= door_dns_address(n).n > 0;
+		if (door_dns_is_silent(n))
+			problem_reportf(
+				s, (struct problem){ .kind = STR("node"), .name = n->name },
+				"it does not answer for %.*s, since it cannot open port 53; "
+				"stop the program that `ss -lntup sport = 53` shows there",
+				STR_ARG(door.dns_name));
+	}
+	if (all.n && !any_is_public)
+		problem_reportf(s, (struct problem){ .kind = STR("route"), .name = door.dns_name },
+		                "no manager answers for it, since none has a public IPv4 address; "
+		                "repeat `triton install` with their public addresses");
 	return 0;
 }
 

@@ -43,6 +43,7 @@ static const struct problem_type {
 	{ "links", .find = find_exposed_links },
 	{ "voters", .find = find_missing_voters },
 	{ "door", .find = find_closed_doors },
+	{ "door-dns", .find = find_silent_name_servers },
 	{ "door-image", .find = find_old_door_image },
 	{ "ca", .find = find_expiring_ca },
 	{ "quotas", .check_node = check_node_quotas, .for_tenants = true },

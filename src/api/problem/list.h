@@ -96,7 +96,7 @@ problem_finder find_unlimited_accounts, find_unpriced_packages, find_reserved_me
 	find_missing_pool, find_clear_text;
 /* door.c */
 problem_finder find_certificate_problems, find_failing_sites, find_closed_doors,
-	find_old_door_image, find_expiring_ca;
+	find_silent_name_servers, find_old_door_image, find_expiring_ca;
 
 #define SURVEY_WAIT_MS 2000 /* for a node's answer */
 enum survey_extent { ASK_THIS_NODE, ASK_LIVE_NODES, ASK_ALL_NODES };

@@ -4,6 +4,7 @@
 #include "base/domain.h"
 #include "base/find.h"
 #include "codec/crypto/x509.h"
+#include "model/door_dns.h"
 #include "model/sealed_credential.h"
 #include "model/service.h"
 #include "store/cmd.h"
@@ -63,6 +64,8 @@ static int domain_add(struct command_env *c, const struct domain_change *in, str
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, in->account), DOMAINS_PER_ACCOUNT,
 	             &own, e))
 		return -1;
+	if (door_dns_domain_check(door.dns_name, in->domain, e))
+		return -1;
 	if (overlap(in->domain, door.domain))
 		return err_set(e, EEXIST,
 		               "%.*s overlaps the door's domain %.*s, which all accounts share",
@@ -91,24 +94,50 @@ COMMAND(cmd_domain_change)
 	               ?: door_touch(c, e);
 }
 
-static int ports_are_free(struct command_env *c, struct err *e)
+static int port_is_free(struct command_env *c, const char *proto, int port, const char *otherwise,
+                        struct err *e)
 {
-	static const int ports[] = { 80, 443 };
 	struct str holder;
 	struct strs keys;
 
-	for (size_t i = 0; i < sizeof ports / sizeof *ports; i++) {
-		if (txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", ports[i]), 1,
-		             &keys, e))
-			return -1;
-		if (keys.n && txn_get_raw(c->t, keys.v[0], &holder, e) == 1)
-			return err_set(e, EBUSY,
-			               "a container or service (%.*s) publishes port %d; remove "
-			               "it, or give the door an "
-			               "address of its own with --address",
-			               STR_ARG(str_head(holder, 64)), ports[i]);
-	}
+	if (txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/%s/%d/", proto, port), 1, &keys, e))
+		return -1;
+	if (keys.n && txn_get_raw(c->t, keys.v[0], &holder, e) == 1)
+		return err_set(e, EBUSY,
+		               "a container or service (%.*s) publishes port %d; remove it, or %s",
+		               STR_ARG(str_head(holder, 64)), port, otherwise);
 	return 0;
+}
+
+static int ports_are_free(struct command_env *c, struct err *e)
+{
+	const char *otherwise = "give the door an address of its own with --address";
+
+	return port_is_free(c, "tcp", 80, otherwise, e)
+	               ?: port_is_free(c, "tcp", 443, otherwise, e);
+}
+
+static int dns_name_check(struct command_env *c, const struct door *door, struct err *e)
+{
+	const char *otherwise = "do without --dns";
+	struct str name, owner, domain;
+	struct strs keys;
+
+	if (records_require(c, RECORDS_OPERATIONS, "--dns", e) ||
+	    door_dns_name_parse(c->a, door->dns_name, &name, e) ||
+	    door_dns_domain_check(name, door->domain, e) ||
+	    txn_keys(c->t, c->a, STR(KEY_DOMAIN "/"), SIZE_MAX, &keys, e))
+		return -1;
+	if (door->address.n)
+		return err_set(e, EINVAL,
+		               "a door with a floating address needs no name in DNS; set --dns or "
+		               "--address to none");
+	for (size_t i = 0; i < keys.n; i++)
+		if (str_cut(str_drop(keys.v[i], sizeof KEY_DOMAIN), '/', &owner, &domain) &&
+		    door_dns_domain_check(name, domain, e))
+			return -1;
+	return port_is_free(c, "udp", DOOR_DNS_PORT, otherwise, e)
+	               ?: port_is_free(c, "tcp", DOOR_DNS_PORT, otherwise, e);
 }
 
 /* Unless `due_ns` is 0, failed orders are tried again then, or with `all` every certificate is
@@ -185,6 +214,7 @@ COMMAND(cmd_door_set)
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
 	    (door->proxies.n && records_require(c, RECORDS_SITES, "trusted proxies", e)) ||
 	    domain_is_free(c, STR_NONE, door->domain, e) ||
+	    (door_dns_name(door).n && dns_name_check(c, door, e)) ||
 	    (door->enabled && !door->address.n && ports_are_free(c, e)))
 		return -1;
 	if (was.account_key.n) { /* running doors answer challenges with it */

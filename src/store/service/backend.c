@@ -1,6 +1,7 @@
 #include "store/service/backend.h"
 
 #include "codec/rec.h"
+#include "model/door_dns.h"
 #include "model/messages.h"
 #include "model/route_labels.h"
 #include "sched/rollout.h"
@@ -34,12 +35,18 @@ static int backends_touch(struct command_env *c, struct str account, struct err 
 
 int door_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e)
 {
+	bool is_web = (port == 80 || port == 443) && str_is(proto, "tcp");
 	struct door door = { 0 };
 
-	if ((port != 80 && port != 443) || !str_is(proto, "tcp") ||
+	if ((!is_web && port != DOOR_DNS_PORT) ||
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, NULL) != 1 || !door.enabled ||
-	    door.address.n)
+	    door.address.n || (!is_web && !door.dns_name.n))
 		return 0;
+	if (!is_web)
+		return err_set(e, EBUSY,
+		               "port %d is already allocated: the managers answer for %.*s there; "
+		               "publish another port, or use an address of a pool",
+		               (int)port, STR_ARG(door.dns_name));
 	return err_set(e, EBUSY,
 	               "port %d is already allocated: " MSG_DOOR_HAS_PORT
 	               "; use the label " LABEL_HTTP_HOST "=NAME instead",

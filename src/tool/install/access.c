@@ -541,5 +541,6 @@ int plan_access(struct install *i, struct err *e)
 		return -1;
 	if (i->flags.domain)
 		plan_door(i);
+	plan_dns(i);
 	return 0;
 }

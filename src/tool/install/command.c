@@ -14,6 +14,7 @@
 const char install_usage[] =
 	"usage: triton install [-k KEY] [--domain NAME] [--backup DEST] [--alert URL] "
 	"USER@HOST...\n"
+	"       triton install --dns [--dns-name NAME] USER@HOST...\n"
 	"       triton install --tenants [--pool FIRST-LAST] [--price AMOUNT --currency CODE] "
 	"USER@HOST...\n"
 	"       triton install --remove NODE[,NODE] [--force] USER@HOST...\n"
@@ -32,6 +33,10 @@ const char install_usage[] =
 	"databases. It formats an empty device, such as /dev/sdb. With the word file, or\n"
 	"file:100g, it takes a part of the root disk instead, where writes are slower.\n"
 	"\n"
+	"--dns takes a dead server out of your sites' DNS records: the managers answer for\n"
+	"one name, door.DATACENTER.DOMAIN, with the public addresses of the doors that are\n"
+	"up. It prints the records that lead there, and stays on until you give --no-dns.\n"
+	"\n"
 	"--tenants makes a data center for people who do not know each other: see\n"
 	"`triton help datacenter`. Its new nodes need --data-disk, and with --domain every\n"
 	"account gets the name LOGIN.NAME.\n"
@@ -47,6 +52,11 @@ const struct option install_options[] = {
 	             "your SSH key, for the login and the operator (default: ssh's)"),
 	OPTION_VALUE(install_flags, domain, "domain", 0, "NAME",
 	             "serve HTTPS for this name and those below it, with Let's Encrypt"),
+	OPTION_SWITCH(install_flags, dns, "dns", 0,
+	              "answer DNS queries for the door's name, at port 53 of the managers"),
+	OPTION_VALUE(install_flags, dns_name, "dns-name", 0, "NAME",
+	             "the same, with this name instead of the default"),
+	OPTION_SWITCH(install_flags, no_dns, "no-dns", 0, "stop answering for the door's name"),
 	OPTION_VALUE(install_flags, account, "account", 'a', "LOGIN",
 	             "the ordinary account to deploy with (default deploy)"),
 	OPTION_VALUE(install_flags, operator_, "operator", 0, "LOGIN",
@@ -115,6 +125,8 @@ static int flags_check(struct install *i, struct err *e)
 		return err_wrap(e, "--domain");
 	if (f->domain)
 		f->domain = arena_cstr(i->a, domain);
+	if (dns_check_flags(i, e))
+		return -1;
 	if (f->account && account_login_check(str_of(f->account), e))
 		return err_wrap(e, "--account");
 	if (f->operator_ && account_login_check(str_of(f->operator_), e))
@@ -140,6 +152,13 @@ static void allow_more_files(size_t hosts)
 	setrlimit(RLIMIT_NOFILE, &files);
 }
 
+static const char *login_hint(const struct install *i, const char *target)
+{
+	if (i->flags.dns && !strchr(target, '@'))
+		return " (--dns takes no value; see --dns-name and --no-dns)";
+	return i->flags.remove ? " (leave it out if it is dead)" : "";
+}
+
 static int log_in(struct install *i, const char *sockets, char **targets, struct err *e)
 {
 	const char *key = i->flags.key && access(i->flags.key, F_OK) == 0 ? i->flags.key : NULL;
@@ -152,8 +171,7 @@ static int log_in(struct install *i, const char *sockets, char **targets, struct
 		h->remote.socket = arena_printf(i->a, "%s/%td", sockets, number).p;
 		install_say(i, "Logging in to %s", h->name);
 		if (remote_open(i->a, &h->remote, key, e))
-			return err_wrap(e, "%s%s", h->name,
-			                i->flags.remove ? " (leave it out if it is dead)" : "");
+			return err_wrap(e, "%s%s", h->name, login_hint(i, h->name));
 	}
 	return 0;
 }
@@ -247,7 +265,7 @@ static int install(struct install *i, const char **outcome, struct err *e)
 		return -1;
 	ssh_labels_update(i);
 	profiles_learn_managers(i);
-	if (end_state_check(i, &unmet, e))
+	if (dns_await(i, e) || end_state_check(i, &unmet, e))
 		return -1;
 	summary_print(i, unmet);
 	if (fflush(stdout))

@@ -102,6 +102,7 @@ survey() {
 	echo "firewall=$(firewall_kind)"
 	echo "peer=$(flag peer)"
 	echo "hosts=$(flag hosts)"
+	echo "datacenter=$(flag datacenter)"
 	echo "installed=$("$PROGRAM" version 2>/dev/null)"
 	echo "running=$("/proc/$pid/exe" version 2>/dev/null)"
 	echo "installed_hash=$(hash_of "$PROGRAM")"
@@ -139,6 +140,17 @@ port_holders() { # TCP_PORT...: prints PORT=HOLDER for those that are taken
 		esac
 		echo "$port=${holder:-another program}"
 	done
+}
+
+# The node binds only the address at which it is reached, so a resolver on loopback may stay.
+dns_port_holder() { # PUBLIC_ADDRESS: prints the program that is in the way
+	own=$(ip -o route get "$1" 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p')
+	ss -Hlntup 'sport = :53' 2>/dev/null | while read -r _ _ _ _ address _ users; do
+		case ${address%%[%:]*} in '*' | 0.0.0.0 | "$own") ;; *) continue ;; esac
+		pid=${users#*pid=}
+		! grep -qs /triton "/proc/${pid%%,*}/cgroup" || continue
+		echo "$users" | cut -s -d '"' -f 2 | grep . || echo another program
+	done | head -n 1
 }
 
 # --- the files that were sent ---
@@ -403,8 +415,8 @@ ufw_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 		if [ "$to" = all ]; then
 			echo "ufw route allow in on tr+"
 			echo "ufw route allow out on tr+"
-			for one in $public; do echo "ufw allow $one/tcp"; done
 		fi
+		for one in $public; do echo "ufw allow $one"; done
 		[ $# = 0 ] || echo "ufw allow in on triton-wg"
 		for peer; do
 			for tcp in "$port" 7800:7999; do
@@ -444,12 +456,10 @@ firewalld_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 	to=$1 public=$2 port=$3
 	shift 3
 	active_zones=$(firewall-cmd --get-active-zones) default_zone=$(firewall-cmd --get-default-zone)
-	if [ "$to" = all ]; then
-		echo tr+ | firewalld_want interface trusted
-		for zone in $({ zone_of_route show default && zone_of_route get "$laptop"; } | sort -u); do
-			for one in $public; do echo "$one/tcp"; done | firewalld_want port "$zone"
-		done
-	fi
+	[ "$to" != all ] || echo tr+ | firewalld_want interface trusted
+	for zone in $({ zone_of_route show default && zone_of_route get "$laptop"; } | sort -u); do
+		for one in $public; do echo "$one"; done | firewalld_want port "$zone"
+	done
 	for zone in $(for peer; do zone_of_route get "$peer"; done | sort -u); do
 		for peer; do
 			printf 'rule family="ipv4" source address="%s" port port="%s" protocol="%s" accept\n' \
@@ -459,7 +469,7 @@ firewalld_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 	done
 }
 
-# Prints commands.
+# Prints commands. A public port is NUMBER/PROTOCOL, and `all` admits the containers' traffic.
 firewall_missing() { # LAPTOP all|nodes PUBLIC_PORTS PEER_PORT PEER...
 	laptop=$1
 	shift

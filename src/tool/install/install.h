@@ -105,8 +105,8 @@ struct install {
 	struct install_flags {
 		const char *key, *domain, *account, *operator_, *from, *data_disk;
 		const char *remove, *restore, *backup, *backup_key, *alert;
-		const char *pool, *price, *currency;
-		bool yes, force, give_up_objects, json, tenants;
+		const char *pool, *price, *currency, *dns_name;
+		bool yes, force, give_up_objects, json, tenants, dns, no_dns;
 	} flags;
 	FILE *out;          /* for people */
 	struct str release; /* of this program: release_name() */
@@ -121,6 +121,11 @@ struct install {
 	struct data_disk_wish data_disk;
 	struct unused_disks unused_disks;
 	struct pool pool; /* of --pool, on the hosts' LAN */
+	struct {
+		struct str name;           /* that the door is to have; empty: none */
+		struct door_status former; /* before this run */
+		bool has_changed;
+	} dns;
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
 	bool has_new_nodes, has_new_addresses;
@@ -188,6 +193,7 @@ struct pairs facts_parse(struct arena *a, struct str text);
 int survey_all(struct install *i, struct err *e);
 int survey_host(struct install *i, struct host *h, struct err *e);
 int survey_status(struct install *i, struct err *e); /* only that, and also without a quorum */
+int survey_door(struct install *i, struct err *e);
 int survey_volumes(struct install *i, struct volume_homes *out, struct err *e);
 const struct node *survey_node(const struct install *i, const struct host *h); /* or NULL */
 bool survey_is_named(const struct install *i, const struct node *n);
@@ -297,6 +303,17 @@ int tenants_check_flags(struct install *i, struct err *e);
 bool install_is_for_tenants(const struct install *i); /* by the flag, or since an earlier run */
 void checks_pool(struct install *i);
 int plan_tenants(struct install *i, struct err *e);
+
+/* --- dns.c --- */
+
+int dns_check_flags(struct install *i, struct err *e);
+void checks_dns(struct install *i); /* sets dns.name, once it is known who is to be a worker */
+bool host_gets_dns(const struct install *i, const struct host *h); /* in this run */
+void plan_dns(struct install *i);                                  /* after the door's steps */
+struct str dns_name_now(const struct install *i);                  /* that the data center serves */
+int dns_await(struct install *i, struct err *e);      /* until the managers answer, or for 10 s */
+struct strs dns_delegation(struct install *i);        /* the NS records and their addresses */
+struct strs dns_former_delegation(struct install *i); /* those that are to be deleted */
 
 /* --- public_address.c --- */
 

@@ -8,7 +8,9 @@
 
 #define SETTLE_MS 120000
 #define POLL_MS   500
-#define API_PORTS "2376 8443 8444 9163"
+#define API_PORTS "2376/tcp 8443/tcp 8444/tcp 9163/tcp"
+#define WEB_PORTS " 80/tcp 443/tcp"
+#define DNS_PORTS " 53/udp 53/tcp"
 
 /* --- nodes that are stopped --- */
 
@@ -52,17 +54,26 @@ static bool opens_to_clients(const struct install *i, const struct host *h)
 	       (i->flags.domain && !i->dc.door.enabled && !h->worker);
 }
 
+/* A restore brings its door only with the second plan. */
+static struct str public_ports(struct install *i, const struct host *h)
+{
+	bool opens = !h->worker && (opens_to_clients(i, h) || i->flags.restore);
+	bool door = i->flags.domain || i->dc.door.enabled;
+
+	return arena_printf(i->a, "%s%s%s", opens ? API_PORTS : "", opens && door ? WEB_PORTS : "",
+	                    host_gets_dns(i, h) ? DNS_PORTS : "");
+}
+
 static int firewall_call(struct install *i, struct host *h, const char *function,
                          struct str *output, struct err *e)
 {
-	bool door = i->flags.domain || i->dc.door.enabled;
 	struct strs words = { 0 };
 	struct str ip, port;
 
 	strs_add(i->a, &words, str_of(function));
 	strs_add(i->a, &words, h->remote.client);
 	strs_add(i->a, &words, str_of(opens_to_clients(i, h) ? "all" : "nodes"));
-	strs_add(i->a, &words, str_of(h->worker ? "" : door ? API_PORTS " 80 443" : API_PORTS));
+	strs_add(i->a, &words, public_ports(i, h));
 	strs_add(i->a, &words, arena_printf(i->a, "%lld", (long long)h->peer_port));
 	for (size_t k = 0; k < i->dc.nodes.n; k++)
 		if (host_port_cut(i->dc.nodes.v[k].node.address, &ip, &port) &&
@@ -93,9 +104,10 @@ static int plan_firewalls(struct install *i, struct err *e)
 		if (missing.n)
 			plan_add(i, (struct step){ .run = firewall_open, .host = h },
 			         "open %.*s to the other nodes%s", STR_ARG(kind),
-			         opens_to_clients(i, h) && !h->worker
-			                 ? ", and the ports for clients to all"
-			                 : "");
+			         !public_ports(i, h).n ? ""
+			         : str_is(public_ports(i, h), DNS_PORTS)
+			                 ? ", and port 53 to all"
+			                 : ", and the ports for clients to all");
 	}
 	return 0;
 }
@@ -310,6 +322,7 @@ int plan_nodes(struct install *i, struct err *e)
 	roles_choose(i);
 	checks_door_ports(i);
 	checks_cpus(i);
+	checks_dns(i);
 	if (plan_firewalls(i, e))
 		return -1;
 	before = i->plan.n;

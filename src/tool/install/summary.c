@@ -49,7 +49,8 @@ static const struct field summary_fields[] = {
 static struct strs domains_of(struct install *i)
 {
 	const struct pairs *known = &i->dc.domains.domains;
-	bool doors_change = i->has_new_nodes || i->leavers.n || i->has_new_addresses;
+	bool doors_change = i->has_new_nodes || i->leavers.n || i->has_new_addresses ||
+	                    i->flags.dns || i->flags.no_dns;
 	struct strs all = { 0 };
 
 	if (i->flags.domain)
@@ -63,21 +64,64 @@ static struct strs domains_of(struct install *i)
 	return all;
 }
 
-static void records_add(struct install *i, struct strs *records, struct str address)
+enum record_owners { FOR_DOMAIN = 1, FOR_WILDCARD = 2 };
+
+static void records_add(struct install *i, struct strs *records, unsigned owners, const char *type,
+                        struct str value)
 {
 	struct strs domains = domains_of(i);
 
 	for (size_t k = 0; k < domains.n; k++) {
-		struct str record =
-			arena_printf(i->a, "%.*s. A %.*s", STR_ARG(domains.v[k]), STR_ARG(address));
+		struct str record = arena_printf(i->a, "%.*s. %s %.*s", STR_ARG(domains.v[k]), type,
+		                                 STR_ARG(value));
 
-		strs_add(i->a, records, record);
-		strs_add(i->a, records, arena_printf(i->a, "*.%s", record.p));
+		if (owners & FOR_DOMAIN)
+			strs_add(i->a, records, record);
+		if (owners & FOR_WILDCARD)
+			strs_add(i->a, records, arena_printf(i->a, "*.%s", record.p));
 	}
+}
+
+/* Who gets A records. A domain itself has other records too, so it can never be a CNAME. */
+static unsigned address_owners(struct str door_name)
+{
+	return door_name.n ? FOR_DOMAIN : FOR_DOMAIN | FOR_WILDCARD;
+}
+
+static void cnames_add(struct install *i, struct strs *records, struct str door_name)
+{
+	if (door_name.n)
+		records_add(i, records, FOR_WILDCARD, "CNAME",
+		            arena_printf(i->a, "%.*s.", STR_ARG(door_name)));
+}
+
+/* The records that lead through the door's name, and those that they replace. */
+static void named_records_find(struct install *i, struct summary *s, struct strs doors)
+{
+	struct str name = dns_name_now(i), former = i->dns.former.dns_name;
+
+	if (domains_of(i).n || i->flags.dns)
+		s->records = dns_delegation(i);
+	cnames_add(i, &s->records, name);
+	s->old_records = dns_former_delegation(i);
+	if (i->dns.has_changed)
+		cnames_add(i, &s->old_records, former);
+	for (size_t k = 0; name.n && !former.n && i->dns.former.enabled && k < doors.n; k++)
+		records_add(i, &s->old_records, FOR_WILDCARD, "A", doors.v[k]);
+	if (!name.n || !i->flags.dns)
+		return;
+	strs_add(i->a, &s->remarks,
+	         STR("If your provider has a firewall, open UDP and TCP port 53 of the managers."));
+	strs_add(i->a, &s->remarks,
+	         arena_printf(i->a,
+	                      "The A records of a domain itself keep a dead server. If your DNS "
+	                      "provider has ALIAS records, use one to %.*s instead.",
+	                      STR_ARG(name)));
 }
 
 static void records_find(struct install *i, struct summary *s)
 {
+	unsigned had_addresses = address_owners(i->dns.former.dns_name);
 	struct strs doors = { 0 };
 
 	if (i->dc.door.address.n)
@@ -86,8 +130,9 @@ static void records_find(struct install *i, struct summary *s)
 		EACH_HOST (h, i)
 			if (!h->worker && door_runs_on(i, h))
 				strs_add(i->a, &doors, host_public_ip(i, h));
+	named_records_find(i, s, doors);
 	for (size_t k = 0; k < doors.n; k++) {
-		records_add(i, &s->records, doors.v[k]);
+		records_add(i, &s->records, address_owners(dns_name_now(i)), "A", doors.v[k]);
 		if (s->records.n && !address_is_public_ipv4(doors.v[k]))
 			strs_add(i->a, &s->missing,
 			         arena_printf(
@@ -98,10 +143,11 @@ static void records_find(struct install *i, struct summary *s)
 	}
 	EACH_LEAVER (l, i)
 		if (l->address.n && !i->dc.door.address.n && !strs_has(&doors, l->address))
-			records_add(i, &s->old_records, l->address);
+			records_add(i, &s->old_records, had_addresses, "A", l->address);
 	for (size_t k = 0; k < i->former_addresses.n && !i->dc.door.address.n; k++)
 		if (!strs_has(&doors, i->former_addresses.v[k]))
-			records_add(i, &s->old_records, i->former_addresses.v[k]);
+			records_add(i, &s->old_records, had_addresses, "A",
+			            i->former_addresses.v[k]);
 }
 
 /* `triton alert list` would show only those of root. */
@@ -189,7 +235,8 @@ static void print_unnamed_doors(struct install *i)
 		if (!d->node.worker && !str_is(d->node.state, "lost") &&
 		    !survey_is_named(i, &d->node) &&
 		    architecture_runs(d->node.arch, i->dc.door.image.architecture))
-			printf("  and the same for node %s\n",
+			printf("  and the same %sfor node %s\n",
+			       dns_name_now(i).n ? "A records of domains " : "",
 			       arena_cstr(i->a, table_clean(i->a, d->node.name)));
 }
 

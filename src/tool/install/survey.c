@@ -146,6 +146,15 @@ int survey_volumes(struct install *i, struct volume_homes *out, struct err *e)
 	               ?: json_decode_list(i->a, text, volume_home_fields, sizeof *out->v, out, e);
 }
 
+int survey_door(struct install *i, struct err *e)
+{
+	struct str text;
+
+	i->dc.door = (struct door_status){ 0 };
+	return manager_call(i, &text, e, "door", "status", "--json")
+	               ?: json_decode(i->a, text, door_status_fields, &i->dc.door, e);
+}
+
 static int settings_read(struct install *i, struct err *e)
 {
 	struct datacenter *dc = &i->dc;

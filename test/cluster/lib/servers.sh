@@ -5,6 +5,8 @@
 # write to this machine's files, kernel settings, devices or clock. It has the private address
 # 10.77.0.I and the public one 198.51.100.I, and its default route leads only to the stand-in at
 # place 8. Place 9 is the laptop. Logins: root; ann, with sudo; bob, whose sudo wants "secret".
+# shellcheck disable=SC1091
+. test/cluster/lib/resolver.sh
 
 SERVER_SUITE=${SERVER_SUITE:-bookworm}
 SERVER_PACKAGES=systemd-sysv,dbus,openssh-server,sudo,ufw,iproute2,ca-certificates,procps
@@ -200,6 +202,7 @@ world_destroy() {
 		[ ! -d "$dir" ] || { server_off "${dir: -1}" && rm -rf "$dir"; }
 	done
 	xargs kill <"$C/outside/pid"
+	resolver_stop
 	place_remove 8 && place_remove 9
 	rm -rf "$LAPTOP" "$C"/outside/{log,closed,tls,slow,tokenless,sorted}
 }

@@ -142,9 +142,10 @@ TEST(flags)
 	CHECK_ERR(parse("", "192.0.2.0/24", &c), e, "IP or IP:PORT");
 }
 
-static const struct zone *the_zone(struct dns_listener *l)
+static const struct zone *the_zone(struct dns_listener *l, struct str name)
 {
 	(void)l;
+	(void)name;
 	return &zone;
 }
 

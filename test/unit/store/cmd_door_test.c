@@ -298,3 +298,32 @@ TEST(nothing_hastens_a_good_certificate_or_one_that_the_ca_has_put_off)
 	}
 	fixture_close(&f);
 }
+
+static int name_set(const char *name, const char *address)
+{
+	return RUN(&f, CMD_DOOR_SET, door,
+	           { .enabled = true, .dns_name = str_of(name), .address = str_of(address) });
+}
+
+static int domain_add(const char *domain)
+{
+	return RUN(&f, CMD_DOMAIN_CHANGE, domain_change, { STR("ann"), .domain = str_of(domain) });
+}
+
+TEST(the_doors_name_needs_this_release_and_hides_no_domain)
+{
+	struct cluster dc = { 0 };
+
+	begin(ACME_DEFAULT);
+	f.from_node = false;
+	put("a/ann", account_fields, &(struct account){ .login = STR("ann") });
+	CHECK_ERR(name_set("door.example.com", ""), f.e, "finish the upgrade");
+	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
+	dc.records = RECORDS_OPERATIONS;
+	put("m/cluster", cluster_fields, &dc);
+	REQUIRE_OK(domain_add("shop.example.com"), f.e);
+	CHECK_ERR(name_set("shop.example.com", ""), f.e, "would hide the sites");
+	CHECK_ERR(name_set("door.example.com", "192.0.2.1"), f.e, "floating address");
+	REQUIRE_OK(name_set("door.example.com", ""), f.e);
+	CHECK_ERR(domain_add("a.door.example.com"), f.e, "would hide the sites");
+}
