@@ -4,6 +4,7 @@
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
+#include "tool/tty.h"
 
 #include "base/clock.h"
 #include "base/likeness.h"
@@ -214,6 +215,8 @@ static int backup(struct admin *c, const char *path, struct err *e)
 
 	if (strcmp(path, "-") == 0)
 		return c->json ? err_set(e, EINVAL, "--json needs the standard output; name a file for the backup") : backup_to_stdout(c, e);
+	if (!c->json && tty_confirm_file(path, "the state, with every secret of the data center,", e))
+		return -1;
 	if (backup_to(c, path, e) || backup_check(path, &c->arena, &h, &revision, e))
 		return -1;
 	if (c->json) {

@@ -7,6 +7,7 @@
 #include "model/admin.h"
 #include "os/fd.h"
 #include "tool/request.h"
+#include "tool/tty.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -95,6 +96,8 @@ int node_report_write(struct admin *c, char **word, struct err *e)
 
 	if (to_stdout && c->json)
 		return err_set(e, EINVAL, "--json needs a FILE: the report itself is text");
+	if (!c->json && tty_confirm_file(path, "the report", e))
+		return -1;
 	fd = to_stdout ? dup(STDOUT_FILENO)
 	               : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)

@@ -1,5 +1,6 @@
 #include "tool/tty.h"
 
+#include "base/arena.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -92,4 +93,15 @@ int tty_confirm(const char *question, struct err *e)
 		return 0;
 	answer = str_trim(buf_as_str(&line));
 	return str_eq_nocase(answer, STR("y")) || str_eq_nocase(answer, STR("yes"));
+}
+
+int tty_confirm_file(const char *name, const char *what, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	if (strpbrk(name, "/.") || strcmp(name, "-") == 0 || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+		return 0;
+	if (tty_confirm(arena_printf(&a, "Write %s to a new file named \"%s\"?", what, name).p, NULL) != 0) /* or it cannot ask */
+		return 0;
+	return err_set(e, ECANCELED, "nothing was written; to write that file without this question, give ./%s", name);
 }

@@ -11,4 +11,8 @@ int tty_secret(const char *prompt, struct buf *out, struct err *e);
 /* "... [y/N] ": 1 yes, 0 no. Errors: ENOTTY. */
 int tty_confirm(const char *question, struct err *e);
 
+/* Before a file is written whose name, without '/' or '.', may be a word that was meant otherwise: asks whether `what` is to go there.
+ * It asks only if both stdin and stdout are a terminal, so a program may use any name. Errors: ECANCELED. */
+int tty_confirm_file(const char *name, const char *what, struct err *e);
+
 #endif

@@ -103,6 +103,13 @@ test_a_remote_backup_restores() {
 		cd "$TMP" || exit
 		for name in shedule Schedule list lsit verfy status; do refused "give ./$name" remote backup $name; done
 		for name in ./shedule last list.1; do remote backup $name; done
+		on_terminal() { echo "$1" | script -qec "'$TRITON' ${*:2} --as boss" /dev/null; }
+		refused 'a new file named "info"?' on_terminal n backup info
+		refused "give ./info" on_terminal n node report "$(cat "$DATA/node")" info
+		[ ! -e info ] || fail "a stray word has become a file"
+		on_terminal y backup info
+		on_terminal n backup ./asked-for
+		ls info asked-for
 	)
 	"$TRITON" restore --data-dir "$TMP/data" "$TMP/backup"
 	cmp "$TMP/data/ca/key.pem" "$DATA/ca/key.pem"
