@@ -86,6 +86,8 @@ const struct field blob_fields[] = {
 	FIELD_OBJ(4, blob, copies, "copies", 0, blob_copies_fields),
 	FIELD_LIST(5, blob, parts, "parts", 0, blob_part_fields, struct blob_part),
 	FIELD(6, blob, packed, "packed", FIELD_OMIT_EMPTY),
+	FIELD(7, blob, default_links, "default_links", FIELD_OMIT_EMPTY),
+	FIELD(8, blob, disowned, "disowned", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(blob, unknown),
 	FIELD_END,
 };

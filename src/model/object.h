@@ -136,14 +136,19 @@ struct blob_part {
 DEFINE_LIST(blob_parts, struct blob_part);
 
 /* Has either copies, or parts, which are blobs with copies. The parts of a `packed` blob are a
- * manifest (volume/copy/manifest.h) and then its packs, which other packed blobs of the account may
- * link to as well. It reads as an archive, and its parts bear the charge. */
+ * manifest (volume/copy/manifest.h) and then its packs, which the account's other snapshots may
+ * link to as well, the default ones included (store/cmd/pack.c). It reads as an archive, and its
+ * parts bear the charge. */
 struct blob {
 	int64_t size, links;
 	int64_t charged; /* bytes, against the quota and on the bill */
 	struct blob_copies copies;
 	struct blob_parts parts;
 	bool packed;
+	/* Of a pack. */
+	int64_t default_links; /* those of default snapshots; 0 while it is expendable */
+	struct field_time
+		disowned; /* when it last went from its account to the default snapshots */
 	struct str unknown;
 };
 

@@ -1,6 +1,7 @@
 /* Default snapshots: the data center takes them of all lasting data (store/lasting.h) that has no
  * schedule of its own. They are the objects /EXPENDABLE_LOGIN/stor/LOGIN/VOLUME/NAME, which no
- * account owns, and they share packs only with each other. This file has their rules. Pure. */
+ * account owns. They form one chain with the volume's other snapshots (store/cmd/pack.c). This file
+ * has their rules. Pure. */
 #ifndef MODEL_VOLUME_DEFAULT_H
 #define MODEL_VOLUME_DEFAULT_H
 

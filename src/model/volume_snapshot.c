@@ -1,6 +1,7 @@
 #include "model/volume_snapshot.h"
 
 #include "base/clock.h"
+#include "model/snapshot_lineage.h"
 
 #include <errno.h>
 
@@ -245,19 +246,30 @@ struct volume_snapshots snapshots_expired(struct arena *a, const struct snapshot
 	return out;
 }
 
-/* Default snapshots build only on each other, and so have audits of their own. */
+/* Up to release 0.7.0, default snapshots built only on each other, and had audits of their own. */
+static bool is_same_chain(const struct volume_snapshot *a, const struct volume_snapshot *b)
+{
+	return a->by_default == b->by_default ||
+	       (a->blob.n && str_starts(b->blob, str_head(a->blob, SNAPSHOT_LINEAGE_DIGITS)));
+}
+
+static bool was_checked_later(const struct volume_snapshots *all, const struct volume_snapshot *s)
+{
+	for (const struct volume_snapshot *later = s + 1; later < all->v + all->n; later++)
+		if ((later->audited || later->suspect) && str_eq(later->tracker, s->tracker) &&
+		    is_same_chain(s, later))
+			return true;
+	return false;
+}
+
 struct volume_snapshots snapshots_in_doubt(struct arena *a, const struct volume_snapshots *all,
                                            struct str node)
 {
 	struct volume_snapshots out = { 0 };
-	size_t first[2] = { 0 };
 
 	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].tracker, node) && (all->v[i].audited || all->v[i].suspect))
-			first[all->v[i].by_default] = i;
-	for (size_t i = 0; i < all->n; i++)
 		if (str_eq(all->v[i].tracker, node) && !all->v[i].suspect &&
-		    i >= first[all->v[i].by_default])
+		    !was_checked_later(all, &all->v[i]))
 			ARENA_APPEND(a, &out, all->v[i]);
 	return out;
 }

@@ -83,8 +83,9 @@ struct volume_snapshot {
 	struct str schedule;     /* the id of the volume whose schedule took it */
 	int64_t order;           /* `created`, or later if the time had been set back */
 	struct field_time began; /* it may lack the writes since then, as storing it takes time */
-	bool by_default, scheduled;
+	bool by_default, scheduled, draft;
 	struct str blob;
+	struct str content; /* the same for snapshots between which nothing has changed */
 	struct str tracker; /* these three: see their headers in object/reserved.h */
 	bool audited, suspect;
 };

@@ -49,6 +49,7 @@ void snapshot_headers_confine(const struct object_path *p, const struct object_c
 	for (size_t i = 0; i < headers->n; i++)
 		if (!str_is(headers->v[i].key, SNAPSHOT_SCHEDULE_HEADER) &&
 		    !str_is(headers->v[i].key, SNAPSHOT_TRACKER_HEADER) &&
+		    !str_is(headers->v[i].key, SNAPSHOT_CONTENT_HEADER) &&
 		    !str_is(headers->v[i].key, SNAPSHOT_AFTER_HEADER))
 			headers->v[kept++] = headers->v[i];
 	headers->n = kept;

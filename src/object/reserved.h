@@ -15,6 +15,7 @@
 #define SNAPSHOT_BEGAN_HEADER    "m-volume-began" /* ns: it has every write from before */
 #define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
 #define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
+#define SNAPSHOT_CONTENT_HEADER  "m-volume-content" /* the blob of an earlier one that it equals */
 #define SNAPSHOT_TAKING_HEADER   "m-volume-taking"  /* only on the upload */
 #define SNAPSHOT_ROLES_HEADER    "m-volume-roles"   /* its volume's role tags, or "none" */
 #define SNAPSHOT_TRACKER_HEADER  "m-volume-tracker" /* the node whose write tracking it rests on */
@@ -30,7 +31,7 @@ bool path_is_of_logs(const struct object_path *p, struct str *owner);
 bool path_names_a_snapshot(const struct object_path *p, struct str *volume);
 
 /* If a client other than the account writes a snapshot, this drops the headers by which it
- * would count towards `keep`, stay the latest, or pass for an audit. */
+ * would count towards `keep`, stay the latest, or pass for an audit or for another snapshot. */
 void snapshot_headers_confine(const struct object_path *p, const struct object_change *change,
                               struct pairs *headers);
 

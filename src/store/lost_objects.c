@@ -108,7 +108,7 @@ static int visit(void *ctx, struct str key, struct str val)
 		return 1;
 	}
 	if (!str_cut(str_drop(key, strlen(KEY_OBJECT "/")), '/', &account, &rest) ||
-	    !str_cut(rest, '/', &directory, &name) ||
+	    str_is(account, EXPENDABLE_LOGIN) || !str_cut(rest, '/', &directory, &name) ||
 	    rec_decode(&scratch, val, object_fields, &entry, NULL) || !entry.blob.n ||
 	    !is_lost(s, &scratch, entry.blob))
 		return 0;

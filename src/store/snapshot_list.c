@@ -38,10 +38,17 @@ static struct field_time beginning_of(const struct object *o)
 	return o->mtime;
 }
 
+static bool is_draft(struct str directory, const struct object *o)
+{
+	return str_starts(directory, STR(DEFAULT_SNAPSHOT_ROOT)) &&
+	       pairs_get(&o->meta.headers, STR(DEFAULT_DRAFT_HEADER));
+}
+
 static struct volume_snapshot snapshot_of(struct arena *a, struct str directory, struct str name,
                                           const struct object *o)
 {
 	struct str header = pairs_value(&o->meta.headers, SNAPSHOT_ADDED_HEADER);
+	struct str content = pairs_value(&o->meta.headers, SNAPSHOT_CONTENT_HEADER);
 	int64_t added;
 
 	return (struct volume_snapshot){
@@ -56,7 +63,9 @@ static struct volume_snapshot snapshot_of(struct arena *a, struct str directory,
 		.schedule = arena_str(a, pairs_value(&o->meta.headers, SNAPSHOT_SCHEDULE_HEADER)),
 		.scheduled = pairs_get(&o->meta.headers, STR(SNAPSHOT_SCHEDULE_HEADER)),
 		.by_default = str_starts(directory, STR(DEFAULT_SNAPSHOT_ROOT)),
+		.draft = is_draft(directory, o),
 		.blob = arena_str(a, o->blob),
+		.content = arena_str(a, content.n ? content : o->blob),
 		.tracker = arena_str(a, pairs_value(&o->meta.headers, SNAPSHOT_TRACKER_HEADER)),
 		.audited = pairs_get(&o->meta.headers, STR(SNAPSHOT_AUDITED_HEADER)),
 		.suspect = pairs_get(&o->meta.headers, STR(SNAPSHOT_SUSPECT_HEADER)),
@@ -94,12 +103,6 @@ int snapshot_directories(struct object_tree state, struct str path, struct strs 
 		if (o.directory && !is_twin(entries.name))
 			strs_add(state.a, out, arena_str(state.a, entries.name));
 	return more;
-}
-
-static bool is_draft(struct str directory, const struct object *o)
-{
-	return str_starts(directory, STR(DEFAULT_SNAPSHOT_ROOT)) &&
-	       pairs_get(&o->meta.headers, STR(DEFAULT_DRAFT_HEADER));
 }
 
 static int directory_collect(struct object_tree state, struct str path, bool drafts,

@@ -60,6 +60,63 @@ test_only_changes_are_stored_and_any_snapshot_can_go() {
 	is "$(charged)" 0
 }
 
+names() { laptop volume snapshots "$1" --json | jq -r '.[].name'; }
+sum_of() { laptop volume get "$1" big | tar xO | md5sum; }
+
+take_by_default() { # VOLUME, whose files are in $dir
+	local sum
+	sum=$(md5sum <"$dir/big") # this changes its access time
+	sleep 1.5                 # until the files are at rest
+	operator datacenter set default-snapshot 1s >&2
+	until_is 30 true eval "laptop volume snapshots $1 --json | jq '.[-1].default'" >&2
+	until_is 30 "$sum" sum_of "$1@latest" >&2
+	operator datacenter set default-snapshot 5m >&2
+	names "$1" | tail -n 1
+}
+
+test_all_kinds_form_one_chain_and_go_in_any_order() {
+	local dir name kind step=0 left
+	local -A sums
+	RANDOM=${SEED:-$$}
+	echo "SEED=${SEED:-$$}"
+	begin chain 8
+	for kind in default own default own own default; do
+		scribble "$dir/big" $((RANDOM % 2048))
+		name=s$((++step))
+		if [ $kind = own ]; then laptop volume snapshot chain $name; else name=$(take_by_default chain); fi
+		sums[$name]=$(md5sum <"$dir/big")
+		((step == 1 || $(added chain "$name") < 300000)) || fail "$name does not build on the one before"
+		((step > 1)) || is $(($(charged) + 0)) 0
+		((step != 2)) || is $(($(charged) / 2 / MIB)) 8
+	done
+
+	laptop volume snapshot chain equal
+	left=$(names chain)
+	operator datacenter set default-snapshot 1s
+	sleep 2.5
+	operator datacenter set default-snapshot 5m
+	is "$(names chain)" "$left" "the snapshots of a volume that has not changed"
+	sums[equal]=$(md5sum <"$dir/big")
+
+	while mapfile -t left < <(names chain) && ((${#left[@]})); do
+		for name in "${left[@]}"; do
+			[ -z "${sums[$name]:-}" ] || is "$(sum_of "chain@$name")" "${sums[$name]}" "$name"
+		done
+		laptop volume remove-snapshot "chain@${left[RANDOM % ${#left[@]}]}"
+		if names chain | grep -v ^default-; then (($(charged) > 16 * MIB)); else is "$(charged)" 0; fi
+	done
+
+	# The packs of a default snapshot may hold more than the account has room for.
+	take_by_default chain
+	truncate -s 5M "$dir/big"
+	operator account limit ann --storage 12m
+	laptop volume snapshot chain smaller
+	operator account limit ann --storage none
+	is $(($(charged) / 2 / MIB)) 5
+	for name in $(names chain); do laptop volume remove-snapshot "chain@$name"; done
+	until_ok 40 no_blobs
+}
+
 test_a_snapshot_downloads_as_one_archive_and_uploads_again() {
 	local dir listing object=/volume-snapshots/data/second
 	begin data 3

@@ -117,7 +117,24 @@ static enum disk_pressure room_pressure(const struct room *room, int64_t used)
 	return worst;
 }
 
-/* The worst of the disks that hold these parts. */
+/* Without the packs that the account's own snapshots keep, since no deletion here frees those. */
+static struct blob_parts expendable_parts(struct object_tree state, const struct blob_parts *all)
+{
+	struct blob_parts out = { 0 };
+
+	for (size_t i = 0; i < all->n; i++) {
+		auto_arena a = ARENA_INIT;
+		struct blob b = { 0 };
+
+		state.get(state.txn, &a, blob_key(&a, all->v[i].id), blob_fields, &b,
+		          &(struct err){ 0 });
+		if (b.copies.expendable)
+			ARENA_APPEND(state.a, &out, all->v[i]);
+	}
+	return out;
+}
+
+/* The worst of the disks that hold those of these parts that are expendable. */
 static enum disk_pressure parts_pressure(struct object_tree state, const struct room *room,
                                          const struct blob_parts *parts)
 {
@@ -129,7 +146,7 @@ static enum disk_pressure parts_pressure(struct object_tree state, const struct 
 
 		state_get(state, blob_key(state.a, parts->v[i].id), blob_fields, &b,
 		          &(struct err){ 0 });
-		for (size_t k = 0; k < b.copies.holders.n; k++) {
+		for (size_t k = 0; b.copies.expendable && k < b.copies.holders.n; k++) {
 			const struct holder *h =
 				holders_find(&room->holders, b.copies.holders.v[k]);
 
@@ -147,6 +164,7 @@ struct review {
 	struct str account;
 	struct site site;
 	struct volume_restore restore;
+	struct snapshot_plan plan;
 	LIST_OF(struct object_change) removals;
 	struct pairs drops; /* blob -> the holder that gives up its copy */
 };
@@ -171,12 +189,13 @@ static void removal_add(struct review *r, const struct volume_snapshot *s, bool 
 }
 
 /* Has each full disk give up its own copies. Returns false if no other disk has one of them. */
-static bool drops_add(struct review *r, const struct blob_parts *parts)
+static bool drops_add(struct review *r, const struct blob_parts *all)
 {
+	const struct blob_parts parts = expendable_parts(r->state, all);
 	int64_t used = bytes_used(r->state);
 	size_t before = r->drops.n;
 
-	for (const struct blob_part *part = parts->v; part < parts->v + parts->n; part++) {
+	for (const struct blob_part *part = parts.v; part < parts.v + parts.n; part++) {
 		struct blob b = { 0 };
 		bool remains = false;
 
@@ -223,6 +242,9 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 	for (size_t i = 0; i < all->n; i++) {
 		const struct volume_snapshot *s = &all->v[i];
 		bool newest = present && i + 1 == all->n;
+		/* A snapshot that the account has asked for may be building on it. */
+		bool is_old = !(present && r->plan.pending) &&
+		              (FIND_BY(&expired, name, s->name) || is_abandoned(r, s));
 		enum disk_pressure yields_to = newest ? PRESSURE_HIGH : PRESSURE_LOW;
 		int readable = snapshot_is_readable(r->state, s,
 		                                    (struct copy_query){ .patient = true }, e);
@@ -235,7 +257,7 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 		if (orphan || (parts_pressure(r->state, r->room, &parts[i]) >= yields_to &&
 		               !(newest && drops_add(r, &parts[i]))))
 			removal_add(r, s, true);
-		else if (!readable || FIND_BY(&expired, name, s->name) || is_abandoned(r, s))
+		else if (!readable || is_old)
 			removal_add(r, s, false);
 	}
 	return 0;
@@ -278,7 +300,9 @@ static int volume_review(struct review *r, struct str volume, struct err *e)
 	if (snapshots_list_default(r->state, r->account, volume, &all, e) ||
 	    site_read(r->state, r->account, volume, &r->site, e) ||
 	    state_get(r->state, key_make(r->state.a, KEY_RESTORE, r->account, volume),
-	              volume_restore_fields, &r->restore, e) < 0)
+	              volume_restore_fields, &r->restore, e) < 0 ||
+	    state_get(r->state, key_make(r->state.a, KEY_SNAPSHOT_PLAN, r->account, volume),
+	              snapshot_plan_fields, &r->plan, e) < 0)
 		return -1;
 	if (drafts_review(r, volume, all.n ? all.v[all.n - 1].order : 0, e))
 		return -1;
@@ -360,6 +384,7 @@ static int consumer_measure(struct api *api, struct consumer *c, struct err *e)
 
 			if (snapshot_parts(object_tree_of(&t, &scratch), &all->v[i], &parts, e))
 				return -1;
+			parts = expendable_parts(object_tree_of(&t, &scratch), &parts);
 			for (size_t k = 0; k < parts.n; k++)
 				if (!map_put(&counted, parts.v[k].id, c))
 					c->bytes += parts.v[k].size;

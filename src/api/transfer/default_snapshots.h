@@ -8,8 +8,8 @@
 /* Starts the turns that are due on this node. */
 background_scan_fn default_snapshots_scan;
 
-/* volume_snapshot_driver.c: one turn, as the volume's account. False: a restore has replaced the
- * files meanwhile, so there is nothing to report, and the turn is still due. */
+/* volume_snapshot_driver.c: one turn, as the volume's account. False: a restore or the removal of
+ * a snapshot has come between, so there is nothing to report, and the turn is still due. */
 bool default_snapshot_take(struct req *r, const struct volume *v,
                            const struct snapshot_plan *before, struct snapshot_plan *report);
 

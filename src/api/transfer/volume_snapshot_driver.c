@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "base/version.h"
+#include "model/backup.h"
 #include "model/rbac.h"
 #include "model/shutdown.h"
 #include "model/write_tracking.h"
@@ -30,7 +31,8 @@ struct taker {
 	struct req *r;
 	struct volume volume;
 	bool by_default;
-	struct str previous;           /* the name of the snapshot that it builds on */
+	bool apart;                    /* it builds on no default snapshot */
+	struct str current;            /* the name of the default snapshot that equals its base */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
 	/* For a full copy. */
@@ -184,24 +186,17 @@ static struct object_meta meta_of(struct taker *k, const struct volume_snapshot 
 	return meta;
 }
 
-/* Default snapshots share packs only with each other, since nobody pays for them. */
-static void predecessors_find(struct taker *k, struct volume_snapshot *latest,
-                              struct volume_snapshot *alike)
+/* While a data center is being restored, its old snapshots come last, and an external bucket passes
+ * for a holder of what it still lacks. */
+static int64_t bases_since(struct taker *k)
 {
-	struct volume_snapshots all;
-	struct err ignored;
+	struct backup_status backup = { 0 };
 
-	*latest = *alike = (struct volume_snapshot){ 0 };
-	if (api_volume_snapshots(k->r, k->volume.name, &all, &ignored))
-		return;
-	for (size_t i = 0; i < all.n; i++) {
-		*latest = all.v[i];
-		if (latest->by_default == k->by_default)
-			*alike = *latest;
-	}
+	api_get(k->r, STR(KEY_BACKUP), backup_status_fields, &backup, &(struct err){ 0 });
+	return backup.restoring.n ? k->restore.origin_installed.ns : 0;
 }
 
-static void draft_find(struct taker *k, struct volume_snapshot *alike)
+static void draft_add(struct taker *k, struct volume_snapshots *bases)
 {
 	struct volume_snapshots all;
 	auto_view t = { 0 };
@@ -210,8 +205,37 @@ static void draft_find(struct taker *k, struct volume_snapshot *alike)
 	if (api_view(k->r, &t, &e) == 0 &&
 	    snapshots_list_drafts(object_tree_of(&t, &k->r->arena), k->volume.account,
 	                          k->volume.name, &all, &e) == 0 &&
-	    all.n && all.v[all.n - 1].order > alike->order)
-		*alike = all.v[all.n - 1];
+	    all.n && (!bases->n || all.v[all.n - 1].order > bases->v[bases->n - 1].order))
+		ARENA_APPEND(&k->r->arena, bases, all.v[all.n - 1]);
+}
+
+static struct snapshot_base base_choose(struct taker *k, const struct volume_snapshots *all)
+{
+	const bool is_last = str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX));
+	const bool any_kind = !k->apart && records_need(k->r, RECORDS_OPERATIONS, "one chain",
+	                                                &(struct err){ 0 }) == 0;
+	const int64_t since_ns = bases_since(k);
+	struct volume_snapshots bases = { 0 };
+
+	for (size_t i = 0; i < all->n; i++)
+		if ((any_kind || all->v[i].by_default == k->by_default) &&
+		    all->v[i].order >= since_ns)
+			ARENA_APPEND(&k->r->arena, &bases, all->v[i]);
+	if (k->by_default)
+		draft_add(k, &bases);
+	return snapshot_base_choose(OBJECTS_OF(k->r), &bases, is_last ? k->volume.node : STR(""));
+}
+
+/* One of the account's own cannot stand in for a default snapshot, since it may go at any time. */
+static struct str default_equal_to(struct taker *k, const struct volume_snapshots *all,
+                                   const struct snapshot_base *base)
+{
+	struct volume_snapshots equal = { 0 };
+
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].by_default && str_eq(all->v[i].content, base->snapshot.content))
+			ARENA_APPEND(&k->r->arena, &equal, all->v[i]);
+	return snapshot_base_choose(OBJECTS_OF(k->r), &equal, STR("")).snapshot.name;
 }
 
 static int admit_default(struct snapshot_store *s, int64_t bytes, struct err *e)
@@ -232,7 +256,8 @@ static int attempt(struct taker *k, struct err *e)
 	struct str path = k->by_default ? default_snapshot_path(&k->r->arena, v->account, v->name,
 	                                                        k->status.name)
 	                                : volume_snapshot_path(k->r, v->name, k->status.name);
-	struct volume_snapshot latest, alike;
+	struct volume_snapshot latest = { 0 };
+	struct volume_snapshots all;
 	struct object stored;
 	struct err none;
 	int rc;
@@ -241,10 +266,10 @@ static int attempt(struct taker *k, struct err *e)
 		return 0; /* by an attempt that could not report it */
 	if (last_restore(k, &k->restore, e))
 		return -1;
-	predecessors_find(k, &latest, &alike);
-	k->previous = alike.name;
-	if (k->by_default)
-		draft_find(k, &alike);
+	if (api_volume_snapshots(k->r, v->name, &all, &none))
+		all.n = 0;
+	if (all.n)
+		latest = all.v[all.n - 1];
 	k->store = (struct snapshot_store){
 		.packing.transfer = transfer_of(k->r, call),
 		.write = { .path = path,
@@ -252,11 +277,13 @@ static int attempt(struct taker *k, struct err *e)
 		           .conditions.none_match = STR("*"),
 		           .size = -1,
 		           .parents = true },
-		.previous = alike.path,
+		.base = base_choose(k, &all),
 		.admit = k->by_default ? admit_default : NULL,
-		.leaving = str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX)),
 		.confirm = check_not_restored,
 	};
+	if (k->by_default && !k->store.base.snapshot.draft)
+		k->current = default_equal_to(k, &all, &k->store.base);
+	k->store.may_skip = k->current.n;
 	k->store.packing.wants_draft =
 		k->by_default && records_need(k->r, RECORDS_DRAFTS, "drafts", &none) == 0;
 	k->store.packing.gentle = k->by_default;
@@ -327,6 +354,21 @@ static bool is_still_due(struct req *r, const struct snapshot_plan *plan, const 
 	return api_view(r, &t, &e) == 0 && is_due(&t, plan, v);
 }
 
+/* Default snapshots must not make one of the account's own fail. They may be deleted under it, and
+ * their packs may hold more than the volume has, which would count against the account's limit. */
+static int attempts_make(struct taker *k, struct err *e)
+{
+	for (int n = 1; attempt(k, e); n++) {
+		bool too_large = e->code == EDQUOT && k->store.base.snapshot.by_default;
+
+		if (n == ATTEMPTS_MAX || !(too_large || transfer_may_retry(e)))
+			return -1;
+		k->apart |= too_large || (k->store.lost_base && n + 1 == ATTEMPTS_MAX);
+		clock_sleep_ms(too_large ? 0 : 2000 * n);
+	}
+	return 0;
+}
+
 static void take(struct req *r, struct str volume)
 {
 	struct taker k = { .r = r, .status = { .volume = volume, .pending = true } };
@@ -344,9 +386,7 @@ static void take(struct req *r, struct str volume)
 			arena_printf(&r->arena, "auto-%s",
 		                     volume_snapshot_timestamp(&r->arena, agreed_now_ns()).p);
 	}
-	for (int n = 1; (rc = attempt(&k, &why)) && n < ATTEMPTS_MAX && transfer_may_retry(&why);
-	     n++)
-		clock_sleep_ms(2000 * n);
+	rc = attempts_make(&k, &why);
 	if (rc && why.code == EDQUOT && k.status.storing && !plan.pending)
 		err_wrap(&why, "a schedule needs room for one snapshot more than it keeps");
 	if (rc || (is_scheduled(&k) && prune(&k, &why))) {
@@ -359,11 +399,14 @@ static void take(struct req *r, struct str volume)
 		clock_sleep_ms(1000);
 }
 
+/* By a restore, or by the account's removal of the snapshot that it was building on. */
 static bool was_overtaken(struct taker *k)
 {
 	struct volume_restore now;
 	struct err ignored;
 
+	if (k->store.lost_base && !k->store.base.snapshot.by_default)
+		return true;
 	return last_restore(k, &now, &ignored) == 0 && restore_has_discarded(&k->restore, &now);
 }
 
@@ -384,7 +427,7 @@ bool default_snapshot_take(struct req *r, const struct volume *v,
 		turn.error = arena_str(&r->arena, str_of(why.msg));
 	if (turn.error.n && was_overtaken(&k))
 		return false;
-	turn.snapshot = k.store.skipped ? k.previous : k.status.name;
+	turn.snapshot = k.store.skipped ? k.current : k.status.name;
 	may_pass = !turn.error.n || transfer_may_retry(&why);
 	paused_ms = may_pass ? MIN(k.status.frozen_ms, before->last_pause_ms) : k.status.frozen_ms;
 	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms, paused_ms, !may_pass);

@@ -25,45 +25,6 @@ static struct str owner_of(const struct snapshot_store *s)
 	return login;
 }
 
-/* --- the previous snapshot --- */
-
-/* A new snapshot must not inherit damage. It may inherit a pack that repair will see to. */
-static bool is_sound(const struct snapshot_store *s, const struct holders *all, struct str id)
-{
-	auto_arena a = ARENA_INIT;
-	struct err ignored;
-	struct blob b;
-	int64_t readable;
-
-	if (blob_get((struct objects){ .api = objects_of(s).api, .a = &a }, id, &b, &ignored))
-		return false;
-	readable = placement_judge(all, &b.copies).readable;
-	return readable > (s->leaving && strs_has(&b.copies.holders, s->packing.transfer.source));
-}
-
-/* Returns the reader of its manifest, or NULL if there is nothing to build on. */
-static struct object_reader *previous_open(struct snapshot_store *s, struct object *previous)
-{
-	struct packs *available = &s->packing.available;
-	struct objects o = objects_of(s);
-	struct storage_view storage;
-	struct err e;
-	struct blob b;
-
-	if (!s->previous.n || object_stat(o, s->previous, previous, &e) || !previous->blob.n ||
-	    blob_get(o, previous->blob, &b, &e) || !b.packed || storage_view_get(o, &storage, &e))
-		return NULL;
-	available->v = arena_new_n(o.a, struct pack, b.parts.n);
-	for (const struct blob_part *part = b.parts.v + 1; part < b.parts.v + b.parts.n; part++)
-		if (is_sound(s, &storage.holders, part->id)) {
-			available->v[available->n++] = (struct pack){ part->pack, part->size };
-			ARENA_APPEND(o.a, &s->parts, *part);
-		}
-	if (!is_sound(s, &storage.holders, b.parts.v->id))
-		previous->id = STR_NONE;
-	return object_open_part(o, STR_NONE, b.parts.v, &e);
-}
-
 /* --- the upload --- */
 
 /* What an interrupted snapshot of this volume has left would count against the quota for a week. */
@@ -147,13 +108,12 @@ static int parts_choose(struct snapshot_store *s, struct blob_parts *out, int64_
 	return 0;
 }
 
-/* A snapshot that equals the previous one is a link to it. */
+/* A snapshot that equals its base is a link to it, unless only one of them is a default one. */
 static int commit(struct snapshot_store *s, struct err *e)
 {
 	struct objects o = objects_of(s);
 	struct object_change c = { .path = s->upload.n ? s->upload : s->write.path,
-		                   .source = s->previous,
-
+		                   .source = s->base.snapshot.path,
 		                   .conditions = s->write.conditions,
 		                   .parents = true,
 		                   .set_meta = true,
@@ -170,6 +130,9 @@ static int commit(struct snapshot_store *s, struct err *e)
 		pairs_add(o.a, &c.object.meta.headers, headers->v[i].key, headers->v[i].val);
 	pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_ADDED_HEADER),
 	          arena_printf(o.a, "%lld", (long long)added));
+	if (s->packing.unchanged && s->base.snapshot.content.n)
+		pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_CONTENT_HEADER),
+		          s->base.snapshot.content);
 	if (s->packing.tracked)
 		pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_TRACKER_HEADER),
 		          s->packing.transfer.source);
@@ -180,25 +143,40 @@ static int commit(struct snapshot_store *s, struct err *e)
 	c.object.parts_etag = late_md5_etag(o.a);
 	if (object_command(o, s->upload.n ? CMD_UPLOAD_END : CMD_OBJECT_LINK, &c, NULL, e) == 0)
 		return 0;
-	return e->code == ENOLINK
-	               ? err_set(e, EAGAIN, "the previous snapshot was removed meanwhile")
-	               : -1;
+	s->lost_base = e->code == ENOLINK;
+	return s->lost_base ? err_set(e, EAGAIN, "the previous snapshot was removed meanwhile")
+	                    : -1;
+}
+
+/* Returns the reader of its manifest, or NULL if there is nothing to build on. */
+static struct object_reader *base_open(struct snapshot_store *s)
+{
+	const struct snapshot_base *base = &s->base;
+	struct objects o = objects_of(s);
+	struct object_reader *manifest;
+
+	if (!base->snapshot.path.n ||
+	    !(manifest = object_open_part(o, STR_NONE, &base->manifest, &(struct err){ 0 })))
+		return NULL;
+	s->packing.available = snapshot_base_packs(o.a, base);
+	s->packing.skip_unchanged = s->may_skip;
+	for (size_t i = 0; i < base->packs.n; i++)
+		ARENA_APPEND(o.a, &s->parts, base->packs.v[i]);
+	if (base->manifest_is_sound && !base->snapshot.draft &&
+	    base->snapshot.by_default == str_is(owner_of(s), EXPENDABLE_LOGIN))
+		s->link_id = base->etag;
+	return manifest;
 }
 
 int snapshot_store_run(struct snapshot_store *s, struct err *e)
 {
-	struct object previous = { 0 };
-	auto_reader *manifest = previous_open(s, &previous);
+	auto_reader *manifest = base_open(s);
 	struct err ignored;
 
-	if (manifest) {
+	if (manifest)
 		s->packing.previous = object_source(manifest);
-		if (!pairs_get(&previous.meta.headers, STR(DEFAULT_DRAFT_HEADER)))
-			s->link_id = previous.id;
-	}
 	s->shared = s->parts.n;
 	s->packing.store = store_pack;
-	s->packing.skip_unchanged = s->packing.gentle && s->link_id.n;
 	uploads_abandon(s);
 	if (packing_run(&s->packing, e) == 0) {
 		s->skipped = s->packing.unchanged && s->packing.skip_unchanged;

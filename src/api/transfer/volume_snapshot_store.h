@@ -4,21 +4,22 @@
 
 #include "api/object/objects.h"
 #include "api/transfer/packing.h"
+#include "api/transfer/snapshot_base.h"
 
 struct snapshot_store {
 	struct packing packing; /* first; the caller sets its transfer */
 	struct object_write write;
-	struct str previous; /* the path of the volume's latest snapshot or draft; may be empty */
-	bool leaving;        /* the home is going down, so its copies of packs do not count */
+	struct snapshot_base base;
+	bool may_skip; /* nothing is stored if the base is still current */
 	int (*confirm)(struct snapshot_store *s, struct err *e); /* before it gets its name */
 	int (*admit)(struct snapshot_store *s, int64_t bytes, struct err *e); /* may be NULL */
 
-	/* With packing.gentle, nothing is stored if the previous snapshot is still current. */
 	bool skipped;
+	bool lost_base; /* it has failed, because that was removed meanwhile */
 
 	/* private */
-	struct str upload, link_id; /* the etag of the previous snapshot, if that is sound */
-	struct blob_parts parts;    /* those of the previous snapshot, and then the new ones */
+	struct str upload, link_id; /* the etag of the base, if a link to that would do */
+	struct blob_parts parts;    /* those of the base, and then the new ones */
 	size_t shared;
 };
 

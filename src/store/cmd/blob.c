@@ -131,40 +131,28 @@ int blob_create(struct edit *x, const struct object_change *q, struct err *e)
 	return group_count(c, id, &b, 1, e) ? -1 : blob_save(c, id, &b, e);
 }
 
-/* An expendable blob is always a part, so its readers have had their time. */
+int blob_set_expendable(struct command_env *c, struct str id, struct blob *b, bool expendable,
+                        struct err *e)
+{
+	if (group_count(c, id, b, -1, e))
+		return -1;
+	b->copies.expendable = expendable;
+	return group_count(c, id, b, 1, e);
+}
+
+/* An expendable blob is always a part, so its readers have had their time. But a backup that began
+ * while it was an account's still needs its files. */
 static int blob_delete(struct command_env *c, struct str id, const struct blob *b, struct err *e)
 {
 	const struct strs *lists[] = { &b->copies.holders, &b->copies.suspects };
-	const struct blob_garbage g = { .since.ns = b->copies.expendable ? 1 : c->now_ns };
+	const int64_t since_ns = b->copies.expendable ? b->disowned.ns : c->now_ns;
+	const struct blob_garbage g = { .since.ns = since_ns ?: 1 };
 
 	for (size_t k = 0; k < 2; k++)
 		for (size_t i = 0; i < lists[k]->n; i++)
 			if (garbage_add(c, lists[k]->v[i], id, g, e))
 				return -1;
 	return group_count(c, id, b, -1, e) ? -1 : txn_del(c->t, blob_key(c->a, id), e);
-}
-
-/* Leaves in `whole` the parts that nothing else links to, and refunds them. A pack counts as an
- * object. */
-static int packed_release(struct edit *x, struct str id, struct blob *whole, struct err *e)
-{
-	size_t unshared = 0;
-	struct blob b;
-
-	for (size_t i = 0; i < whole->parts.n; i++) {
-		struct blob_part part = whole->parts.v[i];
-
-		if (blob_load(x->c, part.id, &b, e))
-			return -1;
-		if (--b.links == 0) {
-			x->bytes -= b.charged;
-			whole->parts.v[unshared++] = part;
-		}
-		if (blob_save(x->c, part.id, &b, e))
-			return -1;
-	}
-	whole->parts.n = unshared;
-	return blob_save(x->c, id, whole, e);
 }
 
 int blob_release(struct edit *x, struct str id, struct err *e)
@@ -181,7 +169,7 @@ int blob_release(struct edit *x, struct str id, struct err *e)
 	x->bytes -= b.charged;
 	if (!b.parts.n)
 		return blob_delete(c, id, &b, e);
-	if ((b.packed && packed_release(x, id, &b, e)) || storage_load(c, &all, e))
+	if ((b.packed && packs_release(x, id, &b, e)) || storage_load(c, &all, e))
 		return -1;
 	x->objects -= (int64_t)b.parts.n - 1;
 	due = c->now_ns + (x->at_once ? 0 : all.grace_s * PARTS_GRACES * NS_PER_SECOND);

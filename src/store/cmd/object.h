@@ -85,6 +85,14 @@ int bucket_versioning_check(struct command_env *c, const struct bucket_versionin
 
 struct str expiry_key(struct arena *a, int64_t ns, struct str id);
 
+/* --- packs that snapshots share (cmd/pack.c) --- */
+
+/* For a new packed blob of `x`. */
+int packs_link(struct edit *x, const struct strs *ids, struct err *e);
+/* Leaves in `whole`, which has lost its last link, the parts that nothing else links to, and
+ * refunds their bytes. */
+int packs_release(struct edit *x, struct str id, struct blob *whole, struct err *e);
+
 /* --- settings of S3 buckets (cmd/s3_setting.c) --- */
 
 /* `out` is empty if the bucket has none of that kind. */
@@ -100,6 +108,9 @@ int storage_save(struct command_env *c, const struct storage *s, struct err *e);
 int blob_load(struct command_env *c, struct str id, struct blob *out, struct err *e);
 int blob_save(struct command_env *c, struct str id, const struct blob *b, struct err *e);
 int blob_create(struct edit *x, const struct object_change *q, struct err *e);
+/* Moves it to its new group. The caller saves it. */
+int blob_set_expendable(struct command_env *c, struct str id, struct blob *b, bool expendable,
+                        struct err *e);
 int blob_release(struct edit *x, struct str id, struct err *e); /* one link */
 /* Deletes some parts of a blob that has no links. 1: there are more. */
 int blob_expire(struct command_env *c, struct str id, struct err *e);

@@ -105,8 +105,25 @@ static int join_parts(struct edit *x, struct map *parts, const struct strs *etag
 	return blob_save(c, obj->blob, &whole, e);
 }
 
-/* Returns the id of the packed blob at q->source, if that is the account's, and sets `parts`. */
-static struct str source_find(struct edit *x, const struct object_change *q,
+/* The account that has the object, or whose volume it is a default snapshot of. */
+static struct str account_of(const struct object_path *p)
+{
+	return str_is(p->login, EXPENDABLE_LOGIN) && p->names.n > 1 ? p->names.v[1] : p->login;
+}
+
+/* An older leader would charge a pack of both kinds to whoever lets go of it last. */
+static bool may_share(struct edit *x, const struct object_path *source, struct str target)
+{
+	struct object_path to;
+
+	return str_eq(source->login, x->login) ||
+	       (records_known(x->c, RECORDS_OPERATIONS) &&
+	        object_path_parse(x->c->a, target, &to, &(struct err){ 0 }) == 0 &&
+	        str_eq(account_of(source), account_of(&to)));
+}
+
+/* Returns the id of the packed blob at q->source, if `target` may build on it, and sets `parts`. */
+static struct str source_find(struct edit *x, const struct object_change *q, struct str target,
                               struct blob_parts *parts)
 {
 	const struct object *source;
@@ -115,7 +132,7 @@ static struct str source_find(struct edit *x, const struct object_change *q,
 	struct blob b;
 
 	source = q->source.n ? object_find(x->tree, q->source, &w, &ignored) : NULL;
-	if (!source || !str_eq(w.path.login, x->login) || !source->blob.n ||
+	if (!source || !may_share(x, &w.path, target) || !source->blob.n ||
 	    blob_load(x->c, source->blob, &b, &ignored) || !b.packed)
 		return STR("");
 	*parts = b.parts;
@@ -123,13 +140,14 @@ static struct str source_find(struct edit *x, const struct object_change *q,
 }
 
 /* Makes a packed blob of q->packed. The upload's parts keep their one link, and others gain one. */
-static int join_packed(struct edit *x, struct map *parts, struct object_change *q, int64_t size,
-                       struct err *e)
+static int join_packed(struct edit *x, struct map *parts, struct object_change *q,
+                       struct str target, int64_t size, struct err *e)
 {
 	struct blob whole = { .size = size, .links = 1, .parts = q->packed, .packed = true };
 	auto_map shareable = { 0 };
 	struct blob_parts before = { 0 };
-	struct str lineage = str_head(source_find(x, q, &before), SNAPSHOT_LINEAGE_DIGITS);
+	struct str lineage = str_head(source_find(x, q, target, &before), SNAPSHOT_LINEAGE_DIGITS);
+	struct strs shared = { 0 };
 	struct command_env *c = x->c;
 
 	if (!records_known(c, RECORDS_PACKS) || size < 0)
@@ -147,11 +165,12 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
 		if (blob_load(c, it->id, &b, e))
 			return -1;
 		it->size = b.size;
-		b.links += !own;
 		x->objects += own && it != whole.parts.v;
-		if (!own && blob_save(c, it->id, &b, e))
-			return -1;
+		if (!own)
+			strs_add(c->a, &shared, it->id);
 	}
+	if (packs_link(x, &shared, e))
+		return -1;
 	q->object.blob = arena_printf(c->a, "%.*s%.*s", STR_ARG(lineage),
 	                              BLOB_ID_DIGITS - (int)lineage.n, alloc_id(c).p);
 	q->object.size = size;
@@ -176,7 +195,7 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 		.meta = q->packed.n ? obj->meta : upload->meta,
 		.lock = upload->lock,
 	};
-	if (q->packed.n ? join_packed(x, parts, q, size, e)
+	if (q->packed.n ? join_packed(x, parts, q, upload->upload.target, size, e)
 	                : join_parts(x, parts, &q->parts, obj, e))
 		return -1;
 	if (!q->packed.n && before - parts->n != q->parts.n)

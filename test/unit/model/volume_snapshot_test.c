@@ -135,4 +135,9 @@ TEST(a_failed_audit_doubts_what_its_node_has_tracked_since_the_last_that_passed)
 	taken[1].suspect = taken[2].suspect = true; /* the marking was interrupted */
 	doubted = snapshots_in_doubt(&a, &all, STR("n"));
 	CHECK(doubted.n == 1 && str_is(doubted.v[0].name, "last"));
+	taken[1].suspect = taken[2].suspect = false;
+	taken[1].blob = STR("0123456789aa"); /* the audit has built on it */
+	taken[2].blob = STR("0123456789bb");
+	doubted = snapshots_in_doubt(&a, &all, STR("n"));
+	CHECK(doubted.n == 2 && str_is(doubted.v[0].name, "audit"));
 }
