@@ -17,7 +17,11 @@ int backup_reply_write(void *r, const void *p, size_t n, struct err *e);
 /* The body is a count (8 bytes), so many struct pack, and the previous manifest, if there is one
  * (api/transfer/packing.h). The answer is a tar file: new packs by their ids in decimal, and last
  * `manifest` or `error`. Empty files between them keep the connection alive. Only with
- * patches=1 may the manifest have patches, which allow a short pause. */
+ * patches=1 may the manifest have patches, which allow a short pause.
+ *
+ * With snapshot_after=NS, the manifest may also use the packs of the volume's newest snapshot that
+ * backups have, and it builds on that snapshot if its `order` is greater. The answer then begins
+ * with snapshot/ORDER, a struct blob as a record, whose parts are those packs. */
 endpoint_fn admin_backup_tree_read;
 
 /* The body is a length (4 bytes, big-endian), a struct object_change as a record, and the content.

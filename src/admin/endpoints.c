@@ -174,7 +174,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/backup/status",              admin_backup_step,     ADMIN, "" },
 	{ GET,    "/triton/v1/backup/blobs/{id}",          admin_backup_blob_get, ADMIN, "size" },
 	{ PUT,    "/triton/v1/backup/blobs/{id}",          admin_backup_blob_put, ADMIN, "" },
-	{ POST,   "/triton/v1/backup/trees",               admin_backup_tree_read, ADMIN, "account volume instance patches" },
+	{ POST,   "/triton/v1/backup/trees",               admin_backup_tree_read, ADMIN, "account volume instance patches snapshot_after" },
 	{ PUT,    "/triton/v1/backup/objects",             admin_backup_object_put, ADMIN, "staged" },
 	{ POST,   "/triton/v1/backup/volumes",             admin_backup_volume_create, ADMIN, "account" },
 	{ PUT,    "/triton/v1/backup/disks/{id}",          admin_backup_disk_put, ADMIN, "account from start" },

@@ -7,6 +7,8 @@
 #   DATABASE_EVERY=300    seconds between default snapshots
 #   DATABASE_FOR=1800     seconds with default snapshots
 #   DATABASE_STEPS="snapshots restore check by_hand backup move sparse"   "chain" can replace the first
+#
+# DATABASE_STEPS=once runs by itself: what a deploy's snapshot and a backup add to the default snapshots.
 
 database_plan() { curl -sf --unix-socket "$RUN/4/docker.sock" http://d/triton/v1/volumes/pg/snapshot; }
 database_read() { awk '$1 == "read_bytes:" { print $2 }' "/proc/$(role_pid 4 node)/io"; } # with its children
@@ -71,6 +73,49 @@ database_by_hand() {
 			"$(jq .frozen_ms "$C/plan"); $((ms / 1000)); $(cut -d ' ' -f 1 /proc/loadavg)"
 	done
 	database_forget
+}
+
+database_newest() { snapshot_cli snapshots pg --json | jq -r ".[-1].$1 // empty"; } # KEY
+database_has_newer() { [ "$(database_newest name)" != "$1" ]; }
+
+database_default() { # takes a default snapshot, and prints its name
+	local before
+	before=$(database_newest name)
+	default_snapshot 1s >&2
+	until_ok 3600 database_has_newer "$before" >&2
+	default_snapshot off >&2
+	sleep 3 # for another one that has begun
+	database_newest name
+}
+
+# The database rests from the backup on, so that the changed pages can be counted.
+database_once() {
+	local first before ms added changed size read
+	first=$(database_default)
+	sleep "${DATABASE_EVERY:-300}"
+	before=$(database_default)
+	sleep "${DATABASE_EVERY:-300}"
+	read -r ms added < <(snapshot_once pg)
+	database_newest name >"$C/deploy"
+	sleep "${DATABASE_EVERY:-300}"
+	docker_at 4 rm -f db >/dev/null
+	echo bench >"$C/key"
+	"$TRITON" backup --key "$C/key" --data "$C/backup" --run-dir "$RUN/1" --json >"$C/said"
+	snapshot_cli snapshot pg last >/dev/null
+	size=$(database_newest size)
+	figure "the volume, MiB; load" "$((size >> 20)); $(cut -d ' ' -f 1 /proc/loadavg)"
+	figure "a deploy's snapshot, ms (goal 15000)" "$ms"
+	changed=$(database_changed "$before" "$(<"$C/deploy")")
+	figure ". MiB stored; times its changed pages (goal 1.5)" "$((added >> 20)); $(busy_ratio "$added" "$changed")"
+	changed=$(database_changed "$first" last)
+	read=$(($(jq .bytes "$C/said") - $(docker_at 4 image inspect -f '{{.Size}}' pg:1 bb:1 | paste -sd +)))
+	figure "a backup with that snapshot, MiB before compression; times the volume" \
+		"$((read >> 20)); $(awk "BEGIN { printf \"%.2f\", $read / $size }")"
+	figure ". pages changed since the first default snapshot, MiB" $((changed >> 20))
+	figure ". without those, times the volume (goal 1.2)" "$(awk "BEGIN { printf \"%.2f\", ($read - $changed) / $size }")"
+	figure ". in the destination, MiB" "$(du -sm "$C/backup" | cut -f 1)"
+	rm -r "$C/backup"
+	database true
 }
 
 # The longest there is: one more snapshot would be an audit.

@@ -115,10 +115,15 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	cmp "$C"/2/data/fs/moves/*/volumes/db/_data/table "$(files 1 copy-third)/table"
 
 	echo secret >"$C/key"
-	operator backup --key "$C/key" --data "$C/dest"
-	operator backup --key "$C/key" --data "$C/dest"
+	docker_at 1 volume rm copy-first copy-second
+	until_ok 20 eval '(($(writes) > 70))' # by then every block has changed
+	# The table comes once for db with its snapshots, and once for copy-third.
+	is "$(operator backup --key "$C/key" --data "$C/dest" --json | jq '.read / 16777216 | round')" 2
+	operator backup --key "$C/key" --data "$C/dest" --json | jq -e '.read < 4e6'
 	operator restore --key "$C/key" --data "$C/dest" --volume operator/db --to saved
 	is_of_one_instant "$(compgen -G "$(files '?' saved)")"
+	snapshot fourth
+	is "$(listed .whole_files)" null
 
 	kill -9 "$(serve_pid 1)"
 	serve_start 1
@@ -135,7 +140,7 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	touch "$C/1/data/tracking-failed"
 	snapshot distrusted
 	has "$(operator status)" "an audit found a change that its node had not tracked"
-	is "$(operator volume snapshots db --json | jq -r 'map(select(.suspect).name) | join(" ")')" "second third restarted"
+	is "$(operator volume snapshots db --json | jq -r 'map(select(.suspect).name) | join(" ")')" "second third fourth restarted"
 	has "$(operator volume snapshots db 2>&1)" "warning: snapshot db@third may be wrong"
 	refused "snapshot db@third may be wrong" operator volume restore db third
 	operator volume get db@third table | tar -xO | cmp - "$(files 1 copy-third)/table"

@@ -97,11 +97,28 @@ test_snapshots_and_layers_are_read_once() {
 		in_volume shared "echo $release >version"
 		admin volume snapshot shared s$release --account bob
 	done
-	# These are three times 5 MB: the base layer, the volume, and its snapshots.
-	is "$(backup --data dest --json | jq '.read / 5e6 | floor')" 3
+	# These are two times 5 MB: the base layer, and the volume with its snapshots.
+	is "$(backup --data dest --json | jq '.read / 5e6 | floor')" 2
 
 	restore --objects $snapshots/s2 --to $snapshots/again
 	as bob volume create -o from=shared@again again
 	is "$(in_volume again 'cat version; md5sum file' | xargs)" "2 $(in_volume shared 'md5sum file' | xargs)"
+
+	# The backup keeps what the volume shares with a snapshot that is gone.
+	as bob volume rm again
+	for release in s1 s2 s3 again; do admin volume remove-snapshot shared@$release --account bob; done
+	in_volume shared 'echo 4 >version'
+	backup --data dest --json | jq -e '.read < 2e6'
+	restore --volume bob/shared --to again
+	is "$(in_volume again 'cat version; md5sum file' | xargs)" "4 $(in_volume shared 'md5sum file' | xargs)"
+
+	# A damaged snapshot does not keep its volume out of the backup.
+	in_volume shared 'echo to-be-damaged >version'
+	admin volume snapshot shared damaged --account bob
+	grep -rl to-be-damaged "$C"/[12]/data/objects | xargs sed -i s/to-be-damaged/was-destroyed/
+	refused "incomplete (1 missing): object" backup --data dest
+	restore --volume bob/shared --to again --force --backup "$(backup list dest --json | jq -r 'map(.name) | max')"
+	is "$(in_volume again 'cat version')" to-be-damaged
+	admin volume remove-snapshot shared@damaged --account bob
 	as bob volume rm shared again
 }

@@ -17,6 +17,7 @@ static int tracker = -1;
 pid_t tracker_pid;
 uint32_t confirm_ms;
 struct str tree_name;
+const struct snapshot *lender;
 
 /* --- the node --- */
 
@@ -122,12 +123,16 @@ void snapshot_free(struct snapshot *s)
 	packs_sweep();
 }
 
+static struct copy_frame packs_frame(const struct snapshot *s)
+{
+	return (struct copy_frame){ COPY_BLOCKS,
+		                    .data = str_make(s->packs.v, s->packs.n * sizeof(struct pack)),
+		                    .patched = true };
+}
+
 struct packer packer_start(const struct snapshot *previous, bool audits)
 {
-	const struct copy_frame packs = { COPY_BLOCKS,
-		                          .data = str_make(previous->packs.v,
-		                                           previous->packs.n * sizeof(struct pack)),
-		                          .count = audits, .patched = true };
+	struct copy_frame packs = packs_frame(previous), lent;
 	const struct copy_frame manifest = { COPY_DATA, .data = previous->manifest };
 	struct packer p = { .stream = copy_stream_of(-1),
 		            .result = or_die(calloc(1, sizeof *p.result)) };
@@ -136,7 +141,12 @@ struct packer packer_start(const struct snapshot *previous, bool audits)
 	MUST(fd_socket_pair(SOCK_STREAM, &p.stream.fd, &theirs, &why) == 0);
 	p.pid = reader_start(theirs, -1);
 	fd_close(&theirs);
+	packs.count = audits;
+	packs.offset = lender && lender->manifest.p == previous->manifest.p;
+	lent = packs_frame(lender ?: previous);
+	lent.mode = 1;
 	p.failed = copy_stream_put(&p.stream, &packs, &why) ||
+	           (lender && copy_stream_put(&p.stream, &lent, &why)) ||
 	           copy_stream_put(&p.stream, &manifest, &why);
 	return p;
 }
@@ -153,6 +163,19 @@ static void pack_receive(struct packer *p, uint64_t id, int64_t size)
 	p->result->stored += size;
 	if (!id)
 		p->result->manifest = arena_str(&p->result->arena, buf_as_str(&pack->bytes));
+}
+
+/* Now and then the bytes cannot be read, or are the wrong ones. */
+static void lend(struct packer *p, const struct copy_frame *asked)
+{
+	const struct str pack = buf_as_str(&pack_of(asked->rdev)->bytes);
+	struct copy_frame f = { .type = COPY_DATA };
+
+	if (draw(16))
+		f.data = str_head(str_drop(pack, draw(16) ? (size_t)asked->offset : 1),
+		                  (size_t)asked->size);
+	p->result->borrowed += (int64_t)f.data.n;
+	copy_stream_send(&p->stream, &f, NULL);
 }
 
 void packer_order(struct packer *p, enum pack_order order, int limit_ms)
@@ -179,6 +202,8 @@ void packer_order(struct packer *p, enum pack_order order, int limit_ms)
 		}
 		if (f.type == COPY_END)
 			s->archive_size = f.size;
+		if (f.type == COPY_BORROW)
+			lend(p, &f);
 		if (f.type == COPY_PACK)
 			pack_receive(p, f.rdev, f.size);
 	}

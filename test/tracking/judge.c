@@ -55,7 +55,7 @@ static long round_number;
 static struct snapshot *chain[CHAIN_MAX + 1], standby;
 static size_t length;
 static struct {
-	int snapshots, by_pages, failed, moves, moves_by_pages, resignations;
+	int snapshots, by_pages, failed, compared, moves, moves_by_pages, resignations;
 } tally;
 
 pid_t spawn(void)
@@ -408,6 +408,55 @@ static void remove_snapshot(void)
 	snapshot();
 }
 
+/* Some of the snapshots go, in any order. */
+static void remove_some(void)
+{
+	for (int64_t left = draw((int64_t)length + 1); left; left--) {
+		chain_remove((size_t)draw((int64_t)length));
+		for (size_t i = 0; i < length; i++)
+			verify(chain[i]);
+	}
+}
+
+/* A default snapshot and one of the account's own build on the same one, and either ends last. */
+static void take_two_kinds(void)
+{
+	struct snapshot *both[] = { take(latest(), false, 0), take(latest(), false, 0) };
+	const int64_t first = draw(2);
+
+	commit(both[first]);
+	commit(both[!first]);
+	remove_some();
+	snapshot();
+}
+
+static void backup_end(struct snapshot *s)
+{
+	if (!s)
+		return;
+	tally.compared += s->borrowed > 0;
+	verify(s);
+	snapshot_free(s);
+}
+
+/* One backup builds on the newest snapshot, and the next on that backup. They outlive the
+ * snapshots. */
+static void back_up(void)
+{
+	struct snapshot base, *first, *second;
+
+	snapshot();
+	base = latest();
+	lender = &base;
+	first = take(base, true, 0);
+	second = take(first ? *first : base, true, 0);
+	lender = NULL;
+	snapshot();
+	remove_some();
+	backup_end(first);
+	backup_end(second);
+}
+
 static void lose_pack(void)
 {
 	struct snapshot previous = latest();
@@ -594,6 +643,8 @@ static struct event events[] = {
 	{ "give-up", give_up_pass, NULL, false },
 	{ "fail", fail_snapshot, NULL, false },
 	{ "remove", remove_snapshot, NULL, false },
+	{ "two-kinds", take_two_kinds, NULL, false },
+	{ "backup", back_up, NULL, false },
 	{ "lose-pack", lose_pack, NULL, false },
 	{ "orders", snapshot_in_each_order, NULL, false },
 	{ "move-orders", move_in_each_order, NULL, false },
@@ -665,10 +716,11 @@ int main(int argc, char **argv)
 	writers_start(emulated ? 500000 : 20000);
 	rounds_play(strtol(argv[4], NULL, 10), argv + 5);
 	tracker_end(false);
-	printf("%s: %d snapshots were right, %d of them by pages; %d failed; %d moves were right, "
+	printf("%s: %d snapshots were right, %d of them by pages; %d failed; %d backups were "
+	       "compared with a snapshot; %d moves were right, "
 	       "%d with a small last pass; %d deceits found\n",
-	       device.kind, tally.snapshots, tally.by_pages, tally.failed, tally.moves,
-	       tally.moves_by_pages, tally.resignations);
+	       device.kind, tally.snapshots, tally.by_pages, tally.failed, tally.compared,
+	       tally.moves, tally.moves_by_pages, tally.resignations);
 	if (!tally.by_pages)
 		errx(3, "whole files were read, because %s",
 		     tracking_reason(latest().tracking) ?: "of losses");

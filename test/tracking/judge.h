@@ -59,7 +59,7 @@ struct snapshot {
 	struct str manifest;
 	struct packs packs;
 	struct pairs truth; /* the names and bytes of the frozen files */
-	int64_t archive_size, stored;
+	int64_t archive_size, stored, borrowed;
 	enum tracking tracking;
 };
 
@@ -72,9 +72,10 @@ struct packer {
 };
 
 extern pid_t tracker_pid;
-/* These two are of the copies that start from now on. */
+/* These three are of the copies that start from now on. */
 extern uint32_t confirm_ms;
 extern struct str tree_name;
+extern const struct snapshot *lender; /* makes them backups that share its packs; may be NULL */
 void tracker_end(bool kill);
 bool tracker_has_resigned(void);
 

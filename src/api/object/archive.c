@@ -179,6 +179,13 @@ static int pack_read(void *archive, uint64_t pack, int64_t at, void *p, size_t n
 	return 0;
 }
 
+int archive_read_pack(struct archive *a, uint64_t pack, int64_t at, void *p, size_t n,
+                      struct err *e)
+{
+	budget_rest();
+	return pack_read(a, pack, at, p, n, e);
+}
+
 /* Each snapshot has patches from its first pass, and far fewer from the next ones. */
 static void windows_make(struct archive *a)
 {

@@ -25,6 +25,10 @@ void archive_check_late(struct archive *a); /* as expander_check_late() */
 int archive_next(struct archive *a, struct copy_frame *f, struct err *e);
 int archive_load(struct archive *a, struct copy_frame *f, struct err *e);
 
+/* Of a packed one. After an error it can only be closed. */
+int archive_read_pack(struct archive *a, uint64_t pack, int64_t at, void *p, size_t n,
+                      struct err *e);
+
 /* Instead of those two: the next bytes, borrowed until the next call. It passes over *skip bytes
  * first, and counts that down. `out` is empty at the end. */
 int archive_bytes(struct archive *a, int64_t *skip, struct str *out, struct err *e);

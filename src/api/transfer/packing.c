@@ -79,6 +79,21 @@ static int check_still_there(const struct transfer *t, struct err *e)
 	return 0;
 }
 
+static int lend(struct packing *p, const struct copy_frame *asked, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct copy_frame f = { .type = COPY_DATA };
+	char *bytes;
+
+	if (!p->lent.n || p->freezer.count || asked->size <= 0 || asked->size > COPY_BLOCK ||
+	    asked->offset < 0)
+		return confused(e);
+	bytes = arena_alloc(&a, (size_t)asked->size);
+	if (p->lend(p, asked->rdev, asked->offset, bytes, (size_t)asked->size))
+		f.data = str_make(bytes, (size_t)asked->size);
+	return transfer_send_frame(&p->transfer, &f, e) < 0 ? -1 : 0;
+}
+
 static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
 {
 	struct packing *p = run->p;
@@ -91,6 +106,8 @@ static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
 		p->used.n = f->data.n / sizeof *p->used.v;
 		p->used.v = arena_new_n(&p->transfer.r->arena, struct pack, p->used.n + 1);
 		bytes_copy((char *)p->used.v, f->data.p, p->used.n * sizeof *p->used.v);
+	} else if (f->type == COPY_BORROW) {
+		return lend(p, f, e);
 	} else if (f->type == COPY_END) {
 		p->archive_size = f->size;
 		p->unchanged = !f->count;
@@ -135,7 +152,8 @@ static int previous_send(struct packing *p, struct err *e)
 {
 	struct copy_frame f = { .type = COPY_BLOCKS,
 		                .patched = !p->without_patches,
-		                .count = p->audits };
+		                .count = p->audits,
+		                .offset = p->branches };
 	char piece[32 << 10];
 	struct err ignored;
 	ssize_t n;
@@ -143,6 +161,10 @@ static int previous_send(struct packing *p, struct err *e)
 
 	f.data = str_make(p->available.v, p->available.n * sizeof *p->available.v);
 	rc = transfer_send_frame(&p->transfer, &f, e);
+	f.mode = 1;
+	f.data = str_make(p->lent.v, p->lent.n * sizeof *p->lent.v);
+	if (!rc && p->lent.n)
+		rc = transfer_send_frame(&p->transfer, &f, e);
 	while (!rc && p->previous.read &&
 	       (n = source_read(p->previous, piece, sizeof piece, &ignored)) > 0) {
 		f = (struct copy_frame){ .type = COPY_DATA, .data = str_make(piece, (size_t)n) };

@@ -23,6 +23,11 @@ struct packing {
 	bool wants_draft; /* if it fails for the length of the pause, a manifest is still stored */
 	bool without_patches; /* for a reader of release 0.6.0 or earlier */
 	bool audits;          /* it relies on no tracking of writes from before the run */
+	bool branches;        /* `previous` is of a chain that goes on without this run */
+	/* These are available too, and a file that is read whole is compared with them, so that
+	 * only the pages that differ are delivered. */
+	struct packs lent;
+	bool (*lend)(struct packing *p, uint64_t pack, int64_t at, void *to, size_t n);
 
 	/* Set before the manifest is stored. */
 	struct packs used;    /* by the manifest; a new pack may be missing here */

@@ -6,12 +6,16 @@
  *   layers/DIGEST   a layer or the configuration of an image
  *   packs/TREE/ID   blocks of a volume or of an instance's disk
  *
+ * A volume shares packs with its snapshots, which are objects. The name of such a pack is only an
+ * alias of that blob.
+ *
  * New pieces go into archives, /data.tar, which have the tag archive=NAME. The head, /triton.tar,
  * is written last. It has the tag name=BACKUP, and uses=NAME for each archive that it needs:
  *
  *   state           what `triton backup FILE` writes
  *   lists           JSON: those archives, and the trees, which are the volumes and disks
  *   index           JSON: where each piece is; repeated for every thousand
+ *   aliases         JSON: the piece that each stands for; likewise, and absent if there is none
  *   manifests       those of all trees, end to end
  *   end             a line for each thing that is missing, up to a limit
  *

@@ -20,12 +20,19 @@ const struct field piece_fields[] = {
 	FIELD_END,
 };
 
+const struct field alias_fields[] = {
+	FIELD(0, alias, name, "name", FIELD_REQUIRED),
+	FIELD(0, alias, piece, "piece", FIELD_REQUIRED),
+	FIELD_END,
+};
+
 static const struct field tree_fields[] = {
 	FIELD(0, saved_tree, name, "name", FIELD_REQUIRED),
 	FIELD(0, saved_tree, created_ns, "created_ns", 0),
 	FIELD(0, saved_tree, size, "size", 0),
 	FIELD(0, saved_tree, manifest_at, "manifest_at", 0),
 	FIELD(0, saved_tree, manifest_size, "manifest_size", 0),
+	FIELD(0, saved_tree, snapshot_ns, "snapshot_ns", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -95,11 +102,23 @@ struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struc
 {
 	struct pieces found = { arena_new(a, struct piece), 0 };
 
-	for (struct map_entry it = { 0 }; map_next_entry(&c->pieces, &it);)
-		if (str_starts(it.key, prefix))
-			ARENA_APPEND(a, &found, *(struct piece *)it.val);
+	for (struct map_entry it = { 0 }; map_next_entry(&c->pieces, &it);) {
+		const struct piece *p = it.val;
+
+		if (str_starts(it.key, prefix) &&
+		    (str_eq(it.key, p->name) || !str_starts(p->name, prefix)))
+			ARENA_APPEND(a, &found, *p);
+	}
 	qsort(found.v, found.n, sizeof *found.v, piece_order);
 	return found;
+}
+
+void inventory_alias(struct inventory *c, struct alias alias)
+{
+	struct piece *piece = map_get(&c->pieces, alias.piece);
+
+	if (piece)
+		map_put(&c->pieces, alias.name, piece);
 }
 
 int inventory_choose(struct inventory *c, struct str name, struct err *e)
@@ -233,6 +252,20 @@ static int read_pieces(struct inventory *c, struct err *e)
 	return 0;
 }
 
+static int read_aliases(struct inventory *c, struct err *e)
+{
+	auto_buf json = BUF_INIT(LIST_MAX);
+	auto_arena a = ARENA_INIT;
+	struct aliases some = { 0 };
+
+	if (copy_entry(c, collect, &json, e) ||
+	    json_decode_list(&a, buf_as_str(&json), alias_fields, sizeof *some.v, &some, e))
+		return -1;
+	for (size_t i = 0; i < some.n; i++)
+		inventory_alias(c, some.v[i]);
+	return 0;
+}
+
 static int read_entry(struct inventory *c, struct err *e)
 {
 	struct str name = arena_str(&c->a, c->entry.name);
@@ -240,6 +273,8 @@ static int read_entry(struct inventory *c, struct err *e)
 
 	if (str_is(name, "index"))
 		return read_pieces(c, e);
+	if (str_is(name, "aliases"))
+		return read_aliases(c, e);
 	if (str_is(name, "manifests") && c->manifests < 0) {
 		c->manifests = scratch_file(e);
 		return c->manifests < 0 ? -1 : copy_entry(c, scratch_write, &c->manifests, e);

@@ -19,10 +19,17 @@ struct piece {
 
 DEFINE_LIST(pieces, struct piece);
 
+struct alias {
+	struct str name, piece;
+};
+
+DEFINE_LIST(aliases, struct alias);
+
 struct saved_tree {
 	struct str name; /* volumes/ACCOUNT/NAME or disks/ACCOUNT/ID */
 	int64_t created_ns, size;
 	int64_t manifest_at, manifest_size; /* in the file `manifests` */
+	int64_t snapshot_ns; /* the `order` of the volume's newest snapshot at that time, or 0 */
 };
 
 DEFINE_LIST(saved_trees, struct saved_tree);
@@ -31,7 +38,7 @@ struct inventory_lists {
 	struct pieces archives; /* each with its name, and the size of all that was written to it */
 	struct saved_trees trees;
 };
-extern const struct field piece_fields[], inventory_lists_fields[];
+extern const struct field piece_fields[], alias_fields[], inventory_lists_fields[];
 
 struct inventory {
 	struct restic *repo;
@@ -43,7 +50,7 @@ struct inventory {
 	bool first_format;
 	struct scratch state;
 	struct inventory_lists lists;
-	struct map pieces; /* name -> struct piece */
+	struct map pieces; /* a name or an alias -> struct piece */
 	int manifests;     /* a file without a name */
 	struct buf problems;
 	struct map broken; /* an archive's name -> the position from which it cannot be read */
@@ -60,7 +67,8 @@ void inventory_release(struct inventory *c); /* stops restic */
 #define auto_inventory __attribute__((cleanup(inventory_release))) struct inventory
 
 const struct saved_tree *inventory_tree(const struct inventory *c, struct str tree); /* or NULL */
-/* The pieces whose names begin with `prefix`, in the order in which they are quickest to read. */
+/* The pieces that have a name or an alias which begins with `prefix`, in the order in which they
+ * are quickest to read. */
 struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix);
 int piece_order(const void *a, const void *b);
 /* The hex digits of the SHA-256 that names a piece of an image. Other pieces have none. */
@@ -90,6 +98,7 @@ int inventory_read(struct inventory *c, struct str name, tar_write_fn *write, vo
 void inventory_retire(struct inventory *previous);
 /* Takes over a piece of `previous`. Returns whether `c` now has one of that name. */
 bool inventory_reuse(struct inventory *c, const struct inventory *previous, struct str name);
+void inventory_alias(struct inventory *c, struct alias alias); /* if `c` has that piece */
 /* EIO: `from` has failed or lacks the piece's hash, and the backup can go on without this piece. */
 int inventory_add(struct inventory *c, struct str name, int64_t size, struct source from,
                   struct err *e);

@@ -41,10 +41,14 @@ void inventory_retire(struct inventory *previous)
 	struct pieces *archives = &previous->lists.archives;
 	auto_map live = { 0 }; /* an archive's name -> bytes */
 	size_t kept = 0, small = 0;
-	const struct piece *p;
 
-	for (size_t at = 0; (p = map_next_value(&previous->pieces, &at));)
-		map_count_set(&live, p->archive, map_count(&live, p->archive) + (size_t)p->size);
+	for (struct map_entry it = { 0 }; map_next_entry(&previous->pieces, &it);) {
+		const struct piece *p = it.val;
+
+		if (str_eq(it.key, p->name))
+			map_count_set(&live, p->archive,
+			              map_count(&live, p->archive) + (size_t)p->size);
+	}
 	if (archives->n)
 		qsort(archives->v, archives->n, sizeof *archives->v, largest_first);
 	for (const struct piece *a = archives->v; a < archives->v + archives->n; a++)
@@ -55,9 +59,9 @@ void inventory_retire(struct inventory *previous)
 		else
 			map_del(&live, a->name);
 	archives->n = kept;
-	for (size_t at = 0; (p = map_next_value(&previous->pieces, &at));)
-		if (!map_count(&live, p->archive))
-			map_del(&previous->pieces, p->name);
+	for (struct map_entry it = { 0 }; map_next_entry(&previous->pieces, &it);)
+		if (!map_count(&live, ((struct piece *)it.val)->archive))
+			map_del(&previous->pieces, it.key);
 }
 
 bool inventory_reuse(struct inventory *c, const struct inventory *previous, struct str name)
@@ -68,10 +72,14 @@ bool inventory_reuse(struct inventory *c, const struct inventory *previous, stru
 		return true;
 	if (!piece || (piece_hash(name).n && !piece->hashed))
 		return false;
-	if (!archive_named(c, piece->archive))
-		ARENA_APPEND(&c->a, &c->lists.archives, *archive_named(previous, piece->archive));
-	map_put(&c->pieces, name, piece);
-	c->totals->bytes += piece->size;
+	if (!map_get(&c->pieces, piece->name)) {
+		if (!archive_named(c, piece->archive))
+			ARENA_APPEND(&c->a, &c->lists.archives,
+			             *archive_named(previous, piece->archive));
+		map_put(&c->pieces, piece->name, piece);
+		c->totals->bytes += piece->size;
+	}
+	inventory_alias(c, (struct alias){ name, piece->name });
 	return true;
 }
 
@@ -196,6 +204,25 @@ static int write_json(struct inventory *c, const char *name, struct buf *json, s
 	return rc;
 }
 
+static int write_aliases(struct inventory *c, struct buf *json, struct err *e)
+{
+	struct aliases all = { 0 };
+
+	for (struct map_entry it = { 0 }; map_next_entry(&c->pieces, &it);) {
+		const struct piece *p = it.val;
+
+		if (!str_eq(it.key, p->name))
+			ARENA_APPEND(&c->a, &all, (struct alias){ it.key, p->name });
+	}
+	for (size_t i = 0; i < all.n; i += INDEX_STEP) {
+		json_encode_list(json, alias_fields, sizeof *all.v,
+		                 &(struct aliases){ all.v + i, MIN(all.n - i, INDEX_STEP) });
+		if (write_json(c, "aliases", json, e))
+			return -1;
+	}
+	return 0;
+}
+
 static int write_head(struct inventory *c, int state, struct err *e)
 {
 	struct pieces all = inventory_pieces(c, &c->a, STR(""));
@@ -211,7 +238,7 @@ static int write_head(struct inventory *c, int state, struct err *e)
 		if (write_json(c, "index", &json, e))
 			return -1;
 	}
-	if (write_file(c, STR("manifests"), c->manifests, e) ||
+	if (write_aliases(c, &json, e) || write_file(c, STR("manifests"), c->manifests, e) ||
 	    tar_write_file(&c->writer, "end", 0600, buf_as_str(&c->problems), e))
 		return -1;
 	return end_file(c, e);

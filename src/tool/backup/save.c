@@ -4,6 +4,7 @@
 
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/bucket.h"
 #include "model/messages.h"
@@ -15,7 +16,8 @@
 #include <sys/param.h>
 
 #define RENEW_MS   60000
-#define ROUNDS_MAX 3        /* over the trees, while some fail or are being created */
+#define ROUNDS_MAX 3 /* over the trees, while some fail or are being created */
+#define RECORD_MAX (4 << 20)
 #define BLOB_DONE  SIZE_MAX /* it is dealt with, or is only a list of parts */
 
 struct saver {
@@ -103,7 +105,27 @@ static int each_entry(struct saver *s, entry_fn *fn, void *ctx, struct err *e)
 	return rc;
 }
 
+static int blob_save(struct saver *s, struct str id, int64_t size, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str name = blob_piece(&a, id);
+	struct str target =
+		arena_printf(&a, "/triton/v1/backup/%s?size=%lld", name.p, (long long)size);
+
+	if (inventory_reuse(&s->next, &s->previous, name))
+		return 0;
+	if (admin_open(s->c, "GET", target, STR_NONE, e))
+		return -1;
+	return inventory_add(&s->next, name, size, (struct source){ response_read, s }, e);
+}
+
 /* --- volumes and disks --- */
+
+struct arriving_tree {
+	struct saved_tree saved;
+	struct arena *a;
+	struct blob snapshot; /* the packs that it may share */
+};
 
 /* Sends the previous manifest, and which of its packs are still in use (admin/backup_data.h). */
 static int tree_request(struct saver *s, struct str name, struct str target, struct err *e)
@@ -127,10 +149,24 @@ static int tree_request(struct saver *s, struct str name, struct str target, str
 	return admin_upload(s->c, "POST", target, &body, e);
 }
 
+static int snapshot_note(struct arriving_tree *tree, const struct tar_entry *entry,
+                         struct source bytes, struct err *e)
+{
+	const size_t size = (size_t)MIN(entry->size, RECORD_MAX);
+	char *record = arena_alloc(tree->a, size);
+
+	if (!str_to_i64(str_drop(entry->name, strlen("snapshot/")), &tree->saved.snapshot_ns) ||
+	    source_read_full(bytes, record, size, e) != entry->size ||
+	    rec_decode(tree->a, str_make(record, size), blob_fields, &tree->snapshot, e))
+		return err_set(e, EIO, "its node sent no valid snapshot");
+	return 0;
+}
+
 static int tree_entry(struct saver *s, const struct tar_entry *entry, void *ctx, struct err *e)
 {
 	struct source bytes = { entry_read, s };
-	struct saved_tree *tree = ctx;
+	struct arriving_tree *arriving = ctx;
+	struct saved_tree *tree = &arriving->saved;
 	auto_arena a = ARENA_INIT;
 	char message[ERR_MSG_MAX] = "";
 	uint64_t id;
@@ -139,6 +175,8 @@ static int tree_entry(struct saver *s, const struct tar_entry *entry, void *ctx,
 	if (str_to_u64(entry->name, &id))
 		return inventory_add(&s->next, pack_piece(&a, tree->name, id), entry->size, bytes,
 		                     e);
+	if (str_starts(entry->name, STR("snapshot/")))
+		return snapshot_note(arriving, entry, bytes, e);
 	if (str_is(entry->name, "manifest")) {
 		tree->manifest_at = lseek(s->next.manifests, 0, SEEK_END);
 		tree->manifest_size = entry->size;
@@ -150,27 +188,63 @@ static int tree_entry(struct saver *s, const struct tar_entry *entry, void *ctx,
 	return err_set(e, EIO, "%s", message);
 }
 
-static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
+/* For a pack that the node has not sent. 1: it is a snapshot's, and cannot be read. */
+static int pack_take_over(struct saver *s, const struct arriving_tree *tree, uint64_t id,
+                          struct err *e)
 {
+	const struct blob_parts *shared = &tree->snapshot.parts;
+	struct str name = pack_piece(tree->a, tree->saved.name, id);
+
+	if (inventory_reuse(&s->next, &s->previous, name))
+		return 0;
+	for (const struct blob_part *it = shared->v; it < shared->v + shared->n; it++) {
+		if (it->pack != id)
+			continue;
+		if (blob_save(s, it->id, it->size, e))
+			return backup_was_rejected(e) ? 1 : -1;
+		inventory_alias(&s->next, (struct alias){ name, blob_piece(tree->a, it->id) });
+		return 0;
+	}
+	return err_set(e, EIO, "its node did not send all its blocks");
+}
+
+/* Returns as pack_take_over(). */
+static int tree_save(struct saver *s, const struct state_tree *w, bool shares, struct err *e)
+{
+	const struct saved_tree *old = inventory_tree(&s->previous, w->name);
 	auto_arena a = ARENA_INIT;
-	struct saved_tree tree = { arena_str(&s->next.a, w->name),
-		                   .created_ns = w->volume.created.ns };
+	struct arriving_tree tree = {
+		{ arena_str(&s->next.a, w->name), .created_ns = w->volume.created.ns }, .a = &a
+	};
 	struct str target = arena_printf(&a, "/triton/v1/backup/trees?patches=1&account=%s&%s=%s",
 	                                 w->account.p, w->kind, w->id.p);
 	struct tree_packs packs;
+	int rc = 0;
 
-	if (tree_request(s, tree.name, target, e) || each_entry(s, tree_entry, &tree, e))
+	if (shares)
+		target = arena_printf(&a, "%s&snapshot_after=%lld", target.p,
+		                      (long long)(old ? old->snapshot_ns : 0));
+	if (tree_request(s, w->name, target, e) || each_entry(s, tree_entry, &tree, e))
 		return -1;
-	if (tree_packs(&s->next, &tree, &a, &packs, e))
+	if (tree_packs(&s->next, &tree.saved, &a, &packs, e))
 		return err_set(e, EIO, "its node sent no valid manifest");
-	for (size_t i = 0; i < packs.absent.n; i++)
-		if (!inventory_reuse(&s->next, &s->previous,
-		                     pack_piece(&a, tree.name, packs.absent.v[i].id)))
-			return err_set(e, EIO, "its node did not send all its blocks");
-	tree.size = packs.bytes;
-	ARENA_APPEND(&s->next.a, &s->next.lists.trees, tree);
+	for (size_t i = 0; !rc && i < packs.absent.n; i++)
+		rc = pack_take_over(s, &tree, packs.absent.v[i].id, e);
+	if (rc)
+		return rc;
+	tree.saved.size = packs.bytes;
+	ARENA_APPEND(&s->next.a, &s->next.lists.trees, tree.saved);
 	s->next.totals->volumes += !w->is_disk;
 	return 0;
+}
+
+/* A damaged snapshot must not keep its volume out of the backup. */
+static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
+{
+	int rc = tree_save(s, w, !w->is_disk && s->contents.cluster.records >= RECORDS_OPERATIONS,
+	                   e);
+
+	return rc > 0 ? tree_save(s, w, false, e) : rc;
 }
 
 /* A volume may have been replaced by another of its name since it was read. */
@@ -254,17 +328,10 @@ static int add_trees(struct saver *s, struct err *e)
 
 static int add_blob(struct saver *s, struct str id, int64_t size, struct str shown, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct str name = blob_piece(&a, id);
-	struct str target =
-		arena_printf(&a, "/triton/v1/backup/%s?size=%lld", name.p, (long long)size);
-
 	if (map_count(&s->blobs, id) == BLOB_DONE) /* as with a link, or a pack that is shared */
 		return 0;
 	map_count_set(&s->blobs, id, BLOB_DONE);
-	if (!inventory_reuse(&s->next, &s->previous, name) &&
-	    (admin_open(s->c, "GET", target, STR_NONE, e) ||
-	     inventory_add(&s->next, name, size, (struct source){ response_read, s }, e)))
+	if (blob_save(s, id, size, e))
 		return leave_out(s, "object", shown, e);
 	s->next.totals->objects++;
 	return 0;

@@ -25,6 +25,7 @@ struct pack_use {
 	struct pack pack;
 	int64_t live; /* bytes that the manifest refers to */
 	bool retired; /* its live blocks are stored again */
+	bool lent;
 };
 
 static struct pack_use *use_of(const struct packer *p, uint64_t id)
@@ -98,6 +99,31 @@ bool packer_can_keep(const struct packer *p, const struct manifest_block *b)
 	return !b->pack || (use && !use->retired);
 }
 
+static int lent_read(void *packer, uint64_t pack, int64_t at, void *to, size_t n, struct err *e)
+{
+	struct copy_frame f = { COPY_BORROW, .rdev = pack, .offset = at, .size = (int64_t)n };
+	struct copy_stream *s = &((struct packer *)packer)->copy->stream;
+
+	if (copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
+		return -1;
+	if (f.type != COPY_DATA || f.data.n != n)
+		return manifest_mismatch(e);
+	memcpy(to, f.data.p, n);
+	return 0;
+}
+
+int packer_borrow(struct packer *p, const struct manifest_block *b, struct err *e)
+{
+	const struct manifest_layer layer = { *b, COPY_BLOCK, false };
+	const struct pack_use *use = use_of(p, b->pack);
+
+	if (!use || !use->lent || p->order != PACK_LIVE)
+		return 0;
+	if (manifest_layer_load(&layer, p->block, lent_read, p, e))
+		return e->code == EBADMSG ? 0 : -1;
+	return 1;
+}
+
 /* The slot with that hash, or else an empty one, or NULL. */
 static struct manifest_block *known_slot(const struct packer *p, const struct manifest_block *b)
 {
@@ -159,8 +185,9 @@ static void packs_retire(struct packer *p)
 		small += use->live && use->live < p->pack_bytes / 8;
 	}
 	for (size_t at = 0; (use = map_next_value(&p->packs, &at));)
-		use->retired = (stored > live + live / 2 && use->live < use->pack.size / 2) ||
-		               (small > SMALL_PACKS_MAX && use->live < p->pack_bytes / 8);
+		use->retired = !use->lent &&
+		               ((stored > live + live / 2 && use->live < use->pack.size / 2) ||
+		                (small > SMALL_PACKS_MAX && use->live < p->pack_bytes / 8));
 }
 
 /* --- manifests --- */
@@ -317,18 +344,20 @@ static int previous_receive(struct packer *p, struct copy_frame *f, struct err *
 		if (f->type == COPY_BLOCKS && !f->patched)
 			p->copy->tracking.from_bytes = 0;
 		p->audits |= f->type == COPY_BLOCKS && f->count;
+		p->branches |= f->type == COPY_BLOCKS && f->offset;
 		for (size_t at = 0; f->type == COPY_BLOCKS && at + sizeof pack <= f->data.n;
 		     at += sizeof pack) {
 			memcpy(&pack, f->data.p + at, sizeof pack);
-			use_add(p, pack);
+			use_add(p, pack)->lent = f->mode;
 		}
 	}
 	return 0;
 }
 
+/* The tracker keeps only one successor of a mark. */
 static void tracking_begin(struct packer *p)
 {
-	p->resumed = p->known && p->stamps_hold && p->head.rdev &&
+	p->resumed = p->known && p->stamps_hold && p->head.rdev && !p->branches &&
 	             tracking_resume(&p->copy->tracking, p->head.rdev);
 	p->audits |= !p->resumed || p->head.offset >= GENERATIONS_MAX ||
 	             p->head.mtime_s <= clock_boot_ms() / 1000 - AUDIT_S;

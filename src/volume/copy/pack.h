@@ -5,13 +5,17 @@
  * The caller sends:
  *   COPY_BLOCKS    data: struct pack, for those that the previous manifest may go on using;
  *                  patched: the caller can read patches; count: 1 for an audit, which reads all of
- *                  each tracked file once, as one run a day does anyway
- *   COPY_DATA      the previous manifest, in pieces; it is ignored if it is not whole
+ *                  each tracked file once, as one run a day does anyway; offset: 1 if the manifest
+ *                  is of another chain, whose mark at the tracker it must leave alone
+ *   COPY_BLOCKS    optionally again, with mode: 1, for packs that the caller lends, and keeps
+ * anyway COPY_DATA      the previous manifest, in pieces; it is ignored if it is not whole
  *   COPY_PASS      count: enum pack_order; size: the ms after which it is given up, or 0
  *
  * It receives:
  *   COPY_BUSY      size, offset: bytes of files, in all and so far
  *   COPY_PACK      rdev: its id; size. So many bytes follow as COPY_DATA
+ *   COPY_BORROW    in a live pass, for `size` bytes at `offset` of the lent pack `rdev`. The answer
+ *                  is a COPY_DATA, which is empty if they cannot be read
  *   COPY_VERIFIED  ends a pass. data: the digest; count: 0 if nothing can have changed since the
  *                  pass before, so that the manifest is of one instant without any freeze; size: of
  *                  a live pass, the ms spent on what a frozen one would do too; offset: 1 if it

@@ -15,6 +15,7 @@ struct tracked_file {
 	uint32_t old;  /* the run of the pass before */
 	bool is_first; /* of this file's passes */
 	bool audits;
+	bool has_patches;         /* although it was read whole */
 	struct page_set anew;     /* blocks to read whole, each with all its pages */
 	struct page_set suspects; /* blocks that have changed untold */
 };
@@ -162,6 +163,71 @@ static void suspects_judge(struct tracked_file *t)
 	}
 }
 
+/* --- patches that rest on a comparison, and not on the tracker --- */
+
+/* Keeps the patches of `old` that the block still has, and returns their pages. */
+static uint64_t patches_keep(const struct packer *p, const struct manifest_stack *old,
+                             const char *data, uint64_t placed, struct manifest_stack *out)
+{
+	unsigned char hash[COPY_HASH];
+	uint64_t pages = 0;
+
+	for (const struct manifest_block *it = old->layers + 1; it <= old->layers + old->patches;
+	     it++) {
+		manifest_patch_hash(it, data, hash);
+		if (memcmp(hash, it->hash, COPY_HASH) == 0 && !(it->pages & ~placed) &&
+		    packer_can_keep(p, it)) {
+			manifest_stack_push(out, it);
+			pages |= it->pages;
+		}
+	}
+	return pages;
+}
+
+static uint64_t pages_differing(const char *a, const char *b)
+{
+	uint64_t pages = 0;
+
+	for (int page = 0; page < 64; page++)
+		if (memcmp(a + page * MANIFEST_PAGE, b + page * MANIFEST_PAGE, MANIFEST_PAGE) != 0)
+			pages |= UINT64_C(1) << page;
+	return pages;
+}
+
+/* Describes the block as that of `old` and some patches, if the caller lends its bytes. 1, 0, -1.
+ */
+static int block_compare(struct tracked_file *t, struct file_block *now,
+                         const struct manifest_stack *old, struct manifest_stack *out,
+                         struct err *e)
+{
+	const struct manifest_block *base = old->layers;
+	const uint64_t placed = packer_describe_block(now).pages;
+	struct manifest_block patch = { .offset = now->offset };
+	struct packer *p = t->p;
+	int rc;
+
+	if (base->offset != now->offset || now->length < COPY_BLOCK || base->pages & ~placed ||
+	    file_block_is_zeros(now) || memcmp(base->hash, now->hash, COPY_HASH) == 0)
+		return 0;
+	if ((rc = packer_borrow(p, base, e)) <= 0)
+		return rc;
+	if (block_reader_load(p->copy->reader, now, e))
+		return -1;
+	manifest_stack_reset(out, *base);
+	patch.pages = pages_differing(now->data, p->block) | (placed & ~base->pages);
+	patch.pages &= ~patches_keep(p, old, now->data, placed, out);
+	if (__builtin_popcountll(patch.pages) > PATCH_PAGES_MAX)
+		return 0;
+	if (patch.pages) {
+		manifest_patch_hash(&patch, now->data, patch.hash);
+		if (packer_store(p, &patch, now->data, e))
+			return -1;
+		manifest_stack_push(out, &patch);
+	}
+	t->has_patches |= out->patches > 0;
+	return 1;
+}
+
 /* --- reading --- */
 
 /* The blocks from *word on and before `end` that were to be read, and have no pages. */
@@ -175,6 +241,20 @@ static int holes_put(struct tracked_file *t, int64_t *word, int64_t end, struct 
 	return 0;
 }
 
+static int block_put(struct tracked_file *t, struct file_block *now,
+                     const struct manifest_stack *old, struct err *e)
+{
+	struct manifest_stack stack;
+	int compared = t->p->read_whole ? block_compare(t, now, old, &stack, e) : 0;
+
+	if (!compared)
+		stack.patches = 0;
+	if (compared < 0 ||
+	    (!compared && packer_place_block(t->p, now, old->layers, stack.layers, e)))
+		return -1;
+	return shelf_put_stack(&t->p->shelf, &stack, e);
+}
+
 /* A block keeps its place if it is the same in the run `alike`. */
 static int blocks_put(struct tracked_file *t, const struct page_set *pages, uint32_t alike,
                       struct err *e)
@@ -182,7 +262,6 @@ static int blocks_put(struct tracked_file *t, const struct page_set *pages, uint
 	struct packer *p = t->p;
 	auto_shelf_reader before = shelf_read(&p->shelf, alike);
 	struct manifest_stack old = { .layers[0].offset = -1 };
-	struct manifest_block b;
 	struct file_block *from;
 	int64_t word = 0;
 	int more = 1, rc;
@@ -196,8 +275,7 @@ static int blocks_put(struct tracked_file *t, const struct page_set *pages, uint
 			block_audit(t, from, &old);
 		p->copy->progress.done += file_block_bytes(from);
 		if (more < 0 || holes_put(t, &word, word_of(from->offset), e) ||
-		    packer_place_block(p, from, old.layers, &b, e) ||
-		    shelf_put_block(&p->shelf, &b, e) || packer_report(p, e))
+		    block_put(t, from, &old, e) || packer_report(p, e))
 			return -1;
 	}
 	return rc ?: holes_put(t, &word, PAGE_END, e);
@@ -251,15 +329,16 @@ int packer_put_tracked(struct packer *p, struct copy_frame *entry, int fd, const
 	int rc;
 
 	t.audits = p->audits && t.is_first && changes->known;
-	entry->patched = changes->known && !t.audits;
+	p->read_whole = !changes->known || t.audits;
 	entry->size = p->size = changes->size;
 	p->copy->progress.done = p->bytes;
 	rc = (had && old_shelve(&t, e)) ||
-	     (entry->patched ? changes_put : all_put)(&t, &entry->run, e);
+	     (p->read_whole ? all_put : changes_put)(&t, &entry->run, e);
 	page_set_release(&t.anew);
 	page_set_release(&t.suspects);
 	if (rc)
 		return -1;
+	entry->patched = !p->read_whole || t.has_patches;
 	run = shelf_run(&p->shelf, entry->run);
 	run->bytes = MIN(st->st_size, st->st_blocks * 512);
 	run->version = changes->version;

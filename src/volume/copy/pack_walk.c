@@ -26,7 +26,7 @@ int packer_report(struct packer *p, struct err *e)
 
 /* --- contents --- */
 
-static struct manifest_block block_describe(const struct file_block *from)
+struct manifest_block packer_describe_block(const struct file_block *from)
 {
 	struct manifest_block b = { .offset = from->offset };
 
@@ -49,7 +49,7 @@ int packer_place_block(struct packer *p, struct file_block *from, const struct m
 		if (block_reader_load(p->copy->reader, from, e))
 			return -1;
 	}
-	*out = block_describe(from);
+	*out = packer_describe_block(from);
 	return file_block_is_zeros(from) ? 0 : packer_place(p, out, from->data, e);
 }
 
@@ -279,7 +279,7 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 		return -1;
 	if (tracked) {
 		rc = packer_put_tracked(p, f, fd, st, &changes, had, e);
-		if (!f->patched || p->fs.f_type == XFS_SUPER_MAGIC) /* there it can be cloned */
+		if (p->read_whole || p->fs.f_type == XFS_SUPER_MAGIC) /* there it can be cloned */
 			p->live_only_ms = clock_mono_ms() - since_ms;
 		return rc;
 	}

@@ -39,8 +39,10 @@ struct packer {
 	struct shelf_run *shelving;  /* gets the blocks of the last entry; may be NULL */
 	struct copy_frame head;      /* of the previous manifest, without its strings */
 	bool resumed, audits;        /* its versions hold; they are checked and not relied on */
+	bool branches;               /* off another chain */
 	uint32_t doubts;             /* that the newest manifest has dealt with */
 	bool patched, any_patched;   /* the last entry; any of this pass */
+	bool read_whole;             /* the last tracked file */
 
 	struct copy_stream out;
 	struct buf blocks;   /* of the last entry, not written yet */
@@ -58,9 +60,12 @@ int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct er
 int packer_put_block(struct packer *p, const struct manifest_stack *s, struct err *e);
 /* Whether the next manifest may refer to that block's place. */
 bool packer_can_keep(const struct packer *p, const struct manifest_block *b);
+/* Loads a block of full length into p->block. 0: its pack is not lent, or has other bytes. */
+int packer_borrow(struct packer *p, const struct manifest_block *b, struct err *e);
 /* Sets the place of `b`, whose bytes are `data`. The second first looks for an equal block. */
 int packer_store(struct packer *p, struct manifest_block *b, const char *data, struct err *e);
 int packer_place(struct packer *p, struct manifest_block *b, const char *data, struct err *e);
+struct manifest_block packer_describe_block(const struct file_block *from); /* without a place */
 /* Gives the reader's current block a place: that of `old`, if it has the same bytes. */
 int packer_place_block(struct packer *p, struct file_block *from, const struct manifest_block *old,
                        struct manifest_block *out, struct err *e);

@@ -38,6 +38,7 @@ enum copy_frame_type {
 	COPY_ENTRY = 17,
 	COPY_PACK = 18,
 	COPY_PASS = 19,
+	COPY_BORROW = 20,
 };
 
 struct copy_frame {
