@@ -38,7 +38,7 @@ restic_after() { # COMMAND: bin/restic runs it before it reads new data
 }
 
 test_objects_images_and_volumes_come_back_on_other_addresses() {
-	local flags=(-d --restart always --stop-timeout 0) service node kept snapshots
+	local flags=(-d --restart always --stop-timeout 0) service node kept snapshots blob
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	NODES=2 cluster_create
 	s3_begin
@@ -91,6 +91,9 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	has "$(admin status)" "its data is not restored yet"
 	admin restore --data dest --key key
 	intact big
+	for blob in $(admin state dump --json obj/blob/ | jq -r '.. | select(.packed?).parts[].id'); do
+		find "$C/3/data/objects" -name "$blob" -cnewer "$C/3/data/fs/volumes/bob/data/_data/table"
+	done | grep . || fail "the snapshots have not come after the volume"
 	S3_URL=https://10.77.0.3:8444
 	s3_intact "$kept" old
 	is "$(s3_curl /vault/x//y) $(s3_curl "$kept" -X DELETE)" "NoSuchKey 404 AccessDenied 403"

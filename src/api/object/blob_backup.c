@@ -84,5 +84,8 @@ int blob_backup_restore(struct objects o, struct str id, struct source from, str
 	label.generation = storage.generation;
 	label.size = b.size;
 	label.copies = b.copies.wanted;
-	return blob_copy(&w, from, &label, b.size, INT64_MAX, e);
+	if (blob_copy(&w, from, &label, b.size, INT64_MAX, e) == 0)
+		return 0;
+	/* A restored volume's schedule deletes old snapshots while they are coming back. */
+	return e->code == ENOENT && blob_get(o, id, &b, &(struct err){ 0 }) ? 0 : -1;
 }

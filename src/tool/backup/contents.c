@@ -90,6 +90,25 @@ int contents_read(const char *state, struct arena *a, struct contents *out, stru
 	return backup_scan(state, note_record, out, e);
 }
 
+static int note_snapshot(void *pieces, struct str key, struct str val, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct blob blob = { 0 };
+
+	if (!str_starts(key, STR(KEY_BLOB "/")))
+		return 0;
+	if (rec_decode(&a, val, blob_fields, &blob, e))
+		return -1;
+	for (size_t i = 0; blob.packed && i < blob.parts.n; i++)
+		map_put(pieces, blob_piece(&a, blob.parts.v[i].id), pieces);
+	return 0;
+}
+
+int contents_snapshot_pieces(const char *state, struct map *out, struct err *e)
+{
+	return backup_scan(state, note_snapshot, out, e);
+}
+
 /* --- objects: the first scan finds the account's directories, the second what is wanted --- */
 
 struct directory {

@@ -2,6 +2,7 @@
 #ifndef TOOL_BACKUP_CONTENTS_H
 #define TOOL_BACKUP_CONTENTS_H
 
+#include "base/map.h"
 #include "model/backup.h"
 #include "model/image.h"
 #include "model/object.h"
@@ -31,6 +32,9 @@ struct contents {
 };
 
 int contents_read(const char *state, struct arena *a, struct contents *out, struct err *e);
+
+/* Adds the names of the pieces that hold snapshots of volumes, each with any value but NULL. */
+int contents_snapshot_pieces(const char *state, struct map *out, struct err *e);
 
 struct saved_object {
 	struct str path;

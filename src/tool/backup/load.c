@@ -20,13 +20,15 @@ struct loader {
 	struct inventory from;
 	struct contents contents;
 	struct volume_homes homes;
-	struct map layers; /* "ACCOUNT/DIGEST" of those that the node has got */
+	struct map layers;    /* "ACCOUNT/DIGEST" of those that the node has got */
+	struct map snapshots; /* the names of the pieces that can wait until all else is back */
 };
 
 static void loader_release(struct loader *l)
 {
 	inventory_release(&l->from);
 	map_release(&l->layers);
+	map_release(&l->snapshots);
 }
 #define auto_loader __attribute__((cleanup(loader_release))) struct loader
 
@@ -42,6 +44,10 @@ static int read_head(struct loader *l, struct str name, struct err *e)
 	    backup_check(from->state.path, &from->a, &head, &(int64_t){ 0 }, e) ||
 	    contents_read(from->state.path, &from->a, &l->contents, e))
 		return -1;
+	/* In the first format, the volumes come from their snapshots. */
+	if (l->c && !from->first_format &&
+	    contents_snapshot_pieces(from->state.path, &l->snapshots, e))
+		return -1;
 	/* Of a damaged backup in the first format, a restore still gets what lies before the
 	 * damage. */
 	if (inventory_read_index(from, e) &&
@@ -55,21 +61,52 @@ static int read_head(struct loader *l, struct str name, struct err *e)
 
 /* --- objects and images --- */
 
-static int load_blobs(struct loader *l, struct err *e)
+static int load_blob(struct loader *l, const struct piece *p, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct upload u;
+
+	l->from.totals->objects++;
+	if (upload_start(&u, l->c, "PUT", arena_printf(&a, "/triton/v1/backup/%s", p->name.p),
+	                 p->size, e))
+		return -1;
+	if (upload_finish(&u, inventory_read(&l->from, p->name, tar_writer_to_fd, &u.to, e), e))
+		return load_problem(&l->from, "blob", str_drop(p->name, strlen("blobs/")), e);
+	return 0;
+}
+
+/* Those that a volume has shared with a snapshot may belong to no object any more. */
+static int load_objects(struct loader *l, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct pieces all = inventory_pieces(&l->from, &a, STR("blobs/"));
+	struct pieces packs = inventory_pieces(&l->from, &a, STR("packs/"));
+	auto_map of_volumes = { 0 };
+
+	for (const struct piece *p = packs.v; p < packs.v + packs.n; p++)
+		map_put(&of_volumes, p->name, l);
+	for (const struct piece *p = all.v; p < all.v + all.n; p++)
+		if (!map_get(&l->snapshots, p->name) && !map_get(&of_volumes, p->name) &&
+		    load_blob(l, p, e))
+			return -1;
+	return 0;
+}
+
+static int load_snapshots(struct loader *l, struct err *e)
 {
 	struct pieces all = inventory_pieces(&l->from, &l->from.a, STR("blobs/"));
+	bool announced = false;
 
 	for (const struct piece *p = all.v; p < all.v + all.n; p++) {
-		auto_arena a = ARENA_INIT;
-		struct upload u;
-
-		l->from.totals->objects++;
-		if (upload_start(&u, l->c, "PUT",
-		                 arena_printf(&a, "/triton/v1/backup/%s", p->name.p), p->size, e))
-			return -1;
-		if (upload_finish(&u, inventory_read(&l->from, p->name, tar_writer_to_fd, &u.to, e),
-		                  e) &&
-		    load_problem(&l->from, "blob", str_drop(p->name, strlen("blobs/")), e))
+		if (!map_get(&l->snapshots, p->name))
+			continue;
+		if (!announced) {
+			backup_progress_end();
+			fputs("Restoring the old snapshots, for which no application waits\n",
+			      stderr);
+		}
+		announced = true;
+		if (load_blob(l, p, e))
 			return -1;
 	}
 	return 0;
@@ -406,8 +443,9 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 		               "--objects, or begin with `triton restore %s --key %s` on an empty "
 		               "machine",
 		               repo->dest, repo->key);
-	if (read_head(&l, status.restoring, e) < 0 || load_blobs(&l, e) || load_images(&l, e) ||
-	    homes_read(&l, e) || load_trees(&l, false, e) || load_trees(&l, true, e))
+	if (read_head(&l, status.restoring, e) < 0 || load_objects(&l, e) || load_images(&l, e) ||
+	    homes_read(&l, e) || load_trees(&l, false, e) || load_trees(&l, true, e) ||
+	    load_snapshots(&l, e))
 		return -1;
 	if (out->problems)
 		return err_set(
