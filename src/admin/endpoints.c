@@ -53,6 +53,7 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/projects/{project}/restore", admin_project_restore_plan, 0, "snapshot" },
 	{ POST,   "/triton/v1/projects/{project}/stage",   admin_project_stage,   0, "" },
 	{ POST,   "/triton/v1/projects/{project}/switch",  admin_project_switch,  0, "" },
+	{ POST,   "/triton/v1/projects/{project}/failover", admin_project_failover, 0, "" },
 	{ POST,   "/triton/v1/projects/{project}/copy",    admin_project_copy,    0, "", "createservice" },
 	{ POST,   "/triton/v1/projects/{project}/remove",  admin_project_remove,  0, "", "createservice" },
 	{ GET,    "/triton/v1/projects/{project}/deploy",  admin_deploy_state,    0, "brief folder", "listservices" },

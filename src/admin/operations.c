@@ -69,7 +69,8 @@ static int request_validate(struct req *r, const struct operation_begin *q, stru
 			e, EINVAL,
 			"only a deploy makes a copy, and only a rollback or a restore returns "
 			"to a release");
-	if (kind == OPERATION_SNAPSHOT || kind == OPERATION_REMOVE || !kind)
+	if (kind == OPERATION_SNAPSHOT || kind == OPERATION_REMOVE || kind == OPERATION_FAILOVER ||
+	    !kind)
 		return 0;
 	return release_validate(json_parse(&r->arena, it->deploy.goal.json, NULL),
 	                        arena_cstr(&r->arena, q->project), e);
@@ -83,7 +84,8 @@ static int rights_check(struct req *r, const struct operation_begin *q, struct e
 
 	if (!who(r)->user.n)
 		return 0;
-	if (operation_kind_named(q->kind) == OPERATION_RESTORE)
+	if (operation_kind_named(q->kind) == OPERATION_RESTORE ||
+	    operation_kind_named(q->kind) == OPERATION_FAILOVER)
 		return api_authorize(r, NULL, &(struct policy_resource){ 0 }, e);
 	if (operation_kind_named(q->kind) != OPERATION_REMOVE)
 		return 0;

@@ -136,6 +136,15 @@ int admin_project_copy(struct req *r, struct err *e)
 	return admin_project_pass(r, CMD_PROJECT_COPY, project_copy_fields, &q, &q.project, e);
 }
 
+int admin_project_failover(struct req *r, struct err *e)
+{
+	struct project_failover q = { 0 };
+
+	return records_need(r, RECORDS_OPERATIONS, "a project's failover", e)
+	               ?: admin_project_pass(r, CMD_PROJECT_FAILOVER, project_failover_fields, &q,
+	                                     &q.project, e);
+}
+
 int admin_project_remove(struct req *r, struct err *e)
 {
 	struct project_remove q = { 0 }, outcome = { 0 };

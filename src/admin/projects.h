@@ -23,6 +23,7 @@ int admin_project_stage(struct req *r, struct err *e);
 int admin_project_switch(struct req *r, struct err *e);
 int admin_project_remove(struct req *r, struct err *e);
 int admin_project_copy(struct req *r, struct err *e);
+int admin_project_failover(struct req *r, struct err *e);
 
 /* --- project_deploy.c: for `triton deploy` --- */
 

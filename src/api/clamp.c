@@ -125,7 +125,7 @@ static void volume_warnings(struct req *r, const struct container *c, const stru
 		     "the NFS server of volume %.*s sees user ids that differ for each container; "
 		     "use --userns=host, or export with all_squash",
 		     STR_ARG(m->name));
-	if (volume_fails_over(&m->options))
+	if (volume_fails_over(&m->options) && !volume_follows_project(&m->options))
 		WARN(&r->arena, warnings, "volume %.*s has failover=snapshot: %s", STR_ARG(m->name),
 		     snapshot_failover_risk(&r->arena, &m->options).p);
 	volume_size_warn(r, m, c->node, warnings);

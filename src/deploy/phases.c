@@ -340,6 +340,9 @@ int phase_go_back(struct run *r, struct err *e)
 	struct err why;
 	int rc;
 
+	if (r->op.kind == OPERATION_FAILOVER)
+		return (p->has_begun ? failover_set(r, !r->request.failover, e) : 0)
+		               ?: PHASE_GONE_BACK;
 	if (r->op.kind == OPERATION_SNAPSHOT)
 		snapshots_discard(r, r->request.volumes,
 		                  arena_cstr(dc->a, r->request.deploy.snapshot));

@@ -177,6 +177,8 @@ static phase_fn *const phases[PHASE_DONE] = {
 	[PHASE_CHECKING] = phase_check,
 	[PHASE_FINISHING] = phase_finish,
 	[PHASE_REMOVING] = phase_remove,
+	[PHASE_GATHERING] = failover_gather,
+	[PHASE_REPLICATING] = failover_replicate,
 	[PHASE_GOING_BACK] = phase_go_back,
 };
 

@@ -8,6 +8,7 @@
  *     run.c        the loop over the phases, and the log
  *     phases.c     those of a deploy, a snapshot and a removal, and the way back
  *     restore.c    those of a restore
+ *     failover.c   those of the failover switch
  *     steps.c      carries out what rollout.h decides
  *     files.c      applies checkouts, and takes them back
  *     sites.c      asks the door for the project's sites
@@ -78,6 +79,11 @@ int deploy_record_begin(struct run *r, struct err *e);
 
 phase_fn restore_stage, restore_stop, restore_save, restore_switch_over, restore_install;
 void restore_tidy(struct run *r);
+
+/* --- failover.c --- */
+
+phase_fn failover_gather, failover_replicate;
+int failover_set(struct run *r, bool on, struct err *e);
 
 /* --- steps.c --- */
 

@@ -3,6 +3,7 @@
 
 #include "codec/json.h"
 #include "model/failover.h"
+#include "model/instance.h"
 #include "model/volume_snapshot.h"
 
 struct volume_json {
@@ -32,6 +33,8 @@ void render_volume(struct render_env *env, struct buf *b, const struct volume *v
 	};
 	auto_arena a = ARENA_INIT;
 
+	if (volume_follows_project(&j.options))       /* no request can have that option */
+		j.options = pairs_except(&a, &j.options, &(struct pairs){ &(struct pair){ .key = STR(OPTION_PROJECT_FAILOVER) }, 1 });
 	if (volume_fails_over(&v->options))
 		pairs_set(&a, &j.status, STR("Failover"), snapshot_failover_risk(&a, &v->options));
 	if (env->mirror.copies.n)

@@ -330,6 +330,8 @@ DECLARE(CMD_PROJECT_SWITCH, 158, "project.switch", project_restore, cmd_project_
 DECLARE(CMD_PROJECT_COPY, 159, "project.copy", project_copy, cmd_project_copy, MAKES | TAKES)
 /* -> project_remove. It is repeated until it is done */
 DECLARE(CMD_PROJECT_REMOVE, 149, "project.remove", project_remove, cmd_project_remove, 0)
+/* Turns its failover on or off, with that of its volumes. EINVAL: there are too few managers */
+DECLARE(CMD_PROJECT_FAILOVER, 90, "project.failover", project_failover, cmd_project_failover, 0)
 /* -> operation. It gets the project's lock from its client, and this node drives it. EBUSY */
 DECLARE(CMD_OPERATION_BEGIN, 85, "operation.begin", operation_begin, cmd_operation_begin, MAKES)
 /* -> operation. This node drives it from now on, in the next term. EBUSY, ESTALE */

@@ -1,5 +1,7 @@
 #include "model/failover.h"
 
+#include "model/volume_snapshot.h"
+
 #include "base/version.h"
 #include "model/drbd_volume.h"
 #include "model/share.h"
@@ -61,7 +63,8 @@ struct str on_partition_default(const struct cluster *dc)
 
 bool volume_fails_over(const struct pairs *options)
 {
-	return str_is(pairs_value(options, "failover"), "snapshot");
+	return str_is(pairs_value(options, "failover"), "snapshot") ||
+	       volume_follows_project(options);
 }
 
 static bool has_volume(const struct container *c, bool (*of_kind)(const struct pairs *options))

@@ -14,7 +14,7 @@ int on_partition_check(const char *what, struct str value, struct err *e);
 /* The policy of containers without the label: "keep" or "stop". */
 struct str on_partition_default(const struct cluster *dc);
 
-bool volume_fails_over(const struct pairs *options); /* it has failover=snapshot */
+bool volume_fails_over(const struct pairs *options); /* by failover=snapshot, or with its project */
 
 /* Whether it may be started elsewhere while it runs on a lost node: it is reschedulable, or follows
  * a volume that fails over. */

@@ -42,6 +42,7 @@ const struct field operation_request_fields[] = {
 	FIELD(15, operation_request, copy_writer, "copy_writer", FIELD_OMIT_EMPTY),
 	FIELD_LIST(16, operation_request, copy_directories, "copy_directories", FIELD_OMIT_EMPTY,
 	           directory_fields, struct operation_directory),
+	FIELD(17, operation_request, failover, "failover", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(operation_request, unknown),
 	FIELD_END,
 };
@@ -221,6 +222,7 @@ static const struct kind {
 	                        BIT(PHASE_INSTALLING) | ROLLOUT },
 	[OPERATION_SNAPSHOT] = { "snapshot", BIT(PHASE_SAVING), 0 },
 	[OPERATION_REMOVE] = { "remove", 0, BIT(PHASE_REMOVING) },
+	[OPERATION_FAILOVER] = { "failover", BIT(PHASE_GATHERING) | BIT(PHASE_REPLICATING), 0 },
 };
 
 static const struct kind *kind_of(int64_t kind)
@@ -277,6 +279,8 @@ const char *operation_kind_name(int64_t kind)
 
 const char *operation_noun(int64_t kind)
 {
+	if (kind == OPERATION_FAILOVER)
+		return "change of failover";
 	return kind == OPERATION_REMOVE ? "removal" : operation_kind_name(kind);
 }
 
@@ -291,9 +295,9 @@ int64_t operation_kind_named(struct str name)
 const char *operation_phase_name(int64_t phase)
 {
 	static const char *const names[OPERATION_PHASES] = {
-		"",           "verifying",  "copying",     "staging",  "stopping",  "saving",
-		"switching",  "installing", "rolling-out", "checking", "finishing", "removing",
-		"going-back", "done",       "gone-back",   "failed",
+		"",          "verifying",   "copying",     "staging",  "stopping",  "saving",
+		"switching", "installing",  "rolling-out", "checking", "finishing", "removing",
+		"gathering", "replicating", "going-back",  "done",     "gone-back", "failed",
 	};
 
 	return name_in(names, OPERATION_PHASES, phase);

@@ -1,5 +1,6 @@
 /* An operation is a change of a project that the data center carries out by itself: a deploy, a
- * rollback, or a project's snapshot, restore or removal. A copy is a deploy. Plain data.
+ * rollback, a project's snapshot, restore or removal, or a turn of its failover switch. A copy is a
+ * deploy. Plain data.
  *
  *     operation/<account>/<project>/<number>    struct operation; the last few stay
  *     operation-request/<account>/<project>     struct operation_request, while one runs
@@ -27,6 +28,7 @@
  *                 finishing done
  *     snapshot    saving | done
  *     remove      | removing done
+ *     failover    gathering replicating | done
  *
  * It ends as failed in place of done or gone-back if the project does not work at its end, and
  * there is nothing better to run. The services then have the specs of one release, or of a first
@@ -56,6 +58,7 @@ enum operation_kind {
 	OPERATION_RESTORE,
 	OPERATION_SNAPSHOT,
 	OPERATION_REMOVE,
+	OPERATION_FAILOVER,
 	OPERATION_KINDS
 };
 
@@ -71,6 +74,8 @@ enum operation_phase {
 	PHASE_CHECKING,
 	PHASE_FINISHING,
 	PHASE_REMOVING,
+	PHASE_GATHERING,
+	PHASE_REPLICATING,
 	PHASE_GOING_BACK,
 	PHASE_DONE,
 	PHASE_GONE_BACK,
@@ -139,6 +144,7 @@ struct operation_request {
 	uint32_t folder;
 	bool prune;
 
+	bool failover; /* what the switch is to be */
 	struct project_restore restore;
 	struct project_copy copy;
 	struct raw copy_writer; /* a spec that binds data, if the copy needs a volume for that */

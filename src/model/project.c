@@ -87,6 +87,7 @@ const struct field project_record_fields[] = {
 	           struct project_waiter),
 	FIELD(29, project_record, superseded, "superseded", FIELD_NO_JSON),
 	FIELD(30, project_record, first_has_failed, "first_has_failed", FIELD_OMIT_EMPTY),
+	FIELD(31, project_record, failover, "failover", FIELD_OMIT_EMPTY),
 	FIELD(40, project_record, restored, "restored", FIELD_NO_JSON),
 	FIELD(41, project_record, data_release, "data_release", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(project_record, unknown),
@@ -205,6 +206,13 @@ const struct field project_copy_fields[] = {
 	FIELD(2, project_copy, holder, "holder", 0),
 	FIELD_OBJ(3, project_copy, of, "of", 0, project_origin_fields),
 	FIELD(4, project_copy, volumes, "volumes", 0),
+	FIELD_END,
+};
+
+const struct field project_failover_fields[] = {
+	FIELD(1, project_failover, project, "project", FIELD_NO_JSON),
+	FIELD(2, project_failover, holder, "holder", 0),
+	FIELD(3, project_failover, on, "on", 0),
 	FIELD_END,
 };
 

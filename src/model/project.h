@@ -57,6 +57,9 @@
 /* On a network: its containers answer the door, but open no connection to the outside. */
 #define LABEL_OFFLINE "deploy.triton.offline"
 
+/* How the label begins under which a copy gets the files that a failover has left behind. */
+#define LOST_WRITES_LABEL "lost-writes."
+
 /* A release names its images as PROJECT-SERVICE:deploy-ID and triton-files:PROJECT.ID. */
 #define PINNED_TAG       "deploy-"
 #define PINNED_DIGITS    12
@@ -134,6 +137,7 @@ struct project_record {
 	struct str specs_digest, code_digest;   /* of the services, as the last deploy left them */
 	bool first_has_failed;                  /* so its services are no release to go back to */
 
+	bool failover; /* store/project/failover.h */
 	bool has_volume;
 	struct field_time left_tree; /* when its bound data moved there, if it was in the tree */
 	struct str folder;           /* that has moved along (store/project/tree_paths.h) */
@@ -270,6 +274,12 @@ struct project_copy {
 	struct pairs volumes; /* each new one, and its source */
 };
 extern const struct field project_copy_fields[];
+
+struct project_failover {
+	struct str project, holder;
+	bool on;
+};
+extern const struct field project_failover_fields[];
 
 struct project_remove {
 	struct str project, holder;

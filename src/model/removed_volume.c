@@ -27,6 +27,7 @@ const struct field removed_volume_fields[] = {
 	FIELD(17, removed_volume, origin.snapshot, "origin", FIELD_NO_JSON),
 	FIELD(18, removed_volume, origin.installed, "origin_installed", FIELD_NO_JSON),
 	FIELD(19, removed_volume, container, "container", FIELD_OMIT_EMPTY),
+	FIELD(20, removed_volume, label, "label", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(removed_volume, unknown),
 	FIELD_END,
 };

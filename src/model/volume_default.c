@@ -31,12 +31,13 @@ int default_snapshot_parse(struct str text, int64_t *interval_ns, struct err *e)
 
 bool volume_follows_default(const struct volume *v)
 {
-	return !pairs_get(&v->options, STR("snapshot"));
+	return !pairs_get(&v->options, STR("snapshot")) && !volume_follows_project(&v->options);
 }
 
 bool volume_has_opted_out(const struct volume *v)
 {
-	return str_is(pairs_value(&v->options, "snapshot"), "off");
+	return str_is(pairs_value(&v->options, "snapshot"), "off") &&
+	       !volume_follows_project(&v->options);
 }
 
 struct str default_snapshot_path(struct arena *a, struct str account, struct str volume,

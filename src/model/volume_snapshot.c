@@ -5,6 +5,8 @@
 
 #include <errno.h>
 
+#define LATEST_KEPT 3 /* of a schedule that keeps by periods */
+
 static const struct field default_turn_fields[] = {
 	FIELD(1, default_turn, ended, "ended", 0),
 	FIELD(2, default_turn, rest_ns, "rest_ns", 0),
@@ -139,6 +141,33 @@ int snapshot_schedule_parse(const struct pairs *given, struct snapshot_schedule 
 	return keep_parse(given, "keep-daily", &out->daily, e);
 }
 
+bool volume_follows_project(const struct pairs *options)
+{
+	return pairs_get(options, STR(OPTION_PROJECT_FAILOVER));
+}
+
+int snapshot_schedule_effective(const struct pairs *options, struct snapshot_schedule *out,
+                                struct err *e)
+{
+	static const struct snapshot_schedule as_default = { 5 * NS_PER_MINUTE, 12, .hourly = 24,
+		                                             .daily = 7 };
+	const int64_t interval_ns = PROJECT_FAILOVER_SECONDS * NS_PER_SECOND;
+
+	if (snapshot_schedule_parse(options, out, e))
+		return -1;
+	if (!volume_follows_project(options))
+		return 0;
+	if (!out->interval_ns)
+		*out = out->off ? (struct snapshot_schedule){ .interval_ns = NS_PER_DAY }
+		                : as_default;
+	if (out->interval_ns > interval_ns) {
+		out->period_ns = out->interval_ns;
+		out->interval_ns = interval_ns;
+	}
+	out->failover = true;
+	return 0;
+}
+
 bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b)
 {
 	return snapshot_schedule_keeps_eq(a, b) && a->interval_ns == b->interval_ns &&
@@ -212,6 +241,8 @@ struct str snapshot_failover_risk(struct arena *a, const struct pairs *options)
 	struct str interval, rest;
 
 	str_cut(pairs_value(options, "snapshot"), ',', &interval, &rest);
+	if (volume_follows_project(options))
+		interval = arena_printf(a, "%ds", PROJECT_FAILOVER_SECONDS);
 	return arena_printf(a,
 	                    "if its node is lost, the latest snapshot is restored, and the writes "
 	                    "since then are lost: %.*s of them, or more while snapshots fail",
@@ -233,11 +264,12 @@ struct volume_snapshots snapshots_expired(struct arena *a, const struct snapshot
 {
 	int64_t hours = s->hourly ? s->hourly + 1 : 0, days = s->daily ? s->daily + 1 : 0;
 	struct volume_snapshots out = { 0 };
-	int64_t latest = s->keep;
+	int64_t latest = s->period_ns ? LATEST_KEPT : s->keep, periods = s->keep;
 
 	for (size_t i = all->n; i-- > 0;) {
 		bool kept = latest-- > 0;
 
+		kept |= s->period_ns && opens_period(all, i, s->period_ns, &periods);
 		kept |= opens_period(all, i, NS_PER_HOUR, &hours);
 		kept |= opens_period(all, i, NS_PER_DAY, &days);
 		if (!kept)

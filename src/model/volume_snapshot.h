@@ -14,9 +14,16 @@
 #define SNAPSHOT_KEEP_DEFAULT 24
 #define SNAPSHOT_KEEP_MAX     1000
 
+/* The failover switch of its project is on (store/project/failover.h). Only that sets this option.
+ */
+#define OPTION_PROJECT_FAILOVER  "project-failover"
+#define PROJECT_FAILOVER_SECONDS 10 /* between the snapshots of such a volume */
+
 struct snapshot_schedule {
 	int64_t interval_ns, keep; /* 0: none */
-	int64_t hourly, daily;     /* how many hours and days it reaches back; 0: not said */
+	int64_t period_ns; /* unless 0, `keep` counts the first snapshots of periods of this length
+	                    */
+	int64_t hourly, daily; /* how many hours and days it reaches back; 0: not said */
 	bool failover;
 	bool off; /* it has opted out of the default snapshots too */
 };
@@ -26,6 +33,13 @@ struct snapshot_schedule {
  * be "off". EINVAL. */
 int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,
                             struct err *e);
+
+/* The schedule that is carried out. Under its project's switch, a volume fails over and has
+ * frequent snapshots, of which it keeps those that its own schedule or the default one would have
+ * taken. */
+int snapshot_schedule_effective(const struct pairs *options, struct snapshot_schedule *out,
+                                struct err *e);
+bool volume_follows_project(const struct pairs *options);
 
 bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b);
 bool snapshot_schedule_keeps_eq(const struct snapshot_schedule *a,

@@ -255,10 +255,19 @@ static struct str node_of_siblings(const struct users *all)
 	return STR_NONE;
 }
 
-/* A failover discards writes, so it must bring some container back. */
+/* A failover discards writes, so it must bring some container back. But a volume that nothing uses
+ * stays with the others of its project. */
 static int check_benefit(const struct users *all, struct err *e)
 {
+	struct volume v = { 0 };
+	bool is_wanted = false;
+
 	if (task_awaits_volume(all->c, all->r->account, all->r->volume))
+		return 0;
+	for (const struct user *u = all->v; u < all->v + all->n; u++)
+		is_wanted |= container_is_wanted(&u->ct);
+	if (!is_wanted && volume_load(all->c, all->r->volume, &v, e) == 0 &&
+	    volume_follows_project(&v.options))
 		return 0;
 	err_set(e, EBUSY, RESTORE_UNWANTED);
 	for (const struct user *u = all->v; u < all->v + all->n; u++) {

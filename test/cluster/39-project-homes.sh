@@ -100,6 +100,38 @@ test_a_divided_project_is_told_and_gathered() {
 	has "$(by owner volume gather split)" "The volumes of split are on one node."
 }
 
+# It prints the homes, standbys and failovers that its volumes have, each only once.
+standbys() { by owner project show "$1" --json | jq -r '[.volumes[] | "\(.node)>\(.standby) \(.fails_over)"] | unique | join(", ")'; }
+
+test_failover_gathers_them_and_covers_all_that_the_project_gets() {
+	people_begin
+	app_begin safe
+	echo '  own: {driver_opts: {snapshot: 1h, keep: 2}}' >>compose.yaml
+	sed -i 's|^volumes: .*|volumes:\n  storage:|' compose.yaml
+	by owner deploy --yes
+	by owner volume move "$(by owner project show --json | jq -r '.volumes[] | select(.mounts == ["search:/index"]).name')" --alone
+	by owner project snapshot safe before
+	refused "needs the word on or off" by owner project failover safe
+	refused "add --yes" by owner project failover on
+	has "$(by owner project failover on --yes)" "First they move" "Moving" "its standby is on n"
+	[[ $(standbys safe) = n?\>n?\ true ]] || fail "they have $(standbys safe)"
+
+	sed -i 's|  cache: {<<: \*idle|&, volumes: [own:/own]|' compose.yaml
+	by ci deploy --yes
+	by ci deploy --yes --rollback
+	by owner project restore before --yes
+	until_ok 40 eval '[[ $(standbys safe) = n?\>n?\ true ]]'
+	has "$(by owner project show)" "Failover on; its standby is on n"
+	is "$(by owner project failover on --json | jq -r .outcome)" unchanged
+	by owner deploy --yes -p twin --from safe
+	has "$(standbys twin)" ">null false"
+
+	by owner project failover off --yes
+	has "$(standbys safe)" ">null false"
+	is "$(ann volume inspect -f '{{json .Options}}' safe_own)" '{"keep":"2","snapshot":"1h"}'
+	by owner project remove twin --yes && by owner project remove --yes
+}
+
 test_a_stack_keeps_them_together_but_spreads_its_replicas() {
 	people_begin
 	ann stack deploy --detach --resolve-image never -c - pile <<-'END'

@@ -147,6 +147,7 @@ test_a_repeated_deploy_follows_the_first_and_a_changed_one_waits_for_it() {
 	wait $again
 	wait $changed
 	is "$(in_service twice 'wc -l </data/runs') $(in_service other 'echo runs')" "1 runs"
+	refused "a failover needs 3 managers" "$TRITON" project failover on --yes
 }
 
 test_a_version_that_does_not_listen_gives_way_to_one_whose_deploy_was_interrupted() {

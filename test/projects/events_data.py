@@ -157,6 +157,7 @@ def check_refused_for_node_3(folder):
 def node_is_lost(project):
     """The data comes back from before the last migration."""
     volume, database = own_volume(project), database_deploy(project)
+    owner.triton("project", "failover", project.name, "off", "--yes")
     if project.volume()["node"] != "n3":
         owner.triton("volume", "move", volume, "n3")
     label, before = snapshot_and_move_on(project)

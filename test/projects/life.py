@@ -24,7 +24,7 @@ from invariants import await_site, check_starts, check_whole
 from people import ci, clients_end, older, owner
 from world import SEED, Project, files_of, projects
 
-KINDS = ("data", "older_clients", "operations", "deploys", "rights", "copies")
+KINDS = ("failover", "data", "older_clients", "operations", "deploys", "rights", "copies")
 
 given_up = []  # the projects that not even a new deploy has mended
 

@@ -7,6 +7,7 @@
 #include "base/find.h"
 #include "model/binds.h"
 #include "model/deploy.h"
+#include "model/failover.h"
 #include "model/project.h"
 
 #define DEPLOYS 16
@@ -252,6 +253,18 @@ static void copy_and_remove(const struct deployed *source, struct str volume, st
 	remove_with(&s, copied.key);
 }
 
+/* Its volume follows the switch, which a data center with too few managers refuses. */
+static void failover_switch(const struct deployed *s, struct str volume, bool on)
+{
+	bool is_on = told(AS_OWNER(NULL, CMD_PROJECT_FAILOVER, project_failover,
+	                           { s->app.name, s->holder, on })) &&
+	             on;
+	struct volume v = volume_named(volume);
+
+	if (record_of(s).failover != is_on || volume_fails_over(&v.options) != is_on)
+		year_fail("the volume of %s does not follow its failover", s->app.name.p);
+}
+
 static void whole_life(struct deployed *s, const struct deployed *other)
 {
 	struct str volume = project_volume_name(&year.lasting, s->app.name), label = STR("whole");
@@ -261,6 +274,7 @@ static void whole_life(struct deployed *s, const struct deployed *other)
 		return;
 	must(lock_set(s, s->holder), "the lock");
 	snapshot_take(s, volume, label);
+	failover_switch(s, volume, true);
 	for (int i = 0; i <= RELEASES_KEPT && !year.failed; i++) {
 		must(lock_set(s, STR_NONE), "the lock's release");
 		deploy(s, other, arena_printf(&year.lasting, "sha256:e%063d", i));
@@ -269,6 +283,8 @@ static void whole_life(struct deployed *s, const struct deployed *other)
 	if (year.failed)
 		return;
 	copy_and_remove(s, volume, label);
+	if (year_chance(2))
+		failover_switch(s, volume, false);
 	restore(s, volume);
 	remove_with(s, volume);
 }

@@ -9,11 +9,13 @@
 #include "model/service.h"
 #include "model/volume_snapshot.h"
 #include "model/volume_standby.h"
+#include "store/project/failover.h"
 #include "store/view_records.h"
 
 #include <sys/param.h>
 
 #define SNAPSHOT_LATE_NS (15 * NS_PER_MINUTE) /* or its interval, if that is longer */
+#define STANDBY_LATE_NS  NS_PER_MINUTE        /* likewise, for a volume that fails over */
 #define BACKUP_OLD_NS    (36 * NS_PER_HOUR)
 
 static int volume_get(struct problem_search *s, struct str account, struct str name,
@@ -59,14 +61,16 @@ int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 	    view_get(s->t, s->a, key_make(s->a, KEY_STANDBY, v.account, v.name),
 	             volume_standby_fields, &standby, e) < 0)
 		return -1;
-	if (!v.node.n || snapshot_schedule_parse(&v.options, &schedule, &invalid))
+	if (!v.node.n || snapshot_schedule_effective(&v.options, &schedule, &invalid) ||
+	    !schedule.interval_ns)
 		return 0;
 	if (plan->schedule_error.n)
 		problem_reportf(s, p,
 		                "its last scheduled snapshot failed: %.*s; try `triton volume "
 		                "snapshot %.*s`",
 		                STR_ARG(plan->schedule_error), STR_ARG(v.name));
-	else if (late_ns > MAX(schedule.interval_ns, SNAPSHOT_LATE_NS))
+	else if (late_ns >
+	         MAX(schedule.interval_ns, standby.snapshot.n ? STANDBY_LATE_NS : SNAPSHOT_LATE_NS))
 		problem_reportf(s, p,
 		                "its scheduled snapshot is %lld minutes late; see whether its "
 		                "node is up with `triton volume list`",
@@ -76,6 +80,12 @@ int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 		                "its standby cannot unpack the newest snapshot, so a "
 		                "failover may fail too: %.*s",
 		                STR_ARG(standby.error));
+	else if (standby.snapshot.n && standby.wanted - standby.done > 2 &&
+	         standby.wanted - standby.done > STANDBY_LATE_NS / schedule.interval_ns)
+		problem_reportf(s, p,
+		                "its standby is %lld snapshots behind, so a failover takes longer; "
+		                "see that node's state in `triton volume list`",
+		                (long long)(standby.wanted - standby.done));
 	return 0;
 }
 
@@ -85,15 +95,18 @@ static struct str lost_writes_text(struct problem_search *s, struct arena *a,
 {
 	struct str id = str_head(it->id, REMOVED_ID_SHOWN);
 	struct node n = { 0 };
+	struct str remedy =
+		it->label.n ? lost_writes_command(a, it)
+			    : arena_printf(a, "triton volume undelete %.*s --to NAME", STR_ARG(id));
 
 	view_get(s->t, a, key_make(a, KEY_NODE, it->node), node_fields, &n, NULL);
 	return arena_printf(
 		a,
 		"it went on without the writes since its last snapshot when node %.*s was "
-		"lost. %s has them for a limited time: get them with `triton volume undelete "
-		"%.*s --to NAME`, or give them up with `triton volume purge %.*s`",
+		"lost. %s has them for a limited time: get them with `%s`, "
+		"or give them up with `triton volume purge %.*s`",
 		STR_ARG(n.name), node_is_lost(&n) ? "If that node returns, it" : "That node",
-		STR_ARG(id), STR_ARG(id));
+		remedy.p, STR_ARG(id));
 }
 
 /* A volume has one problem, which names each of its losses. */

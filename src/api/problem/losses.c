@@ -5,6 +5,7 @@
 #include "base/agreed_time.h"
 #include "codec/rec.h"
 #include "model/removed_volume.h"
+#include "store/project/failover.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>
@@ -76,6 +77,14 @@ static struct str kept_offer(struct reader *x, struct loss *l)
 		return STR("");
 	view_get(x->t, a, key_make(a, KEY_NODE, it.node), node_fields, &keeper, NULL);
 	l->bytes = it.bytes;
+	if (it.label.n) {
+		l->recovery = lost_writes_command(a, &it);
+		return arena_printf(a,
+		                    "%s, this command in the project's folder gives you a copy of "
+		                    "the project with the old files:",
+		                    node_is_lost(&keeper) ? "For a day after that node returns"
+		                                          : "For a limited time");
+	}
 	l->recovery = arena_printf(a, "triton volume undelete %.*s",
 	                           STR_ARG(str_head(it.id, REMOVED_ID_SHOWN)));
 	if (!str_is(l->effect, EFFECT_DELETED))

@@ -47,6 +47,21 @@ static const struct field volume_report_fields[] = {
 	FIELD(0, project_volume_report, mounts, "mounts", 0),
 	FIELD(0, project_volume_report, own, "own", 0),
 	FIELD(0, project_volume_report, bound, "bound", 0),
+	FIELD(0, project_volume_report, quota, "quota", 0),
+	FIELD(0, project_volume_report, can_fail_over, "can_fail_over", 0),
+	FIELD(0, project_volume_report, fails_over, "fails_over", 0),
+	FIELD(0, project_volume_report, failover_obstacle, "failover_obstacle", FIELD_OMIT_EMPTY),
+	FIELD(0, project_volume_report, standby, "standby", FIELD_OMIT_EMPTY),
+	FIELD(0, project_volume_report, standby_behind, "standby_behind", FIELD_OMIT_EMPTY),
+	FIELD(0, project_volume_report, standby_error, "standby_error", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+static const struct field lost_writes_fields[] = {
+	FIELD(0, lost_writes_report, label, "label", 0),
+	FIELD(0, lost_writes_report, node, "node", 0),
+	FIELD(0, lost_writes_report, volumes, "volumes", 0),
+	FIELD(0, lost_writes_report, reachable, "reachable", 0),
 	FIELD_END,
 };
 
@@ -61,6 +76,7 @@ static const struct field volume_report_fields[] = {
 		FIELD(0, project_report, deployed, "deployed", FIELD_OMIT_EMPTY),                 \
 		FIELD(0, project_report, at_risk, "at_risk", 0),                                  \
 		FIELD(0, project_report, folder, "folder", FIELD_OMIT_EMPTY),                     \
+		FIELD(0, project_report, failover, "failover", 0),                                \
 		FIELD(0, project_report, copy_of, "copy_of", 0),                                  \
 		FIELD(0, project_report, online, "online", 0)
 
@@ -79,6 +95,10 @@ const struct field project_report_fields[] = {
 	FIELD(0, project_report, operation, "operation", FIELD_OMIT_EMPTY),
 	FIELD(0, project_report, shared_paths, "shared_paths", 0),
 	FIELD(0, project_report, removal_refusal, "removal_refusal", 0),
+	FIELD(0, project_report, standby, "standby", FIELD_OMIT_EMPTY),
+	FIELD_LIST(0, project_report, lost_writes, "lost_writes", 0, lost_writes_fields,
+	           struct lost_writes_report),
+	FIELD(0, project_report, failover_refusal, "failover_refusal", FIELD_OMIT_EMPTY),
 	FIELD(0, project_report, keep_removed, "keep_removed", 0),
 	FIELD_END,
 };
@@ -306,6 +326,7 @@ static int report_make(struct survey *s, struct str name, struct project_record 
 
 	*out = (struct project_report){ .name = name,
 		                        .release = p->current,
+		                        .failover = p->failover,
 		                        .copy_of = p->copy_of.project,
 		                        .folder = p->folder,
 		                        .online = !p->copy_of.project.n || p->copy_of.online,
@@ -407,6 +428,8 @@ int project_report_read(struct req *r, struct str name, struct project_report *o
 		return -1;
 	if (op.number)
 		out->operation.json = operation_describe(r, &t, &op, 0);
+	if (failover_report(r, &t, project_volumes_of(s.state.a, &s.volumes, &p), out, e))
+		return -1;
 	out->snapshots = project_snapshots_of(s.state, &p, s.now_ns);
 	j = api_judge(r, &t, &r->arena);
 	if (who(r)->user.n && judge_project_removal(&j, name, &why))

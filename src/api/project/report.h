@@ -3,7 +3,7 @@
 #define API_PROJECT_REPORT_H
 
 #include "api/api.h"
-#include "model/project.h"
+#include "store/project/data.h"
 
 struct project_service_report {
 	struct str name, service, id, image; /* `name`: in the Compose file */
@@ -20,6 +20,19 @@ struct project_volume_report {
 	struct strs mounts;
 	bool own;
 	bool bound; /* it has the writable binds of the folder */
+
+	bool can_fail_over, fails_over; /* the project's switch would cover it; does */
+	struct str failover_obstacle;   /* why it would hold up a failover */
+	int64_t quota;
+	struct str standby, standby_error;
+	struct str standby_behind; /* the age of its data, once it has any */
+};
+
+/* What a failover has left on the old home. */
+struct lost_writes_report {
+	struct str label, node;
+	struct strs volumes;
+	bool reachable;
 };
 
 struct project_report {
@@ -33,6 +46,8 @@ struct project_report {
 	struct str copy_of;
 	struct str folder; /* another path of its bound data, if that came from Compose */
 	bool online;
+	bool failover;
+	struct str standby; /* where that is and how far behind, in words */
 
 	LIST_OF(struct project_service_report) services;
 	LIST_OF(struct project_volume_report) volumes;
@@ -40,7 +55,8 @@ struct project_report {
 	struct project_snapshots snapshots;
 	LIST_OF(struct release_entry) releases;
 	struct raw operation; /* that runs, or has run last */
-	struct str removal_refusal, keep_removed;
+	LIST_OF(struct lost_writes_report) lost_writes;
+	struct str removal_refusal, failover_refusal, keep_removed;
 };
 extern const struct field project_summary_fields[], project_report_fields[];
 DEFINE_LIST(project_reports, struct project_report);
@@ -49,5 +65,9 @@ DEFINE_LIST(project_reports, struct project_report);
 int project_reports_read(struct req *r, struct project_reports *out, struct err *e);
 int project_report_read(struct req *r, struct str name, struct project_report *out,
                         struct err *e); /* ENOENT */
+
+/* report_failover.c: adds what concerns its failover. `all` are the volumes that `out` has. */
+int failover_report(struct req *r, struct view_txn *t, struct project_volumes all,
+                    struct project_report *out, struct err *e);
 
 #endif

@@ -310,7 +310,7 @@ static int prune(struct taker *k, struct err *e)
 	struct volume now = { 0 }; /* the schedule may have changed during the snapshot */
 
 	if (api_volume_find(k->r, k->volume.name, &now, e) ||
-	    snapshot_schedule_parse(&now.options, &schedule, e))
+	    snapshot_schedule_effective(&now.options, &schedule, e))
 		return -1;
 	if (!schedule.interval_ns || now.created.ns != k->volume.created.ns)
 		return 0;
@@ -339,7 +339,7 @@ static bool is_due(struct view_txn *t, const struct snapshot_plan *plan, const s
 
 	if (plan->pending || !plan->due.ns || !now_ns)
 		return plan->pending;
-	if (snapshot_schedule_parse(&v->options, &schedule, NULL) ||
+	if (snapshot_schedule_effective(&v->options, &schedule, NULL) ||
 	    plan->due.ns <= now_ns + schedule.interval_ns + NS_PER_MINUTE)
 		return plan->due.ns <= now_ns;
 	view_cluster(t, &a, &dc, NULL);

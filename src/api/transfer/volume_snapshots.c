@@ -82,7 +82,7 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 	struct object source;
 
 	if (api_volume_find(r, to->volume, &v, e) || api_restore_newest(r, v.name, &newest, e) ||
-	    snapshot_schedule_parse(&v.options, &schedule, e))
+	    snapshot_schedule_effective(&v.options, &schedule, e))
 		return -1;
 	if (!schedule.interval_ns || s->by_default || !str_eq(newest.path, s->path))
 		return 0;

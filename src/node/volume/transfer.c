@@ -161,6 +161,7 @@ static int add_restore(struct local_transfer *t, struct err *e)
 /* Once a restore runs, the directory is its own: an update could change what it has verified. */
 static int add_standby(struct local_transfer *t, struct err *e)
 {
+	struct volume_restore last = { 0 };
 	struct str name = t->call->volume;
 	struct volume_standby s = { 0 };
 	struct volume v = { 0 };
@@ -168,10 +169,10 @@ static int add_standby(struct local_transfer *t, struct err *e)
 	if (load(t, KEY_STANDBY, name, volume_standby_fields, &s, e) ||
 	    load(t, KEY_VOLUME, name, volume_fields, &v, e) ||
 	    view_get(&t->txn, t->a, key_make(t->a, KEY_RESTORE, v.account, name),
-	             volume_restore_fields, &t->restore, e) < 0)
+	             volume_restore_fields, &last, e) < 0)
 		return -1;
 	if (!str_eq(s.node, t->n->id) || !str_eq(s.id, t->call->id) ||
-	    restore_is_running(&t->restore))
+	    restore_is_running(&last))
 		return outdated(e);
 	add(t, TREE_VOLUME, name, volume_quota(&v), v.created.ns);
 	return 0;

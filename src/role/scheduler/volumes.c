@@ -8,7 +8,9 @@
 #include "model/backup.h"
 #include "model/failover.h"
 #include "model/keys.h"
+#include "model/project.h"
 #include "model/service.h"
+#include "model/volume_snapshot.h"
 #include "store/restored.h"
 #include "store/view_records.h"
 
@@ -102,6 +104,25 @@ static void find_pending_tasks(struct view_txn *t, const struct map *candidates)
 	}
 }
 
+/* The volumes of a project leave together: all of them, and none while any may still be in use. */
+static void join_projects(struct arena *a, const struct map *candidates)
+{
+	auto_map alive = { 0 };
+	struct usage *u;
+
+	for (size_t at = 0; (u = map_next_value(candidates, &at));)
+		if (u->alive && volume_follows_project(&u->volume.options))
+			map_put(&alive, name_of(a, u->volume.account, volume_project(&u->volume)),
+			        u);
+	for (size_t at = 0; (u = map_next_value(candidates, &at));) {
+		if (!volume_follows_project(&u->volume.options))
+			continue;
+		u->wanted = true;
+		u->alive =
+			map_get(&alive, name_of(a, u->volume.account, volume_project(&u->volume)));
+	}
+}
+
 struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
                                             const struct liveness *liveness)
 {
@@ -112,6 +133,7 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 	find_candidates(t, a, node, &candidates);
 	find_users(t, &candidates, liveness);
 	find_pending_tasks(t, &candidates);
+	join_projects(a, &candidates);
 	for (size_t at = 0; out.n < PASS_MAX && (u = map_next_value(&candidates, &at));) {
 		if (!u->wanted || u->alive)
 			continue;

@@ -59,7 +59,8 @@ static int request_check(struct command_env *c, const struct operation_begin *q,
 
 	if (!operation_kind_named(q->kind))
 		return err_set(e, EINVAL,
-		               "an operation is a deploy, rollback, restore, snapshot or remove");
+		               "an operation is a deploy, rollback, restore, snapshot, remove or "
+		               "failover");
 	if (q->fingerprint.n > FINGERPRINT_MAX || r->timeout_ms < 1000 ||
 	    r->timeout_ms > TIMEOUT_MAX_MS)
 		return err_set(e, EINVAL,
@@ -279,9 +280,9 @@ static int cancel(struct command_env *c, struct operation *op, struct err *e)
 		return err_set(e, EBUSY,
 		               "it is too late to cancel %s; see `triton project wait %.*s`",
 		               operation_holder(c->a, op).p, STR_ARG(op->project));
-	if (op->kind == OPERATION_RESTORE && c->caller)
-		return err_set(e, EPERM, "only a key of account %.*s itself can cancel a restore",
-		               STR_ARG(c->account));
+	if ((op->kind == OPERATION_RESTORE || op->kind == OPERATION_FAILOVER) && c->caller)
+		return err_set(e, EPERM, "only a key of account %.*s itself can cancel a %s",
+		               STR_ARG(c->account), operation_noun(op->kind));
 	op->cancelled_by = op->cancelled_by.n ? op->cancelled_by : sender_login(c);
 	return 0;
 }

@@ -52,7 +52,7 @@ static int retired_evict(struct command_env *c, struct err *e)
 	struct project_record p, seen, oldest = { 0 };
 
 	while (SCAN_NEXT(&all, &p)) {
-		if (p.current || p.first_has_failed || p.lock_holder.n ||
+		if (p.current || p.first_has_failed || p.failover || p.lock_holder.n ||
 		    p.lock_renewed.ns >= oldest_ns || txn_has(c->t, deploying_key(c, p.name)) ||
 		    project_get(command_state(c), c->account, p.name, &seen, e) < 0 ||
 		    seen.has_volume || seen.copy_of.project.n || seen.snapshots.n)
@@ -130,7 +130,7 @@ int project_save_or_retire(struct command_env *c, struct project_record *p, bool
 	    (!members.n && (project_retire(c, p, e) || (wholly && releases_drop(c, p, e)))))
 		return -1;
 	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
-	    p->removing || p->waiting.n)
+	    p->removing || p->waiting.n || p->failover)
 		return project_save(c, p, e);
 	return project_delete(c, p, e);
 }

@@ -9,6 +9,7 @@
 #include "model/rbac.h"
 #include "model/tidy.h"
 #include "store/drbd_volume.h"
+#include "store/project/failover.h"
 #include "store/restore.h"
 
 #include <errno.h>
@@ -382,7 +383,7 @@ int removed_keep_lost(struct command_env *c, const struct volume *v, struct str 
 	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, v->node), node_fields, &home, e) < 0)
 		return -1;
 	it.unsaved = home.server && !home.shutdown && !volume_has_two_copies(&v->options);
-	return keep(c, it, e);
+	return lost_writes_label(c, &it, e) ?: keep(c, it, e);
 }
 
 int removed_keep_moved(struct command_env *c, const struct volume *v, const struct migration *m,

@@ -6,6 +6,7 @@
 #include "store/migration.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/project/failover.h"
 #include "store/project/rerun.h"
 #include "store/project/sites.h"
 #include "store/record.h"
@@ -136,7 +137,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		v->node = STR_NONE;
 	if (!v->driver.n)
 		v->driver = STR("local");
-	if (volume_scope_admit(c, v, e) || volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
+	if (failover_admit(c, v, e) || volume_scope_admit(c, v, e) || volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
 		return -1;
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
@@ -144,7 +145,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 /* It is a new volume to the nodes. It gets its id back, and two copies are placed, once the files are there. */
 int volume_recreate(struct command_env *c, struct volume *v, struct err *e)
 {
-	if (event_time(c, &v->created.ns, e) || volume_scope_admit(c, v, e) || drbd_volume_check_new(c, v, e))
+	if (event_time(c, &v->created.ns, e) || failover_admit(c, v, e) || volume_scope_admit(c, v, e) || drbd_volume_check_new(c, v, e))
 		return -1;
 	return volume_save(c, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }

@@ -66,7 +66,8 @@ int snapshot_plan_create(struct command_env *c, const struct volume *v, struct e
 		return err_set(e, EINVAL,
 		               "a mount cannot restore a snapshot; first run docker volume create "
 		               "-o from=SNAPSHOT");
-	if (snapshot_schedule_parse(&v->options, &schedule, e) || check_tiers(c, &v->options, e))
+	if (snapshot_schedule_effective(&v->options, &schedule, e) ||
+	    check_tiers(c, &v->options, e))
 		return -1;
 	for (size_t i = 0; i < v->options.n; i++)
 		if (str_is(v->options.v[i].val, "off") && check_upgraded(c, e))
@@ -77,7 +78,7 @@ int snapshot_plan_create(struct command_env *c, const struct volume *v, struct e
 	                    "a schedule of snapshots", e))
 		return -1;
 	if (!records_known(c, RECORDS_DURATIONS) &&
-	    !is_old_spelling(*pairs_get(&v->options, STR("snapshot"))))
+	    !is_old_spelling(pairs_value(&v->options, "snapshot")))
 		return err_set(e, EPERM,
 		               "until every node is upgraded, write the interval like 7d or 1h30m");
 	plan.due.ns = c->now_ns + schedule.interval_ns;
@@ -242,20 +243,25 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 {
 	/* If this label differs from its file, Compose offers to delete the volume. */
 	struct pair hash = { .key = STR("com.docker.compose.config-hash") };
+	bool is_switched = volume_follows_project(&v->options) != volume_follows_project(&options);
 	struct snapshot_schedule has, wants;
 
 	if (snapshot_schedule_parse(&v->options, &has, e) ||
 	    snapshot_schedule_parse(&options, &wants, e))
 		return -1;
-	if (snapshot_schedule_eq(&has, &wants))
+	if (snapshot_schedule_eq(&has, &wants) && !is_switched)
 		return 0;
+	if (snapshot_schedule_effective(&v->options, &has, e) ||
+	    snapshot_schedule_effective(&options, &wants, e))
+		return -1;
 	if (pairs_get(&options, STR("type")))
 		return err_set(e, EINVAL, "only volumes without a type have snapshots");
 	if (check_upgraded(c, e) || check_tiers(c, &options, e) ||
 	    drbd_volume_options_check(&options, v->size, e) || volume_scope_check(&options, e))
 		return -1;
 	v->options = options;
-	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
+	if (!is_switched)
+		v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
 	if (save_within_limits(c, v, e) ||
 	    plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
 		return -1;
@@ -327,7 +333,7 @@ static int schedule_next(struct command_env *c, const struct volume *v, struct s
 {
 	struct snapshot_schedule s;
 
-	if (snapshot_schedule_parse(&v->options, &s, e))
+	if (snapshot_schedule_effective(&v->options, &s, e))
 		return -1;
 	if (plan->schedule_error.n)
 		plan->due.ns = c->now_ns + MIN(s.interval_ns, RETRY_NS);

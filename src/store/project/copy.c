@@ -9,11 +9,14 @@
 #include "store/gate/gate.h"
 #include "store/migration.h"
 #include "store/project/data.h"
+#include "store/project/failover.h"
 #include "store/project/sites.h"
 #include "store/restore.h"
 #include "store/service/service.h"
+#include "store/service/task.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 /* --- making one --- */
 
@@ -67,6 +70,28 @@ static int home_choose(struct command_env *c, const struct project_record *p, st
 	return 0;
 }
 
+static int name_check(struct command_env *c, const struct project_record *p, struct str name,
+                      struct err *e)
+{
+	if (volume_name_check(name, e))
+		return -1;
+	if (is_own_name(c->a, p, name) &&
+	    !txn_has(c->t, key_make(c->a, KEY_VOLUME, c->account, name)))
+		return 0;
+	return err_set(e, EEXIST, "the volume %.*s is not free; choose another name with -p",
+	               STR_ARG(name));
+}
+
+static struct pairs labels_of(struct arena *a, const struct project_record *copy)
+{
+	struct pairs labels = { 0 };
+
+	pairs_add(a, &labels, STR(LABEL_STACK), copy->name);
+	pairs_add(a, &labels, STR(LABEL_COMPOSE_PROJECT), copy->name);
+	pairs_add(a, &labels, STR(LABEL_COPY), copy->name);
+	return labels;
+}
+
 static int volume_copy(struct command_env *c, const struct project_record *p, struct str name,
                        const struct volume *source, struct container *spare, struct err *e)
 {
@@ -74,6 +99,7 @@ static int volume_copy(struct command_env *c, const struct project_record *p, st
 		            .account = c->account,
 		            .node = source->node,
 		            .driver = source->driver,
+		            .labels = labels_of(c->a, p),
 		            .disk = volume_quota(source) };
 	struct volume_restore r = {
 		.volume = name,
@@ -82,17 +108,57 @@ static int volume_copy(struct command_env *c, const struct project_record *p, st
 		.taken.ns = c->now_ns,
 	};
 
-	if (volume_name_check(name, e))
+	if (name_check(c, p, name, e))
 		return -1;
-	if (!is_own_name(c->a, p, name) ||
-	    txn_has(c->t, key_make(c->a, KEY_VOLUME, c->account, name)))
-		return err_set(e, EEXIST,
-		               "the volume %.*s is not free; choose another name with -p",
-		               STR_ARG(name));
-	pairs_add(c->a, &v.labels, STR(LABEL_STACK), p->name);
-	pairs_add(c->a, &v.labels, STR(LABEL_COMPOSE_PROJECT), p->name);
-	pairs_add(c->a, &v.labels, STR(LABEL_COPY), p->name);
 	return home_choose(c, p, &v, spare, e) ?: volume_ensure(c, &v, e) ?: restore_begin(c, &r, e);
+}
+
+/* The files that a failover has left behind become those of the copy, where they are. */
+static int volume_rescue(struct command_env *c, const struct project_record *p, struct str name,
+                         struct removed_volume *left, struct err *e)
+{
+	const struct removed_request q = { { &left->id, 1 }, left->id, .to = name };
+	struct volume v = { 0 };
+
+	if (name_check(c, p, name, e) ||
+	    command_nest(c, CMD_VOLUME_UNDELETE, removed_request_fields, &q, NULL, e) ||
+	    volume_load(c, name, &v, e))
+		return -1;
+	v.labels = labels_of(c->a, p);
+	if (volume_save(c, &v, e))
+		return -1;
+	return MIN(0, snapshot_schedule_set(
+			      c, &v,
+			      snapshot_options_replace(c->a, &v.options, &(struct pairs){ 0 }), e));
+}
+
+static int volumes_rescue(struct command_env *c, struct project_record *p,
+                          const struct pairs *names, struct err *e)
+{
+	struct removed_volumes all, left = { 0 };
+
+	if (lost_writes_read(command_state(c), c->account, p->copy_of.project, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (str_eq(all.v[i].label, p->copy_of.snapshot))
+			ARENA_APPEND(c->a, &left, all.v[i]);
+	for (const struct pair *it = names->v; it < names->v + names->n; it++) {
+		struct removed_volume *from = FIND_BY(&left, volume.name, it->val);
+
+		if (!from)
+			return err_set(e, ENOENT, "the files of %.*s@%.*s are gone",
+			               STR_ARG(str_head(it->val, 128)),
+			               STR_ARG(p->copy_of.snapshot));
+		if (volume_rescue(c, p, it->key, from, e))
+			return -1;
+		p->has_volume |= volume_holds_binds(it->key);
+	}
+	return project_save(c, p, e);
+}
+
+static bool is_rescue(const struct project_origin *of)
+{
+	return str_starts(of->snapshot, STR(LOST_WRITES_LABEL));
 }
 
 COMMAND(cmd_project_copy)
@@ -108,13 +174,23 @@ COMMAND(cmd_project_copy)
 		return err_set(e, EINVAL,
 		               "a copy needs a project and a snapshot, and has at most %d volumes",
 		               PROJECT_VOLUMES_MAX);
-	if (project_load_locked(c, q->project, q->holder, &p, e) ||
-	    used_volumes_read(command_state(c), c->account, &all, e) || place_clear(c, &p, &all, e))
+	if (project_load_locked(c, q->project, q->holder, &p, e))
+		return -1;
+	/* Those files exist only once, so no later attempt may discard them. */
+	if (is_rescue(&p.copy_of))
+		return str_eq(p.copy_of.snapshot, q->of.snapshot) && !p.copy_of.filled
+		               ? 0
+		               : err_set(e, EEXIST,
+		                         "%.*s has data already; choose another name with -p",
+		                         STR_ARG(p.name));
+	if (used_volumes_read(command_state(c), c->account, &all, e) || place_clear(c, &p, &all, e))
 		return -1;
 	sources = project_volumes_of(c->a, &all, &source);
 	p.creator = author_of(gate_sender(c));
 	p.copy_of = q->of;
 	p.copy_of.filled = false;
+	if (is_rescue(&q->of))
+		return volumes_rescue(c, &p, &q->volumes, e);
 	for (const struct pair *it = q->volumes.v; it < q->volumes.v + q->volumes.n; it++) {
 		const struct project_volume *from = FIND_BY(&sources, volume.name, it->val);
 

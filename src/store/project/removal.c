@@ -106,7 +106,7 @@ static int rest_remove(struct command_env *c, struct project_record *p, struct e
 	if (networks_remove(c, p->name, e) || project_remove_images(c, p, e) ||
 	    older_client_forget(c, p->name, e))
 		return -1;
-	p->removing = false;
+	p->removing = p->failover = false;
 	p->removed = true;
 	p->lock_holder = STR_NONE;
 	p->lock_version++;

@@ -55,7 +55,8 @@ int project_snapshot_add(struct command_env *c, struct project_record *p, struct
 		return -1;
 	added.lacks_migrations = due;
 	p->snapshots = project_snapshots_of(command_state(c), p, c->now_ns);
-	if (!str_is_name(label, 1, 128) || FIND_BY(&p->snapshots, label, label))
+	if (!str_is_name(label, 1, 128) || str_starts(label, STR(LOST_WRITES_LABEL)) ||
+	    FIND_BY(&p->snapshots, label, label))
 		return err_set(e, EINVAL, "the label %.*s is taken or invalid; choose another",
 		               STR_ARG(str_head(label, 128)));
 	if (room_make(p, kind_of(label), e) || project_volumes_get(command_state(c), p, &all, e))

@@ -222,7 +222,7 @@ static bool has_schedule(const struct volume *v)
 {
 	struct snapshot_schedule schedule;
 
-	return snapshot_schedule_parse(&v->options, &schedule, &(struct err){ 0 }) == 0 &&
+	return snapshot_schedule_effective(&v->options, &schedule, &(struct err){ 0 }) == 0 &&
 	       schedule.interval_ns;
 }
 

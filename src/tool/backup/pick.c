@@ -4,6 +4,7 @@
 #include "base/find.h"
 #include "model/migration.h"
 #include "model/node_volume.h"
+#include "model/volume_snapshot.h"
 #include "object/path.h"
 #include "tool/request.h"
 
@@ -51,7 +52,8 @@ static int volume_create(struct admin *c, const struct volume *saved, const stru
 
 	for (const struct pair *p = saved->options.v; p < saved->options.v + saved->options.n; p++)
 		if (!str_is(p->key, "from") && !str_is(p->key, "node") &&
-		    !str_is(p->key, OPTION_NODE_VOLUME_OF))
+		    !str_is(p->key, OPTION_NODE_VOLUME_OF) &&
+		    !str_is(p->key, OPTION_PROJECT_FAILOVER))
 			pairs_add(&c->arena, &v.options, p->key, p->val);
 	return admin_send(c, "POST", target, volume_fields, &v, e);
 }

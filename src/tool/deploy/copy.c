@@ -24,6 +24,15 @@ static int repeat_check(struct deploy *d, const struct json *origin, const char 
 	return 0;
 }
 
+/* A snapshot, or what a failover has left behind; NULL without a label. */
+static const struct json *labelled_data(const struct deploy *d)
+{
+	const char *label = d->copy.label ?: "";
+
+	return json_find(json_at(d->copy.source, "snapshots"), "label", label)
+	               ?: json_find(json_at(d->copy.source, "lost_writes"), "label", label);
+}
+
 /* Its database has the password that the source's env file gave it. */
 static int source_survey(struct deploy *d, const char *source, struct err *e)
 {
@@ -38,8 +47,12 @@ static int source_survey(struct deploy *d, const char *source, struct err *e)
 	if (!json_has(history, "record/releases"))
 		return err_set(e, EINVAL,
 		               "%s has no releases yet; deploy it once before you copy it", source);
-	if (d->copy.label &&
-	    !json_find(json_at(d->copy.source, "snapshots"), "label", d->copy.label))
+	if (json_at(labelled_data(d), "reachable") && !json_has(labelled_data(d), "reachable"))
+		return err_set(
+			e, EBUSY,
+			"those files are on node %s, which is lost; they are kept until it is back",
+			json_text(labelled_data(d), "node"));
+	if (d->copy.label && !labelled_data(d))
 		return err_set(e, ENOENT, "%s has no snapshot %s; see `triton project show %s`",
 		               source, d->copy.label, source);
 	json_set(d->a, d->dc.history, "inputs", json_at(history, "inputs"));
@@ -68,8 +81,7 @@ int copy_survey(struct deploy *d, struct err *e)
 
 static const struct json *source_volumes(struct deploy *d)
 {
-	const struct json *snapshot =
-		json_find(json_at(d->copy.source, "snapshots"), "label", d->copy.label ?: "");
+	const struct json *snapshot = labelled_data(d);
 	struct json *out = json_make(d->a, "[]");
 
 	JSON_EACH (v, json_at(d->copy.source, "volumes"))
@@ -113,6 +125,8 @@ void copy_plan(struct deploy *d, const struct json *release)
 	if (!d->copy.source)
 		return;
 	d->copy.volumes = copy_volumes_match(&d->project, release, source_volumes(d), &d->findings);
+	if (json_at(labelled_data(d), "reachable"))
+		note(&d->findings, "it takes the only copy of those files, so they end with it");
 	if (!d->copy.label)
 		copy_snapshot_note(d, d->copy.source);
 	JSON_EACH (path, json_at(d->copy.source, "shared_paths"))

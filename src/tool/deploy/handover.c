@@ -45,14 +45,14 @@ const char *operation_outcome(const struct json *op)
 	static const char *const of_success[OPERATION_KINDS] = {
 		[OPERATION_DEPLOY] = "deployed",  [OPERATION_ROLLBACK] = "deployed",
 		[OPERATION_RESTORE] = "restored", [OPERATION_SNAPSHOT] = "taken",
-		[OPERATION_REMOVE] = "removed",
+		[OPERATION_REMOVE] = "removed",   [OPERATION_FAILOVER] = "changed",
 	};
 	int64_t kind = operation_kind_named(str_of(json_text(op, "kind")));
 
 	if (json_is(op, "phase", "done"))
 		return of_success[kind] ?: "done";
 	return json_is(op, "phase", "gone-back") && json_has(op, "has_begun") &&
-	                       kind != OPERATION_RESTORE
+	                       kind <= OPERATION_ROLLBACK
 	               ? "rolled-back"
 	               : "failed";
 }
@@ -84,6 +84,17 @@ static void services_end_show(struct deploy *d, const struct json *op)
 		           operation_undo_label(op));
 }
 
+static void failover_end_show(struct deploy *d)
+{
+	struct err unknown;
+	const struct json *now = remote_get(&d->dc, d->a, project_target(&d->dc, ""), &unknown);
+
+	if (now)
+		deploy_say(d, "Failover is %s for %s%s%s", json_has(now, "failover") ? "on" : "off",
+		           d->project.name, json_has(now, "standby") ? "; its standby is " : "",
+		           json_text(now, "standby"));
+}
+
 static int end_show(struct deploy *d, struct err *e)
 {
 	const struct json *op = d->operation;
@@ -92,7 +103,10 @@ static int end_show(struct deploy *d, struct err *e)
 	deploy_on_interruption(NULL);
 	JSON_EACH (warning, json_at(op, "warnings"))
 		note(&d->findings, "%s", warning->text);
-	services_end_show(d, op);
+	if (json_is(op, "kind", "failover"))
+		failover_end_show(d);
+	else
+		services_end_show(d, op);
 	if (is_done && json_is(op, "kind", "snapshot"))
 		deploy_say(d, "To go back to it: triton project restore %s %s", d->project.name,
 		           json_text(op, "snapshot"));

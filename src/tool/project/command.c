@@ -1,5 +1,6 @@
 #include "tool/project/command.h"
 
+#include "base/find.h"
 #include "model/messages.h"
 #include "tool/project/verbs.h"
 #include "tool/sync.h"
@@ -14,11 +15,12 @@ const char project_usage[] =
 	"       triton project restore [NAME] --backup  the same, from the scheduled backup\n"
 	"       triton project remove-snapshot [NAME] LABEL\n"
 	"       triton project remove [NAME]            with its names, images and data\n"
+	"       triton project failover [NAME] on|off   go on by itself if its server is lost\n"
 	"       triton project wait [NAME]              follow its deploy or other operation\n"
 	"       triton project cancel [NAME]            make that operation go back\n"
 	"\n"
 	"A project is an application that `triton deploy` has made. Without NAME, it is that of\n"
-	"this folder. A restore and a removal show their plan and ask, and print the way back.\n"
+	"this folder. What can give up data shows its plan and asks, and prints the way back.\n"
 	"The data center finishes each change, also if this command is interrupted; `wait` ends\n"
 	"with the status that the command would have had.\n"
 	"AT RISK is the writes that the loss of a server would cost. To make a copy, run\n"
@@ -58,6 +60,7 @@ static const struct verb {
 	{ "restore", project_restore, NEEDS_LABEL, true, false },
 	{ "remove-snapshot", project_snapshot_remove, NEEDS_LABEL, true, false },
 	{ "remove", project_remove, NO_LABEL, true, false },
+	{ "failover", project_failover, NEEDS_LABEL, true, false },
 	{ "wait", project_wait, NO_LABEL, false, true },
 	{ "cancel", project_cancel, NO_LABEL, true, true },
 	{ 0 },
@@ -71,6 +74,11 @@ static int words_read(struct project_call *c, const struct verb *v, char **word,
 	enum label_use use = c->backup ? NO_LABEL : v->label;
 	bool takes_name = !c->deploy.name && v->run != project_list;
 
+	if (v->run == project_failover &&
+	    (!count || !str_lists(STR("on off"), ' ', str_of(word[count - 1]))))
+		return err_set(e, EINVAL,
+		               "failover needs the word on or off; `triton project show` says "
+		               "which it is");
 	if (use == NEEDS_LABEL && !count)
 		return err_set(e, EINVAL,
 		               "%s needs the label of a snapshot; `triton project show` lists them",
@@ -123,8 +131,7 @@ static const struct verb *options_read(struct project_call *c, int argc, char **
 	if (!v->name)
 		return err_set_null(e, EINVAL,
 		                    "say list, show, snapshot, restore, remove-snapshot, remove, "
-		                    "wait or cancel; "
-		                    "see `triton help project`");
+		                    "failover, wait or cancel; see `triton help project`");
 	return flags_check(c, v, e) || words_read(c, v, argv + 2, words - 1, e) ? NULL : v;
 }
 
@@ -176,7 +183,7 @@ static int attempt(void *invocation, struct err *e)
 	if (v->run == project_list)
 		return deploy_account_choose(&d->admin, e) ?: v->run(c, e);
 	if (deploy_survey(d, e))
-		return !d->name && v->label == NEEDS_LABEL && c->label
+		return !d->name && v->label == NEEDS_LABEL && c->label && v->run != project_failover
 		               ? err_wrap(e, "with one word, %s is taken as a label", c->label)
 		               : -1;
 	d->findings = (struct findings){ .a = d->a };
@@ -199,7 +206,8 @@ static void operation_report(struct project_call *c)
 		RESULT_SET(c, "label", "'%s'", json_text(op, "snapshot"));
 	if (json_is(op, "kind", "restore") && !json_is(op, "phase", "gone-back"))
 		RESULT_SET(c, "undo", "'%s'", operation_undo_label(op));
-	if (json_is(op, "phase", "done") && json_has(op, "has_begun"))
+	if (json_is(op, "phase", "done") && json_has(op, "has_begun") &&
+	    !json_is(op, "kind", "failover"))
 		RESULT_SET(c, "addresses", "%s", json_strings(d->a, d->addresses).p);
 }
 

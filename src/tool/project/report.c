@@ -167,6 +167,15 @@ int project_show(struct project_call *c, struct err *e)
 	deploy_say(d, "Release  %s%s%s", json_has(p, "release") ? json_text(p, "release") : "none",
 	           json_has(p, "commit") ? ", commit " : "", commit_of(d->a, p).p);
 	deploy_say(d, "At risk  %s, if a server is lost", json_text(p, "at_risk"));
+	if (json_at(p, "failover"))
+		deploy_say(d, "Failover %s%s%s", json_has(p, "failover") ? "on" : "off",
+		           json_has(p, "standby") ? "; its standby is " : "",
+		           json_text(p, "standby"));
+	JSON_EACH (it, json_at(p, "lost_writes"))
+		deploy_say(d, "Lost     writes on %s%s: triton deploy -p rescue --from %s@%s",
+		           json_text(it, "node"),
+		           json_has(it, "reachable") ? "" : ", once it is back",
+		           json_text(p, "name"), json_text(it, "label"));
 	if (json_has(p, "copy_of"))
 		deploy_say(d, "Copy of  %s, %s", json_text(p, "copy_of"),
 		           json_has(p, "online") ? "online" : "offline");

@@ -35,5 +35,7 @@ int project_cancel(struct project_call *c, struct err *e);
 
 int project_restore(struct project_call *c, struct err *e); /* restore.c */
 int project_remove(struct project_call *c, struct err *e);  /* remove.c */
+int project_failover(struct project_call *c,
+                     struct err *e); /* failover.c; the label is on or off */
 
 #endif

@@ -141,3 +141,44 @@ TEST(a_failed_audit_doubts_what_its_node_has_tracked_since_the_last_that_passed)
 	doubted = snapshots_in_doubt(&a, &all, STR("n"));
 	CHECK(doubted.n == 2 && str_is(doubted.v[0].name, "audit"));
 }
+
+/* Whatever its own schedule would have kept, one of the frequent snapshots is as old. */
+TEST(a_projects_failover_takes_frequent_snapshots_and_keeps_the_history)
+{
+	static const struct {
+		const char *own;
+		int64_t reach_minutes, most;
+	} cases[] = { { NULL, 300, 3 + 12 + 6 }, { "15m,keep=8", 105, 3 + 8 }, { "off", 0, 3 } };
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct pair options[] = { { STR(OPTION_PROJECT_FAILOVER), STR("on") },
+			                  { STR("snapshot"), str_of(cases[i].own) } };
+		struct volume_snapshots all = { 0 };
+		auto_arena a = ARENA_INIT;
+		struct snapshot_schedule s;
+		int64_t now_ns = 0;
+		struct err e;
+
+		REQUIRE_OK(snapshot_schedule_effective(
+				   &(struct pairs){ options, cases[i].own ? 2 : 1 }, &s, &e),
+		           e);
+		CHECK(s.failover && s.interval_ns == PROJECT_FAILOVER_SECONDS * NS_PER_SECOND);
+		while (now_ns < 301 * NS_PER_MINUTE) {
+			auto_arena scratch = ARENA_INIT;
+			struct volume_snapshots expired;
+			size_t kept = 0;
+
+			now_ns += s.interval_ns + (int64_t)(test_rand() % NS_PER_SECOND);
+			ARENA_APPEND(&a, &all, (struct volume_snapshot){ .order = now_ns });
+			expired = snapshots_expired(&scratch, &s, &all);
+			for (size_t k = 0; k < all.n; k++)
+				if (expired.n && expired.v[expired.n - 1].order == all.v[k].order)
+					expired.n--;
+				else
+					all.v[kept++] = all.v[k];
+			all.n = kept;
+			REQUIRE(all.v[kept - 1].order == now_ns && (int64_t)kept <= cases[i].most);
+		}
+		CHECK(now_ns - all.v[0].order >= cases[i].reach_minutes * NS_PER_MINUTE);
+	}
+}

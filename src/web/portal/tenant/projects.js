@@ -14,7 +14,7 @@ import { ServiceLog } from './service-log.js';
 /**
  * @typedef {{name: string, health: string, message: string, hosts: string[], ports: string[],
  *   release: number, commit: string, author: string, deployed?: string, at_risk: string,
- *   copy_of: string, online: boolean}} Summary
+ *   copy_of: string, online: boolean, failover: boolean}} Summary
  * @typedef {{name: string, service: string, id: string, image: string, state: string,
  *   running: number, desired: number, tty: boolean}} Member
  * @typedef {{name: string, node: string, state: string, at_risk: string, mounts: string[],
@@ -25,7 +25,7 @@ import { ServiceLog } from './service-log.js';
  * @typedef {{number: number, kind: string, phase: string, author: string, began: string,
  *   ended?: string, activity: string, error: string, steps: Step[]}} Operation
  * @typedef {Summary & {services: Member[], volumes: Data[], snapshots: Snapshot[],
- *   releases: Release[], shared_paths: string[], operation?: Operation}} Project
+ *   releases: Release[], shared_paths: string[], operation?: Operation, standby?: string}} Project
  */
 
 /** @type {Values} */
@@ -161,6 +161,7 @@ function Detail({ name, service }) {
     tiles(['Release', p.release || muted('none'), commitOf(p)],
       ['Deployed', p.deployed ? time(p.deployed) : muted('unknown'), p.author && `by ${p.author}`],
       ['At risk', p.at_risk, 'if a server is lost'],
+      ['Failover', p.failover ? 'on' : muted('off'), p.standby && `its standby is ${p.standby}`],
       ['Data', count(p.volumes.length, 'volume'), count(p.snapshots.length, 'snapshot')]),
     p.operation && p.operation.phase !== 'done' && operationCard(p.name, p.operation),
     p.hosts.length > 0 && h(ProjectTraffic, { hosts: p.hosts }),
