@@ -9,6 +9,7 @@
 #   DATABASE_STEPS="snapshots restore check by_hand backup move sparse"   "chain" can replace the first
 #
 # DATABASE_STEPS=once runs by itself: what a deploy's snapshot and a backup add to the default snapshots.
+# So does DATABASE_STEPS=standby: the schedule of a project's failover, and the loss of node 4.
 
 database_plan() { curl -sf --unix-socket "$RUN/4/docker.sock" http://d/triton/v1/volumes/pg/snapshot; }
 database_read() { awk '$1 == "read_bytes:" { print $2 }' "/proc/$(role_pid 4 node)/io"; } # with its children
@@ -116,6 +117,36 @@ database_once() {
 	figure ". in the destination, MiB" "$(du -sm "$C/backup" | cut -f 1)"
 	rm -r "$C/backup"
 	database true
+}
+
+database_rate() { in_db pgbench -n -N -c 4 -T "${DATABASE_RATE_FOR:-120}" | awk '$1 == "tps" { printf "%d\n", $3 }'; }
+database_standby_is() { snapshot_cli list --json | jq -e ".[] | select(.name == \"pg\") | $1"; } # FILTER
+database_runs_on_5() { docker_at 5 inspect -f '{{.State.Running}} {{.Node.Name}}' db | grep -x 'true n5'; }
+
+# The rate without the standby is measured before and after that with it.
+database_standby() {
+	local without with cut
+	default_snapshot off
+	without=$(database_rate)
+	snapshot_cli set pg snapshot=10s keep=3 failover=snapshot >/dev/null 2>&1
+	until_ok 3600 database_standby_is '.standby_snapshot | length > 0'
+	with=$(database_rate)
+	snapshot_cli set pg snapshot=off >/dev/null
+	without=$(((without + $(database_rate)) / 2))
+	figure "updates a second, without and with a standby; its cost, % (goal 15)" \
+		"$without, $with; $(percent $((without - with)) $without)"
+	snapshot_cli set pg snapshot=10s keep=3 failover=snapshot >/dev/null 2>&1
+	until_ok 3600 database_standby_is '.standby_snapshot | length > 0'
+	sleep $((20 + RANDOM % 10))
+	cut=$(now_ms)
+	link_down 4
+	until_ok 600 database_runs_on_5
+	figure "from the loss of its node until the database starts, ms (goal 35000)" $(($(now_ms) - cut))
+	until_ok 3600 docker_at 5 exec db pg_isready
+	figure ". the writes that are lost, ms (goal 30000)" $((cut - $(docker_at 5 exec db psql -qAtc \
+		'select (extract(epoch from max(mtime)) * 1000)::bigint from pgbench_history')))
+	link_up 4
+	until_ok 60 none_is_lost
 }
 
 # The longest there is: one more snapshot would be an audit.

@@ -9,7 +9,7 @@
 owner() { laptop env -C shop "$TRITON" "$@"; }
 shown() { owner project show --json | jq -r "$1"; }
 visit() { visitor curl -sSf --connect-timeout 2 -m 5 --cacert "$LAPTOP/issuer.crt" "https://shop.example.test$1" "${@:2}"; }
-alerts() { jq -r '.body.problems[]? | .message' "$C/hooks/requests"; }
+alerts() { jq -r '.body.problems[]?.text' "$C/hooks/requests"; }
 
 # shellcheck disable=SC2034,SC2317
 shop_prepare() (
@@ -53,7 +53,8 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	echo 198.51.100.1 >"$C/outside/site"
 	triton_install --domain example.test --dns --yes --json $N1 $N2 $N3 | jq -r '.dns_records[]' | resolver_start
 	mkdir "$C/hooks"
-	on 9 timeout 900 python3 "$ROOT/test/cluster/lib/receiver.py" "$C/hooks" &
+	nsenter --net="/run/netns/$NS-9" timeout 900 python3 "$ROOT/test/cluster/lib/receiver.py" "$C/hooks" &
+	echo $! >>"$C/outside/pid"
 	shop_prepare
 	owner alert add http://198.51.100.9:8099/deploy
 	owner deploy --yes --host shop.example.test=web
@@ -79,7 +80,7 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	[ "${first_lost:-$died}" -gt $((died - 30000)) ] || fail "an order of $((died - first_lost)) ms before is lost"
 	is "$(shown '[.volumes[].node] | unique | length')" 1 "homes"
 
-	until_ok 60 eval 'alerts | grep -q "shop_db.*without the writes"'
+	until_ok 60 eval 'alerts | grep -q "went back to.*without the writes of the last"'
 	rescue=$(alerts | grep -o 'deploy -p rescue --from shop@[a-z.0-9-]*[0-9]' | sort -u)
 	is "$(wc -l <<<"$rescue")" 1 "commands in the alerts: $(alerts)"
 	# shellcheck disable=SC2086

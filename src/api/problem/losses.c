@@ -124,8 +124,10 @@ static void recovery_add(struct reader *x, struct loss *l)
 		offer = str_is(l->effect, EFFECT_STOPPED) ? STR("To start it again:")
 		                                          : STR("To get its last snapshot back:");
 	if (str_starts(l->recovery, STR("triton ")) && !str_eq(l->account, who(x->r)->login))
-		l->recovery = arena_printf(a, "%.*s --account %.*s", STR_ARG(l->recovery),
-		                           STR_ARG(l->account));
+		l->recovery = arena_printf(
+			a, "%.*s --%s %.*s", STR_ARG(l->recovery),
+			str_starts(l->recovery, STR("triton deploy ")) ? "act-as" : "account",
+			STR_ARG(l->account));
 	if (l->recovery.n)
 		l->text = arena_printf(a, "%.*s. %s `%.*s`", STR_ARG(l->text), offer.p,
 		                       STR_ARG(l->recovery));
