@@ -33,7 +33,8 @@ const char service_usage[] =
 	"       triton service wait NAME\n"
 	"\n"
 	"NAME is a service or a stack. `list` shows how each stands, and when jobs run.\n"
-	"Each command takes `web` for `shop_web` if no other stack has a `web`.\n"
+	"In the folder of the project shop, `web` means `shop_web` and nothing else. Outside a\n"
+	"project's folder, it means the `web` of the only stack that has one.\n"
 	"\n"
 	"`exec` runs a command in a task, and `logs` prints what all tasks have written. Both "
 	"need\n"
@@ -278,7 +279,7 @@ static int dispatch(struct service_command *o, struct str verb, int words, char 
 		return service_exec_in_task(&o->admin, &o->streams, words, word, e);
 	if (str_is(verb, "logs"))
 		return service_show_logs(&o->admin, &o->streams, word[0], e);
-	if (words && service_name_expand(&o->admin, word, e))
+	if (words && service_name_expand(&o->admin, word, str_is(verb, "run"), e))
 		return -1;
 	if (str_is(verb, "run"))
 		return run(o, words, word, e);

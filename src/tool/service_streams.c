@@ -1,6 +1,7 @@
 #include "tool/service_streams.h"
 
 #include "codec/json_tree.h"
+#include "tool/deploy/deploy.h"
 #include "tool/docker_command.h"
 #include "tool/request.h"
 
@@ -15,48 +16,90 @@ static struct json *get(struct admin *c, const char *prefix, const char *word, s
 	               : json_parse(&c->arena, c->answer, e);
 }
 
-/* The services that have the name or are of that stack, and those whose file calls them so. */
-static int matches_find(struct admin *c, const char *name, struct strs *exact,
-                        struct strs *short_for, struct err *e)
-{
-	const struct json *all = get(c, "/triton/v1/services", "", e);
-	struct arena *a = &c->arena;
+struct matches {
+	struct strs exact;     /* the service that has the name, or those of that stack */
+	struct strs short_for; /* those whose file calls them so */
+};
 
+static void matches_collect(struct arena *a, const struct json *all, const char *name,
+                            struct matches *m)
+{
 	JSON_EACH (service, all) {
 		struct str whole = str_of(json_text(service, "name"));
 
 		if (str_is(whole, name) || (*name && json_is(service, "stack", name)))
-			strs_add(a, exact, whole);
+			strs_add(a, &m->exact, whole);
 		else if (str_eq(whole, arena_printf(a, "%s_%s", json_text(service, "stack"), name)))
-			strs_add(a, short_for, whole);
+			strs_add(a, &m->short_for, whole);
 	}
-	if (!exact->n && short_for->n > 1)
+}
+
+/* In a project's folder, a short name means that project and no other. So for a command that
+ * `enters` a service, a name from the file does not mean another stack or service of that name
+ * either. `all` is NULL for a user who may not list the services. */
+static int matches_limit(struct arena *a, const struct json *all, const char *name, bool enters,
+                         struct matches *m, struct err *e)
+{
+	struct deploy d = { .a = a, .findings.a = a };
+	bool is_whole = m->exact.n && !m->short_for.n && strchr(name, '_'), is_in_file;
+	struct str own;
+
+	if (is_whole || !compose_project_find(&d) ||
+	    (strcmp(name, d.project.name) == 0 && (m->exact.n || !all)))
+		return 0;
+	own = arena_printf(a, "%s_%s", d.project.name, name);
+	is_in_file = json_member(json_at(d.project.compose, "services"), name);
+	if (strs_has(&m->short_for, own) || (!all && is_in_file)) {
+		*m = (struct matches){ 0 };
+		strs_add(a, &m->short_for, own);
+		return 0;
+	}
+	if (m->exact.n ? !(enters && is_in_file) : !m->short_for.n && !is_in_file)
+		return 0;
+	return err_set(e, ENOENT,
+	               "%s, the project of this folder, has no service %s in the data center; "
+	               "deploy it, or for another project's %s%s",
+	               d.project.name, name,
+	               m->short_for.n ? "give its whole name: " : "leave the folder",
+	               arena_cstr(a, strs_join(a, &m->short_for, ' ')));
+}
+
+/* Returns 1, 0 with `e` set if the services cannot be listed, or -1. */
+static int matches_find(struct admin *c, const char *name, bool enters, struct matches *m,
+                        struct err *e)
+{
+	const struct json *all = get(c, "/triton/v1/services", "", e);
+	struct arena *a = &c->arena;
+
+	matches_collect(a, all, name, m);
+	if (matches_limit(a, all, name, enters, m, e))
+		return -1;
+	if (!m->exact.n && m->short_for.n > 1)
 		return err_set(e, EINVAL, "several stacks have a service %s; name one of %s", name,
-		               arena_cstr(a, strs_join(a, short_for, ' ')));
-	return all ? 0 : -1;
+		               arena_cstr(a, strs_join(a, &m->short_for, ' ')));
+	return all != NULL;
 }
 
 /* A user who may not list the services can still give a whole name. */
-int service_name_expand(struct admin *c, char **name, struct err *e)
+int service_name_expand(struct admin *c, char **name, bool enters, struct err *e)
 {
-	struct strs exact = { 0 }, short_for = { 0 };
+	struct matches m = { 0 };
 
-	if (matches_find(c, *name, &exact, &short_for, e))
-		return short_for.n ? -1 : 0;
-	if (!exact.n && short_for.n)
-		*name = arena_cstr(&c->arena, short_for.v[0]);
+	if (matches_find(c, *name, enters, &m, e) < 0)
+		return -1;
+	if (!m.exact.n && m.short_for.n)
+		*name = arena_cstr(&c->arena, m.short_for.v[0]);
 	return 0;
 }
 
-/* NAME is a service, a stack, or what only one stack calls a service in its file. */
-static int services_find(struct admin *c, const char *name, struct strs *out, struct err *e)
+static int services_find(struct admin *c, const char *name, bool enters, struct strs *out,
+                         struct err *e)
 {
-	struct strs short_for = { 0 };
+	struct matches m = { 0 };
 
-	if (matches_find(c, name, out, &short_for, e))
+	if (matches_find(c, name, enters, &m, e) <= 0)
 		return -1;
-	if (!out->n)
-		*out = short_for;
+	*out = m.exact.n ? m.exact : m.short_for;
 	if (!out->n)
 		return err_set(e, ENOENT,
 		               "there is no service or stack %s; see `triton service list`", name);
@@ -85,7 +128,7 @@ int service_exec_in_task(struct admin *c, const struct stream_flags *flags, int 
 	struct arena *a = &c->arena;
 	const char *name;
 
-	if (services_find(c, word[0], &names, e))
+	if (services_find(c, word[0], true, &names, e))
 		return -1;
 	name = names.n == 1 ? names.v[0].p : word[0];
 	if (!strs_has(&names, str_of(name))) /* a main service is often called as its project is */
@@ -143,7 +186,7 @@ int service_show_logs(struct admin *c, const struct stream_flags *flags, const c
 	struct strs names = { 0 };
 	int status = 0;
 
-	if (services_find(c, name, &names, e))
+	if (services_find(c, name, false, &names, e))
 		return -1;
 	readers = arena_new_n(&c->arena, pid_t, names.n);
 	if (flags->follow) {

@@ -10,9 +10,10 @@ struct stream_flags {
 	const char *tail, *since;
 };
 
-/* Replaces `web` with `shop_web`, unless a service or stack has that name. EINVAL: it is ambiguous.
- */
-int service_name_expand(struct admin *c, char **name, struct err *e);
+/* Replaces `web` with `shop_web`: that of the folder's project, or outside a folder the only one.
+ * `enters`: the command is to run something there. ENOENT: the folder's project lacks it. EINVAL:
+ * it is ambiguous. */
+int service_name_expand(struct admin *c, char **name, bool enters, struct err *e);
 
 /* Becomes the docker command. `word` has the service and then the command. */
 int service_exec_in_task(struct admin *c, const struct stream_flags *flags, int words, char **word,

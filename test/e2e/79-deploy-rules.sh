@@ -20,7 +20,18 @@ test_a_name_on_a_shared_network_means_the_own_projects_service() {
 	deploy -p staging
 	is "$(in_service live_web "$ask") $(in_service staging_web "$ask")" "live staging"
 	is "$(in_service live_web 'wget -qO- staging_db')" staging
-	refused "several stacks have a service web" "$TRITON" service run web -- true
+	refused "several stacks have a service web" env -C / "$TRITON" service run web -- true
+	is "$(in_service db 'cat /index.html') $(COMPOSE_PROJECT_NAME=staging in_service db 'cat /index.html')" "live staging"
+
+	docker service rm staging_db
+	mkdir -p ../blog/dumps && cd ../blog/dumps
+	echo 'services: {db: {image: "${UNSET:?}"}}' >../compose.yaml
+	refused "blog, the project of this folder, has no service db*live_db" in_service db true
+	echo 'services: {db: {image: busybox}, live: {image: busybox}}' >../compose.yaml
+	refused "blog, the project of this folder" "$TRITON" service run db -- true
+	refused "blog, the project of this folder" in_service live true
+	has "$("$TRITON" service list live)" live_db
+	is "$(cd / && in_service db 'cat /index.html')" live
 }
 
 test_the_plan_says_that_a_port_is_open_on_both_families() {

@@ -357,7 +357,7 @@ test_only_the_folders_own_project_gets_the_data_that_compose_has_left() {
 	deploy -p staging
 	sed -i 's|\[\]|[./data:/data]|' compose.yaml
 	deploy -p staging
-	is "$(in_service app 'ls /data')" ""
+	is "$(in_service staging_app 'ls /data')" ""
 	docker stack rm staging
 	# shellcheck disable=SC2034
 	PROJECT=left

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <libgen.h>
 #include <stdlib.h>
 
@@ -259,4 +260,38 @@ int compose_read(struct deploy *d, struct err *e)
 		files_by_default(d);
 	return d->files_read.n ? directory_set(d, dirname(arena_cstr(d->a, d->files_read.v[0])), e)
 	                       : 0;
+}
+
+/* --- for commands that only need to know the project --- */
+
+/* A folder that is deployed with -f may have no file under a name that Compose looks for. */
+static bool has_other_file(void)
+{
+	glob_t found;
+
+	if (glob("*compose*.y*ml", 0, NULL, &found))
+		return false;
+	globfree(&found);
+	return true;
+}
+
+bool compose_project_find(struct deploy *d)
+{
+	const char *name;
+	struct err unread;
+
+	if (directory_set(d, ".", &unread))
+		return false;
+	files_by_default(d);
+	if (!d->files_read.n && !getenv("COMPOSE_FILE") && !getenv("COMPOSE_PROJECT_NAME") &&
+	    !mentions_files(d->a, ".env") && !has_other_file())
+		return false;
+	d->project.compose = compose_read_all_profiles(d, &unread);
+	if (!d->project.compose) /* a variable may lack its value here */
+		d->project.compose =
+			json_parse(d->a, str_of(compose_read_as_written(d) ?: "{}"), &unread);
+	name = json_text(d->project.compose, "name");
+	d->files = d->files_read;
+	d->project.name = *name && !strchr(name, '$') ? name : compose_default_name(d);
+	return true;
 }

@@ -153,6 +153,9 @@ struct json *compose_read_all_profiles(struct deploy *d, struct err *e);
 const char *compose_read_as_written(struct deploy *d);
 /* The name that Compose would give a project in this directory whose file has none. */
 const char *compose_default_name(struct deploy *d);
+/* Returns whether the working directory is in a project's folder. It then fills the project's name,
+ * and its file with all profiles if Compose can read that. It needs only d->a and d->findings. */
+bool compose_project_find(struct deploy *d);
 /* As Compose finds it in the environment or in .env. `*value` is NULL if it is not set. */
 int compose_variable(struct deploy *d, const char *name, const char **value, struct err *e);
 
