@@ -418,6 +418,11 @@ test_hosts_and_resolv_conf() {
 	has "$(docker run --rm --dns-search example.org busybox cat /etc/resolv.conf)" "example.org"
 	has "$(docker run --rm --dns-option ndots:3 busybox cat /etc/resolv.conf)" "ndots:3"
 	has "$(run cat /etc/resolv.conf)" nameserver
+	docker network create named
+	has "$(docker run --rm --network named -h shop.example.org busybox cat /etc/resolv.conf)" "ndots:0"
+	has "$(docker run --rm --network named --dns-search example.org busybox cat /etc/resolv.conf)" "ndots:0"
+	has_not "$(docker run --rm --network named --dns-option ndots:3 busybox cat /etc/resolv.conf)" "ndots:0"
+	docker network rm named
 	is "$(docker run --rm --network none busybox cat /etc/resolv.conf)" "$(cat /etc/resolv.conf)"
 	is "$(as boss docker run --rm --network host busybox cat /etc/hosts)" "$(cat /etc/hosts)"
 	refused "invalid --dns-option" docker run --rm --dns-option "$(printf 'ndots:1\nnameserver 6.6.6.6')" busybox true
@@ -429,7 +434,7 @@ test_short_names_are_completed_as_on_the_machine() {
 	local said
 	cp -a /etc "$TMP/etc"
 	rm "$TMP/etc/resolv.conf"
-	printf 'domain old.test\nsearch corp.test lab.test\nnameserver 192.0.2.53\n' >"$TMP/etc/resolv.conf"
+	printf 'domain old.test\nsearch corp.test lab.test\nnameserver 192.0.2.53\noptions ndots:5 timeout:2\n' >"$TMP/etc/resolv.conf"
 	serve_stop
 	inside() { unshare -m sh -c 'mount --bind "$0" /etc && exec "$@"' "$TMP/etc" "$@"; }
 	serve_start
@@ -443,7 +448,7 @@ test_short_names_are_completed_as_on_the_machine() {
 	inside() { "$@"; }
 	serve_start
 	is "$(sed 's/^nameserver.*/nameserver/' <<<"$said" | xargs)" \
-		"search corp.test lab.test options ndots:0 nameserver search mine.test nameserver search corp.test lab.test nameserver options ndots:2"
+		"search corp.test lab.test options ndots:0 nameserver options timeout:2 search mine.test nameserver options timeout:2 search corp.test lab.test nameserver options ndots:2"
 }
 
 test_a_mount_on_etc_hides_neither_names_nor_the_name_server() {

@@ -1,6 +1,7 @@
 /* Files that every container has of us: hosts, resolv.conf, hostname. */
 #include "node/net/etc.h"
 
+#include "base/scan.h"
 #include "model/link.h"
 #include "os/fd.h"
 
@@ -85,50 +86,76 @@ static struct str search_of(struct str conf)
 	return list;
 }
 
-/* Names are completed as on the machine, but only those that nobody here has: "ndots:0" asks for them as they are first. */
-static void machine_search(const struct container *c, struct buf *b)
+static bool has_ndots(const struct container *c)
 {
-	struct buf conf = BUF_INIT(64 << 10);
-	struct str list;
-	bool ndots = false;
-
-	machine_file("/etc/resolv.conf", &conf);
-	list = search_of(buf_as_str(&conf));
 	for (size_t i = 0; i < c->host.dns_options.n; i++)
-		ndots = ndots || str_starts(c->host.dns_options.v[i], STR("ndots:"));
-	if (list.n)
-		buf_printf(b, "search %.*s\n%s", STR_ARG(list), ndots ? "" : "options ndots:0\n");
-	buf_release(&conf);
+		if (str_starts(c->host.dns_options.v[i], STR("ndots:")))
+			return true;
+	return false;
 }
 
-static void etc_resolv(struct arena *a, const struct container *c, struct runtime_spec *s)
+static void line_add(struct buf *b, const char *keyword, struct strs words)
 {
-	struct buf b = BUF_INIT(64 << 10);
+	if (!words.n)
+		return;
+	buf_puts(b, keyword);
+	for (size_t i = 0; i < words.n; i++)
+		buf_printf(b, " %.*s", STR_ARG(words.v[i]));
+	buf_char(b, '\n');
+}
 
-	if (c->host.dns_search.n) {
-		buf_puts(&b, "search");
-		for (size_t i = 0; i < c->host.dns_search.n; i++)
-			buf_printf(&b, " %.*s", STR_ARG(c->host.dns_search.v[i]));
-		buf_char(&b, '\n');
-	} else if (c->endpoints.n) {
-		machine_search(c, &b);
+/* All but "ndots", with which a search domain could take the place of a container's name. */
+static void machine_options(struct arena *a, struct str conf, struct strs *out)
+{
+	for (struct str line; str_next(&conf, '\n', &line);) {
+		if (!str_starts(line, STR("options ")) && !str_starts(line, STR("options\t")))
+			continue;
+		line = str_drop(line, strlen("options"));
+		while ((line = str_trim(line)).n && !strchr("#;", line.p[0])) {
+			struct str word = str_head(line, str_cspan(line, " \t"));
+
+			if (!str_starts(word, STR("ndots:")))
+				strs_add(a, out, word);
+			line = str_drop(line, word.n);
+		}
 	}
-	if (container_has_user_network(c) || (c->endpoints.n && !c->host.dns.n)) { /* the dns role forwards to --dns */
+}
+
+/* As in Docker, the machine's search list and options hold unless the container has its own, and "ndots:0" asks for a name as it is
+ * first. That is needed without a search list too, since glibc then takes the domain of the host name.
+ * Returns the length without the last options, which is the file that a container of 0.7.0 still has. */
+static size_t etc_resolv(struct arena *a, const struct container *c, struct runtime_spec *s)
+{
+	auto_buf b = BUF_INIT(128 << 10);
+	auto_buf machine = BUF_INIT(64 << 10);
+	bool wants_ndots = !has_ndots(c);
+	struct strs options = { 0 };
+	struct str search;
+	size_t former;
+
+	machine_file("/etc/resolv.conf", &machine);
+	search = search_of(buf_as_str(&machine));
+	if (!c->endpoints.n && !c->host.dns.n)        /* for network host and none; a later search list replaces the machine's */
+		buf_str(&b, buf_as_str(&machine));
+	else if (!c->host.dns_options.n)
+		machine_options(a, buf_as_str(&machine), &options);
+	line_add(&b, "search", c->host.dns_search);
+	if (!c->host.dns_search.n && search.n && (c->endpoints.n || c->host.dns.n)) {
+		buf_printf(&b, "search %.*s\n%s", STR_ARG(search), wants_ndots && c->endpoints.n ? "options ndots:0\n" : "");
+		wants_ndots = false;
+	}
+	if (container_has_user_network(c) || (c->endpoints.n && !c->host.dns.n)) /* the dns role forwards to --dns */
 		buf_printf(&b, "nameserver %.*s\n", STR_ARG(container_resolver(c)->gateway));
-	} else if (c->host.dns.n) {
+	else
 		for (size_t i = 0; i < c->host.dns.n; i++)
 			buf_printf(&b, "nameserver %.*s\n", STR_ARG(c->host.dns.v[i]));
-	} else {                                      /* for network host and none */
-		machine_file("/etc/resolv.conf", &b);
-	}
-	if (c->host.dns_options.n) {
-		buf_puts(&b, "options");
-		for (size_t i = 0; i < c->host.dns_options.n; i++)
-			buf_printf(&b, " %.*s", STR_ARG(c->host.dns_options.v[i]));
-		buf_char(&b, '\n');
-	}
+	line_add(&b, "options", c->host.dns_options);
+	former = b.n;
+	if (wants_ndots && container_has_user_network(c))
+		strs_add(a, &options, STR("ndots:0"));
+	line_add(&b, "options", options);
 	s->etc_resolv = arena_str(a, buf_as_str(&b));
-	buf_release(&b);
+	return former;
 }
 
 void etc_make(struct arena *a, const struct container *c, struct runtime_spec *s)
@@ -157,10 +184,12 @@ int etc_change(struct node_role *n, const struct container *c, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct container was = before(&a, c), is = *c;
 	struct runtime_spec old = { .hostname = c->config.hostname }, now = { .hostname = c->config.hostname };
+	size_t former = etc_resolv(&a, &was, &old);
 
-	etc_make(&a, &was, &old);
+	etc_hosts(&a, &was, &old);
 	is.link_hosts = links_remaining(&a, c, c->link_hosts);
 	etc_make(&a, &is, &now);
 	return runtime_file_change(&n->rt, c->id, "hosts", old.etc_hosts, now.etc_hosts, e) ||
+	       runtime_file_change(&n->rt, c->id, "resolv.conf", str_head(old.etc_resolv, former), now.etc_resolv, e) ||
 	       runtime_file_change(&n->rt, c->id, "resolv.conf", old.etc_resolv, now.etc_resolv, e) ? -1 : 0;
 }

@@ -63,6 +63,19 @@ def draw_service(rng, name, servers, services):
     return it
 
 
+def draw_names(rng, name):
+    """Returns keys that change resolv.conf and hosts."""
+    keys = {
+        "hostname": f"of-{name}.example.com",
+        "dns_search": ["one.test", "two.test"],
+        "dns_opt": rng.choice([["timeout:3"], ["attempts:3", "ndots:0"]]),
+        "extra_hosts": ["mail.example.com:192.0.2.25"],
+    }
+    # Docker would pass the machine's ndots on, and triton never does.
+    needed = "dns_opt" if "ndots" in Path("/etc/resolv.conf").read_text() else None
+    return {key: value for key, value in keys.items() if rng.random() < 0.4 or key == needed}
+
+
 def draw(seeds):
     services = {"visitor": plain("sleep 9999")}
     for seed in seeds:
@@ -70,6 +83,7 @@ def draw(seeds):
         for letter in "abcd"[: rng.randint(2, 4)]:
             name = f"s{seed}{letter}"
             services[name] = it = draw_service(rng, name, servers, services)
+            it.update(draw_names(random.Random(name), name))
             if "serves" in it["command"]:
                 servers.append(name)
             if "locks" in it["command"]:
