@@ -1,4 +1,4 @@
-/* What Compose, or a script with a name from the Compose file, may do to a deployed project. */
+/* What Compose, or a tool that was written for its containers, may do to a deployed project. */
 #ifndef DOCKER_COMPOSE_TASKS_H
 #define DOCKER_COMPOSE_TASKS_H
 
@@ -9,6 +9,9 @@ int compose_task_show(struct req *r, struct view_txn *t, struct container *c, st
 
 /* EBUSY, with the command to type. A stop would only make the service start another task. */
 int compose_task_refuse_stop(struct req *r, const struct container *c, struct err *e);
+/* The same for a signal after which Docker would leave the container stopped. */
+int compose_task_refuse_kill(struct req *r, const struct container *c, int64_t signal,
+                             struct err *e);
 /* The same for the start of a task that has ended. */
 int compose_task_refuse_start(struct req *r, const struct container *c, struct err *e);
 

@@ -145,7 +145,7 @@ int container_kill(struct req *r, struct err *e)
 	in.id = c.id;
 	if (name.n && (in.signal = signal_parse(name, e)) < 0)
 		return -1;
-	if ((in.signal == 9 && compose_task_refuse_stop(r, &c, e)) || api_container_kill(r, &c, &in, e))
+	if (compose_task_refuse_kill(r, &c, in.signal, e) || api_container_kill(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }

@@ -214,7 +214,7 @@ has_started() { [ "$(docker exec "$1" sh -c 'wc -l </starts')" = "$2" ]; } # CON
 
 # limit test_the_commands_of_compose_work_or_say_what_to_type 150
 test_the_commands_of_compose_work_or_say_what_to_type() {
-	local id compose starts=1
+	local id compose name starts=1
 	folder_begin tools
 	compose_file <<-'END'
 		services:
@@ -244,7 +244,12 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 	done
 	is "$("$TRITON" service run worker -- echo short)" short
 	has "$("$TRITON" service wait worker) $("$TRITON" service list worker)" "tools_worker: *tools_worker "
-	refused "docker service scale tools_web=0" docker stop front
+	for name in front "$id" "$(docker ps -f name=tools_web --format '{{.Names}}')"; do
+		refused "docker service scale tools_web=0" docker stop "$name"
+		refused "docker service scale tools_web=0" docker kill "$name"
+		refused "docker service scale tools_web=0" docker rm -f "$name"
+		docker kill -s WINCH "$name"
+	done
 	is "$(docker exec front sh -c 'hostname; wc -l </starts' | xargs)" "$id 3"
 	is "$(planned)" "once unchanged, web unchanged, worker unchanged"
 }

@@ -189,11 +189,23 @@ def crash(victims):
     time.sleep(1)
 
 
+def stops_refuse():
+    """Where dockerd would leave a container stopped, triton must not let it run again."""
+    for name in intended("stop-refused", having("serves")[:1]):
+        its_id = run(OURS, "docker", "inspect", "-f", "{{.Id}}", container(name)).strip()
+        for verb in "stop", "kill":
+            for word in its_id, container(name):
+                argv = ["docker", verb, word]
+                done = subprocess.run(argv, env=OURS, capture_output=True, timeout=60, check=False)
+                assert b"docker service scale" in done.stderr, f"{argv} was not refused"
+
+
 def main():
     volumes = dict.fromkeys(having("into"))
     Path("compose.yaml").write_text(json.dumps({"services": SERVICES, "volumes": volumes}))
     deploy("1", [])
     compare("the first deploy")
+    stops_refuse()
     victims = [name for name, it in SERVICES.items() if it.get("x-crashes")]
     with restarting(victims):
         crash(victims)
