@@ -6,7 +6,7 @@ versions() { docker service ls -q | xargs docker service inspect -f '{{.Spec.Nam
 
 # limit test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop 150
 test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
-	local before look='cat /built /app.conf /run/secrets/key /static/* /state/* /shared/*; echo $WORD'
+	local before look='cat /built /app.conf /run/secrets/key /static/* /state/* /shared/* | tr -d "\0" | sed "s/SQLite format 3//"; echo $WORD'
 	folder_begin site
 	compose_file <<-'END'
 		services:
@@ -24,16 +24,17 @@ test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
 	mkdir image static state ../shared
 	printf 'FROM busybox\nCOPY built /\nVOLUME /db\n' >image/Dockerfile
 	version_write() {
-		echo "$1" | tee image/built app.conf static/page state/{counter,page} ../shared/page >/dev/null
+		echo "$1" | tee image/built app.conf static/page state/{counter,page,zone.db} ../shared/page >/dev/null
 		printf 'WORD=word%s\nKEY="key%s\\n"\n' "$1" "$1" >.env
 	}
 	version_write 1
 	echo old >state/removed
-	echo seed >state/app.db
+	printf 'SQLite format 3\0seed\n' >state/app
+	echo 1 >state/CURRENT
 	refused "add --yes" setsid -w "$TRITON" deploy
 	exits 0 deploy
 	has "$out" "../shared is sent from outside the folder: $TMP/shared*./app.conf is writable"
-	is "$(in_service web "$look" | xargs)" "1 1 key1 1 seed 1 1 old 1 word1"
+	is "$(in_service web "$look" | xargs)" "1 1 key1 1 1 seed 1 1 old 1 1 word1"
 	in_service web 'echo live | tee /state/counter /state/upload /db/row'
 	refused "no earlier deploy" deploy --rollback
 
@@ -45,18 +46,19 @@ test_a_version_has_its_files_and_secrets_and_returns_from_any_laptop() {
 
 	version_write 2
 	rm state/removed
-	echo development | tee state/app.db state/app.db-wal
+	printf 'SQLite format 3\0development\n' >state/app
+	echo development >state/app-wal
 	refused "both this folder and a container have changed ./state/counter*.tritonignore" deploy
 	echo state/counter >.tritonignore
 	exits 0 deploy --prune
 	has "$out" "other  unchanged*web    update   new image, files, WORD, *pauses, since it writes to /"
 	has "$out" "deletes 1 file in ./state: ./state/removed"
 	has_not "$out" word2
-	is "$(in_service web "$look; cat /db/row" | xargs)" "2 2 key2 2 seed live 2 live 2 word2 live"
+	is "$(in_service web "$look; cat /db/row" | xargs)" "2 2 key2 2 1 seed live 2 live 2 2 word2 live"
 	has "$("$TRITON" volume snapshots)" "site_web_*before-deploy."
 
 	(cd / && "$ROOT/build/client/triton-linux" deploy --yes --rollback -p site)
-	is "$(in_service site_web "$look" | xargs)" "1 1 key1 1 seed live 1 old live 1 word1"
+	is "$(in_service site_web "$look" | xargs)" "1 1 key1 1 1 seed live 1 old live 1 1 word1"
 
 	version_write 3
 	deploy --no-snapshot

@@ -9,12 +9,6 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-/* The files of a database belong together, so none is ever mixed with those of another copy. */
-#define DATABASE_FILES \
-	"*.db *.sqlite *.sqlite3 *.db3 *.duckdb *.mdb *.rdb *.aof *-wal *-shm *-journal"
-#define DATABASE_MARKERS \
-	"PG_VERSION ibdata1 aria_log_control WiredTiger CURRENT appendonlydir node.lock"
-
 #define NAMED_MAX 10 /* files in one sentence */
 
 /* --- listing --- */
@@ -25,19 +19,7 @@ struct listing {
 	const char *database; /* the last one found */
 };
 
-bool path_is_database(const char *path, uint32_t mode)
-{
-	struct str rest = S_ISDIR(mode) ? STR(DATABASE_MARKERS) : STR(DATABASE_FILES), word;
-	auto_arena a = ARENA_INIT;
-
-	while (str_next(&rest, ' ', &word))
-		if (S_ISDIR(mode)
-		            ? access(arena_printf(&a, "%s/%.*s", path, STR_ARG(word)).p, F_OK) == 0
-		            : str_glob(word, str_of(strrchr(path, '/') + 1)))
-			return true;
-	return false;
-}
-
+/* The files of a database belong together, so none is ever mixed with those of another copy. */
 static bool database_add(struct listing *l, struct sync_message entry)
 {
 	struct arena *a = &l->folder->files.arena;

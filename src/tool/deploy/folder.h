@@ -9,9 +9,12 @@
 #include "deploy/folder.h"
 #include "tool/deploy/deploy.h"
 
-/* --- folder.c --- */
+/* --- database.c --- */
 
 bool path_is_database(const char *path, uint32_t mode);
+
+/* --- folder.c --- */
+
 int folder_list(struct deploy *d, struct source_file *s, const char *path, struct err *e);
 /* Decides the fate of each file, and s->version. Needs the images, for their users. */
 int folder_compare(struct deploy *d, struct source_file *s, struct err *e);
