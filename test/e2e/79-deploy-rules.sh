@@ -34,6 +34,21 @@ test_a_name_on_a_shared_network_means_the_own_projects_service() {
 	is "$(cd / && in_service db 'cat /index.html')" live
 }
 
+test_the_plan_says_that_a_network_keeps_its_options_and_what_to_type() {
+	folder_begin nets
+	network() { compose_file <<<"services: {web: *idle}"$'\n'"networks: {default: {$1}}"; } # KEYS
+	network 'labels: {a: b}, driver_opts: {com.docker.network.driver.mtu: 1400}, ipam: {config: [{subnet: 172.29.72.0/24, gateway: 172.29.72.9}]}'
+	deploy
+	has_not "$(deploy --dry-run)" "network nets_default"
+	network 'labels: {a: c}, enable_ipv6: true, ipam: {config: [{subnet: 172.29.73.0/24}]}'
+	has "$(deploy --dry-run)" "has no effect: *driver_opts, ipam, labels; run ?docker stack rm nets"
+	network 'internal: true'
+	has "$(deploy)" "nets_default stays as it is*no effect: internal*name: nets_default-2"
+	network 'internal: true, name: nets_default-2'
+	has_not "$(deploy)" "no effect"
+	has_not "$(in_service web 'ip route')" default
+}
+
 test_the_plan_says_that_a_port_is_open_on_both_families() {
 	folder_begin families
 	compose_file <<<'services: {web: {<<: *idle, ports: ["0.0.0.0:18090:80", "18091:81"]}}'

@@ -103,6 +103,7 @@ static void range_choose(struct arena *a, const struct json *model, const char *
 			if (!has_fixed_address(model, network, block)) {
 				json_set(a, config, "ip_range",
 				         json_string(a, arena_cstr(a, cidr_format(block, text))));
+				json_set(a, config, RANGE_CHOSEN, json_make(a, "true"));
 				return;
 			}
 }

@@ -4,6 +4,8 @@
 
 #include "deploy/plan.h"
 
+#define RANGE_CHOSEN "x-triton-range" /* marks a subnet whose ip_range is not from the file */
+
 enum source_kind {
 	SOURCE_FOREIGN, /* no part of the project: the path means what it does in any bind */
 	SOURCE_SECRET,

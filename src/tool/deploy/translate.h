@@ -32,6 +32,10 @@ bool translation_writes_data(const struct translation *t);
 
 struct json *hosts_resolve(const struct project *p, const struct stack *s, struct findings *f);
 
+/* `wanted` is the file's network, and `present` the data center's of that name. */
+void network_changes_note(struct translation *t, const struct json *wanted,
+                          const struct json *present);
+
 /* In this order. */
 void translate_container(struct translation *t);
 void translate_mode(struct translation *t);

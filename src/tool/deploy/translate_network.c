@@ -69,15 +69,16 @@ void translate_networks(struct translation *t)
 		const struct json *network =
 			json_member(json_at(t->project->compose, "networks"), on->name);
 		const char *name = json_text(network, "name");
+		const struct json *present = json_find(t->stack->networks, "Name", name);
 		struct json *attachment = SPEC_ADD(t, NETWORKS, "{'Target':'%s'}", name);
 
 		aliases_add(t, attachment, on);
 		address_fix(t, LABEL_DEPLOY_IPV4, name, json_at(on, "ipv4_address"));
 		address_fix(t, LABEL_DEPLOY_IPV6, name, json_at(on, "ipv6_address"));
 		json_set(t->a, attachment, "DriverOpts", json_at(on, "driver_opts"));
-		if (json_find(t->stack->networks, "Name", name))
-			continue;
-		if (json_has(network, "external"))
+		if (present)
+			network_changes_note(t, network, present);
+		else if (json_has(network, "external"))
 			refuse(t->findings,
 			       "the external network %s is missing; run `docker network create %s`",
 			       name, name);
