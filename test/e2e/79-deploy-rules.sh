@@ -225,6 +225,32 @@ test_compose_run_gets_the_deployed_files() {
 	is "$(in_service once_web 'cat /data/row')" new
 }
 
+test_a_tool_in_a_profile_shares_the_projects_files() {
+	folder_begin kit
+	compose_file <<-'END'
+		services:
+		  web: {<<: *idle, volumes: [./certs:/certs:ro, ./conf:/conf:ro], secrets: [key]}
+		  tool:
+		    image: busybox
+		    profiles: [tools]
+		    secrets: [key]
+		    volumes: [./sql:/sql, ./certs:/out, ./conf:/settings:ro, ./dumps:/dumps, ../common:/common:ro]
+		  whole: {image: busybox, profiles: [tools], volumes: [.:/all]}
+		secrets: {key: {file: key.txt}}
+	END
+	tool() { docker compose run --rm -T tool sh -c "$1" | xargs; } # SCRIPT
+	mkdir sql certs ../common && echo 1 | tee sql/{a,b} conf ../common/c key.txt
+	has "$(deploy)" "./sql is sent for ?docker compose run tool"
+	is "$(tool 'cat /sql/* /settings /common/c /run/secrets/key; echo new | tee /out/cert >/dumps/d')" "1 1 1 1 1"
+	is "$(in_service web 'cat /certs/cert')" new
+	is "$(deploy --json | jq -r .outcome)" unchanged
+	echo 2 >sql/a && rm sql/b
+	has "$(deploy --no-snapshot)" "web  unchanged"
+	is "$(tool 'cat /sql/* /dumps/d')" "2 new"
+	refused 'kit lacks ./other; run `triton deploy`' docker compose run --rm -T -v "$PWD/other:/other" tool true
+	refused 'kit lacks .; *triton sync .' docker compose run --rm -T whole true
+}
+
 has_started() { [ "$(docker exec "$1" sh -c 'wc -l </starts')" = "$2" ]; } # CONTAINER TIMES
 
 # limit test_the_commands_of_compose_work_or_say_what_to_type 150

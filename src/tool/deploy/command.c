@@ -152,6 +152,7 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 	struct plan plan = release_plan(d->a, &d->dc.stack, release, d->rollback);
 
 	checkouts_plan(d, &plan);
+	tools_plan(d, &plan);
 	if (!plan.snapshots.n)
 		plan.snapshots =
 			shown ? shown->snapshots

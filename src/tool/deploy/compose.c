@@ -112,7 +112,7 @@ struct json *compose_read_unresolved(struct deploy *d, struct err *e)
 	return project_config(d, "--no-path-resolution", e);
 }
 
-struct json *compose_read_all_profiles(struct deploy *d, struct err *e)
+static struct json *config_of_all(struct deploy *d, const char *option, struct err *e)
 {
 	struct strs named = d->profiles;
 	struct findings kept = d->findings;
@@ -120,10 +120,20 @@ struct json *compose_read_all_profiles(struct deploy *d, struct err *e)
 
 	d->profiles = (struct strs){ &STR("*"), 1 };
 	d->findings = (struct findings){ .a = d->a };
-	all = project_config(d, NULL, e);
+	all = project_config(d, option, e);
 	d->profiles = named;
 	d->findings = kept;
 	return all;
+}
+
+struct json *compose_read_all_profiles(struct deploy *d, struct err *e)
+{
+	return config_of_all(d, NULL, e);
+}
+
+struct json *compose_read_all_unresolved(struct deploy *d, struct err *e)
+{
+	return config_of_all(d, "--no-path-resolution", e);
 }
 
 const char *compose_read_as_written(struct deploy *d)
@@ -183,6 +193,23 @@ static bool mentions_files(struct arena *a, const char *env_file)
 
 	return fd >= 0 && read_to_end(a, fd, 1 << 20, &text, NULL) == 0 &&
 	       str_contains(text, "COMPOSE_FILE");
+}
+
+bool compose_may_have(struct deploy *d, const char *key)
+{
+	for (size_t i = 0; i < d->files_read.n; i++) {
+		auto_fd fd = open(d->files_read.v[i].p, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+		struct str text, line;
+
+		if (fd < 0 || read_to_end(d->a, fd, 1 << 20, &text, NULL) || str_has_nul(text))
+			return true;
+		while (str_next(&text, '\n', &line))
+			if (!str_starts(str_trim(line), STR("#")) &&
+			    (str_contains(line, key) || str_contains(line, "include:") ||
+			     str_contains(line, "extends:")))
+				return true;
+	}
+	return !d->files_read.n;
 }
 
 static int files_of_environment(struct deploy *d, struct err *e)

@@ -33,6 +33,7 @@ struct deploy {
 	bool found_listener; /* on a port that is to be published */
 	struct json *hosts;  /* by service: the names that the door will serve, as it has said */
 
+	struct json *tools; /* tools.c: by service, "volumes" with the binds that are sent */
 	LIST_OF(struct folder *) checkouts; /* of the writable paths */
 	struct strs deletions, deleted;     /* sentences for the plan; the paths */
 	struct strs overwritten;            /* those of `overwrites` that name a file */
@@ -149,6 +150,9 @@ int compose_read(struct deploy *d, struct err *e);
 /* The file again, with its paths as they are written. */
 struct json *compose_read_unresolved(struct deploy *d, struct err *e);
 struct json *compose_read_all_profiles(struct deploy *d, struct err *e);
+struct json *compose_read_all_unresolved(struct deploy *d, struct err *e);
+/* False if the files surely lack this key, which saves a run of Compose. */
+bool compose_may_have(struct deploy *d, const char *key);
 /* As text, with its variables' names in place of their values; NULL if Compose cannot give that. */
 const char *compose_read_as_written(struct deploy *d);
 /* The name that Compose would give a project in this directory whose file has none. */
@@ -210,6 +214,15 @@ int files_survey(struct deploy *d, struct err *e); /* fills the project's source
 void files_compare(struct deploy *d);
 /* The same for the versions of a release that has run before. */
 void files_compare_release(struct deploy *d, const struct json *release);
+
+/* --- tools.c --- */
+
+void tools_find(struct deploy *d); /* fills d->tools */
+/* Adds their sources, after those of the services. */
+int tools_survey(struct deploy *d, struct err *e);
+/* Once a tool's source is compared: whether this deploy has to send it. */
+bool tool_source_is_due(const struct source_file *s);
+void tools_plan(struct deploy *d, struct plan *plan);
 
 /* --- owners.c and upload.c (folder.h) --- */
 

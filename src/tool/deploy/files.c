@@ -95,8 +95,7 @@ static const char *version_of(struct deploy *d, const struct json *mount)
 	return path_is_within(source.p, tree_path(&d->dc, "/versions").p) ? source.p : NULL;
 }
 
-/* A link or ".." may lead anywhere, so the plan says where. Returns whether it may be sent. */
-static bool outside_note(struct deploy *d, const struct source_file *s, const char *path)
+bool outside_note(struct deploy *d, const struct source_file *s, const char *path)
 {
 	char top[PATH_MAX], real[PATH_MAX];
 
@@ -126,11 +125,9 @@ static int is_of_project(struct survey *v, const char *key, const struct json *b
 	return *json_text(json_find(volumes, "target", json_text(bind, "target")), "source") == '.';
 }
 
-/* Whether a container can write to the path or below it. With `through_parent`, only by a bind of a
- * directory above it. */
-static bool is_writable(struct deploy *d, const char *path, bool through_parent)
+static bool any_writes(const struct json *services, const char *path, bool through_parent)
 {
-	JSON_EACH (service, json_at(d->project.compose, "services")) {
+	JSON_EACH (service, services) {
 		JSON_EACH (bind, json_at(service, "volumes")) {
 			const char *other = json_text(bind, "source");
 
@@ -141,6 +138,14 @@ static bool is_writable(struct deploy *d, const char *path, bool through_parent)
 		}
 	}
 	return false;
+}
+
+/* Whether a container can write to the path or below it. With `through_parent`, only by a bind of a
+ * directory above it. */
+static bool is_writable(struct deploy *d, const char *path, bool through_parent)
+{
+	return any_writes(json_at(d->project.compose, "services"), path, through_parent) ||
+	       any_writes(d->tools, path, through_parent);
 }
 
 static bool is_data(struct deploy *d, const char *path, const struct stat *st)
@@ -388,6 +393,7 @@ int files_survey(struct deploy *d, struct err *e)
 {
 	struct survey v = { .d = d };
 
+	tools_find(d);
 	JSON_EACH (service, json_at(d->project.compose, "services"))
 		JSON_EACH (mount, json_at(service, "volumes"))
 			bound_volume_convert(d, mount);
@@ -403,7 +409,7 @@ int files_survey(struct deploy *d, struct err *e)
 		JSON_EACH (ref, json_at(service, "configs"))
 			reference_survey(&v, SOURCE_CONFIG, ref);
 	}
-	if (origin_survey(d, e))
+	if (tools_survey(d, e) || origin_survey(d, e))
 		return -1;
 	sync_disconnect(&d->dc.tree);
 	return 0;
@@ -436,7 +442,7 @@ void files_compare(struct deploy *d)
 			continue;
 		}
 		folder_report(d, s->folder);
-		if (s->kind == SOURCE_LIVE)
+		if (s->kind == SOURCE_LIVE && (!s->tool || tool_source_is_due(s)))
 			ARENA_APPEND(d->a, &d->checkouts, s->folder);
 	}
 	if (project_wants_volume(d))

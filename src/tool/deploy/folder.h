@@ -22,6 +22,11 @@ int folder_compare(struct deploy *d, struct source_file *s, struct err *e);
 void folder_report(struct deploy *d, const struct folder *f);
 void overwrites_mark(struct deploy *d, struct folder *f);
 
+/* --- files.c --- */
+
+/* A link or ".." may lead anywhere, so the plan says where. Returns whether it may be sent. */
+bool outside_note(struct deploy *d, const struct source_file *s, const char *path);
+
 /* --- ignore.c --- */
 
 /* The patterns of every .tritonignore that can speak of `path`, and what they are relative to. */

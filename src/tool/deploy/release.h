@@ -27,6 +27,8 @@ struct source_file {
 	bool has_owner;        /* its files get `uid` and `gid` */
 	bool has_one_user;     /* so those that are there get them too */
 	bool is_pristine;      /* a writable file that is no data yet, so two tasks may have it */
+	const char *tool;      /* the service that binds it, if no deployed one has it as data */
+	bool is_there;         /* the path of a tool's source exists in the data center */
 	struct folder *folder; /* folder.h; NULL if nothing is sent */
 };
 

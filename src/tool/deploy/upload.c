@@ -144,6 +144,8 @@ static int source_upload(struct deploy *d, struct source_file *s, struct operati
 		                                       top ? top->wanted.uid : s->uid,
 		                                       top ? top->wanted.gid : s->gid };
 
+	if (s->tool && !tool_source_is_due(s))
+		return 0;
 	if (f &&
 	    ((f->is_new && version_store(d, f, e)) || (!d->copy.source && databases_seed(d, f, e))))
 		return -1;
