@@ -286,8 +286,8 @@ struct str volume_pattern(struct arena *a, const char *source)
 }
 
 /* A volume with a type or on each node has none, and `snapshot=off` asks for none. */
-static void snapshots_add(struct arena *a, const struct stack *s, const struct json *spec,
-                          struct strs *out)
+void spec_snapshots_add(struct arena *a, const struct stack *s, const struct json *spec,
+                        struct strs *out)
 {
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts")) {
 		struct str pattern = volume_pattern(a, volume_behind(s, mount));
@@ -321,7 +321,7 @@ static void snapshots_plan(struct arena *a, const struct stack *s, struct plan *
 			runs_new_code(step) ||
 			(!step->present && (json_first(s->services) || json_first(s->containers)));
 	for (const struct step *step = plan->steps.v; step < end && wanted; step++)
-		snapshots_add(a, s, step->spec, &plan->snapshots);
+		spec_snapshots_add(a, s, step->spec, &plan->snapshots);
 }
 
 struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const char *project,
@@ -330,7 +330,7 @@ struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const
 	struct strs all = { 0 }, own = { 0 };
 
 	for (size_t i = 0; i < plan->steps.n && !json_first(s->services); i++)
-		snapshots_add(a, s, plan->steps.v[i].spec, &all);
+		spec_snapshots_add(a, s, plan->steps.v[i].spec, &all);
 	for (size_t i = 0; i < all.n; i++)
 		if (str_starts(all.v[i], arena_printf(a, "%s_", project)) ||
 		    str_is(volume_name_project(all.v[i]), project))

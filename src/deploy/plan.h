@@ -30,6 +30,9 @@ void plan_add_files(struct arena *a, const struct stack *s, const char *live, st
 /* Its volumes that are there although it has no service, as after `docker stack rm`. */
 struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const char *project,
                                    const struct plan *plan);
+/* Adds those of its volumes that can have snapshots. */
+void spec_snapshots_add(struct arena *a, const struct stack *s, const struct json *spec,
+                        struct strs *out);
 const char *volume_behind(const struct stack *s, const struct json *mount);
 /* A glob. Each replica has its own volume where the name has a placeholder. */
 struct str volume_pattern(struct arena *a, const char *source);

@@ -471,6 +471,30 @@ test_a_failed_health_check_is_shown_with_its_output() {
 	has "$out" "web: its health check has failed with status 1?  web | no database"
 }
 
+test_named_services_are_deployed_alone() {
+	folder_begin part
+	compose_file <<-'END'
+		services:
+		  cache: *idle
+		  db: {<<: *idle, environment: [V], volumes: ["data$V:/data"], depends_on: [cache]}
+		  web: {<<: *idle, environment: [V], volumes: [./site:/site], depends_on: [db], links: ["db:sql"]}
+		volumes: {data1: , data2: }
+	END
+	mkdir site && echo 1 >site/page && export V=1
+	refused "the file has no service dv" deploy dv
+	has "$(deploy db --host part.example.test=web)" "part.example.test is served once web is deployed"
+	is "$(docker service ls --format '{{.Name}}' | sort | xargs)" "part_cache part_db"
+	has "$(deploy --dry-run 2>&1)" part.example.test
+	is "$(planned --host part.example.test=)" "cache unchanged, db unchanged, web create"
+	deploy --host part.example.test=
+
+	echo 2 >site/page && V=2
+	refused "changes web; name that service too" deploy db --host part.example.test=web
+	deploy db
+	is "$(in_service db 'echo $V') $(in_service web 'echo $V $(cat /site/page)')" "2 1 1"
+	is "$(planned)" "cache unchanged, db unchanged, web update"
+}
+
 test_a_label_added_with_docker_replaces_no_task() {
 	local task
 	folder_begin relabel

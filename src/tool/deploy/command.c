@@ -14,6 +14,7 @@
 
 const char deploy_usage[] =
 	"usage: triton deploy [-f FILE]... [-p NAME] [--host NAME=SERVICE[:PORT]]... [FLAGS]\n"
+	"       triton deploy [FLAGS] SERVICE...\n"
 	"       triton deploy -p NAME --from PROJECT[@LABEL] [--online] [--host NAME=SERVICE]\n"
 	"       triton deploy --rollback [--to N] [-p NAME]\n"
 	"\n"
@@ -22,6 +23,7 @@ const char deploy_usage[] =
 	"replaces the services in order, also if this command is interrupted. If a step fails,\n"
 	"the whole stack goes back, and the status is 1.\n"
 	"Without -f, --env-file and --profile, it uses those of the last deploy.\n"
+	"With SERVICE, it deploys only that and what it depends on, and leaves the others alone.\n"
 	"\n"
 	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n";
 
@@ -85,6 +87,7 @@ static struct str folder_fingerprint(struct deploy *d)
 	           d->prune, d->no_snapshot, d->project.online);
 	buf_str(&all, strs_join(d->a, &d->project.hosts, ' '));
 	buf_str(&all, strs_join(d->a, &d->overwrites, ' '));
+	buf_str(&all, strs_join(d->a, &d->project.only, ' '));
 	JSON_EACH (image, d->project.images)
 		buf_puts(&all, json_text(image, "Id"));
 	for (size_t i = 0; i < d->project.sources.n; i++) {
@@ -109,7 +112,7 @@ static const struct json *release_of_folder(struct deploy *d, struct err *e)
 	struct json *release;
 	bool had_routes;
 
-	if (model_fit(d, e) || files_survey(d, e) || images_look(d, e))
+	if (model_fit(d, e) || subset_choose(d, e) || files_survey(d, e) || images_look(d, e))
 		return NULL;
 	copy_model_fit(&d->project, &d->findings);
 	release = release_make(&d->project, &d->dc.stack, &d->findings);
@@ -166,6 +169,7 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 			strs_add(d->a, &plan.snapshots, str_of(d->dc.stack.bound_volume));
 		plan.changes = true;
 	}
+	subset_plan(d, &plan);
 	if (d->no_snapshot || d->project.is_copy) /* a snapshot would be in the backups */
 		plan.snapshots.n = 0;
 	if (json_at(d->dc.history, "base") && !json_has(d->dc.history, "record/operation")) {
@@ -309,10 +313,14 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 	words = options_parse(deploy_options, "deploy", argc, argv, d, e);
 	if (words < 0)
 		return -1;
-	if (words)
-		return err_set(e, EINVAL,
-		               "%s is one word too many; name a file with -f, or the stack with -p",
-		               argv[1]);
+	for (int i = 1; i <= words; i++)
+		strs_add(d->a, &d->subset.named, str_of(argv[i]));
+	if (words && (d->rollback || d->copy.from))
+		return err_set(
+			e, EINVAL,
+			"%s is one word too many; --rollback and --from are for all services, "
+			"and -p names the stack",
+			argv[1]);
 	if (d->rollback && (d->project.hosts.n || d->profiles.n))
 		return err_set(e, EINVAL, "--rollback takes neither --host nor --profile");
 	if (d->rollback && (d->pull || d->copy.from))

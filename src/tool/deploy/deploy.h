@@ -33,6 +33,11 @@ struct deploy {
 	bool found_listener; /* on a port that is to be published */
 	struct json *hosts;  /* by service: the names that the door will serve, as it has said */
 
+	struct {
+		struct strs named;     /* on the command line */
+		struct json *services; /* those of the file that it deploys; NULL: all */
+		struct json *left_out; /* the last specs of the others */
+	} subset;
 	struct json *tools; /* tools.c: by service, "volumes" with the binds that are sent */
 	LIST_OF(struct folder *) checkouts; /* of the writable paths */
 	struct strs deletions, deleted;     /* sentences for the plan; the paths */
@@ -214,6 +219,13 @@ int files_survey(struct deploy *d, struct err *e); /* fills the project's source
 void files_compare(struct deploy *d);
 /* The same for the versions of a release that has run before. */
 void files_compare_release(struct deploy *d, const struct json *release);
+
+/* --- subset.c --- */
+
+/* Once the inputs are checked: sets project.only, and hides the other services. Every deploy
+ * calls it, for the host names that an earlier one has put off. */
+int subset_choose(struct deploy *d, struct err *e);
+void subset_plan(struct deploy *d, struct plan *plan);
 
 /* --- tools.c --- */
 

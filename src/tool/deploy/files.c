@@ -398,6 +398,8 @@ int files_survey(struct deploy *d, struct err *e)
 		JSON_EACH (mount, json_at(service, "volumes"))
 			bound_volume_convert(d, mount);
 	JSON_EACH (service, json_at(d->project.compose, "services")) {
+		if (!project_deploys(&d->project, service->name))
+			continue;
 		v.key = service->name;
 		v.bound_files = v.bound_bytes = 0;
 		JSON_EACH (bind, json_at(service, "volumes"))

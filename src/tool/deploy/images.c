@@ -36,7 +36,7 @@ DEFINE_LIST(works, struct work);
 
 static const struct json *services_of(const struct deploy *d)
 {
-	return json_at(d->project.compose, "services");
+	return d->subset.services ?: json_at(d->project.compose, "services");
 }
 
 static const char *own_repository(struct deploy *d, const char *key)

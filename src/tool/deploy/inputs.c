@@ -3,6 +3,7 @@
  *
  *     file, env-file, profile    the values of those flags; OUTSIDE for a path outside the folder
  *     host                       the same, which only a failed first deploy leaves to the next
+ *     later-host                 those of services that a deploy has left out (subset.c)
  *     variables                  the names that its env files have defined, never their values
  *     folder                     a number that tells this very directory from any copy of it
  *
@@ -444,7 +445,8 @@ int inputs_check(struct deploy *d, struct err *e)
 
 bool inputs_have_new_flags(const struct deploy *d)
 {
-	for (const char *const *flag = ARGV("file", "env-file", "profile"); *flag; flag++)
+	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host"); *flag;
+	     flag++)
 		if (!json_alike(json_at(d->inputs, *flag), json_at(last_inputs(d), *flag)))
 			return true;
 	return false;

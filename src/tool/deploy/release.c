@@ -125,6 +125,8 @@ struct json *release_make(const struct project *p, const struct stack *s, struct
 			.hosts = hosts,
 		};
 
+		if (!project_deploys(p, service->name))
+			continue;
 		translate(&t);
 		clashes_refuse(release, &t);
 		json_set(f->a, release, name, t.spec);

@@ -39,9 +39,15 @@ struct project {
 		*images; /* by the file's service: the image, with its lasting name in "Pinned" */
 	struct json *users; /* by the file's service: "uid" and "gid", where files need them */
 	struct strs hosts;  /* as given to --host */
+	struct strs only;   /* the services of the file to deploy; none: all */
 	bool is_copy, online;
 	LIST_OF(struct source_file) sources;
 };
+
+static inline bool project_deploys(const struct project *p, const char *key)
+{
+	return !p->only.n || strs_has(&p->only, str_of(key));
+}
 
 /* Sentences for the user, each once. */
 struct findings {
