@@ -259,7 +259,7 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 	folder_begin tools
 	compose_file <<-'END'
 		services:
-		  web: {<<: *idle, command: "sh -c 'echo hello; echo >>/starts; sleep 900'", container_name: front}
+		  web: {<<: *idle, command: "sh -c 'echo hello; echo >>/starts; httpd; sleep 900'", container_name: front, ports: ["18092:80"]}
 		  once: {image: busybox, command: echo prepared}
 		  worker: {<<: *idle, depends_on: [web]}
 	END
@@ -271,6 +271,8 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 	for compose in "$ROOT"/build/cache/{clients,compose2}/bin/docker-compose; do
 		is "$($compose ps -a --format '{{.Name}} {{.State}}' | xargs)" "front running tools-once-1 exited tools-worker-1 running"
 		has "$($compose logs web)" "front*hello"
+		is "$($compose port web 80)" 0.0.0.0:18092
+		is "$($compose ls -q 2>&1)" tools
 		$compose cp compose.yaml web:/copied
 		$compose exec -T web rm /copied
 		is "$($compose run --rm -T web echo alone)" alone

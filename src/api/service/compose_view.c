@@ -4,6 +4,7 @@
 #include "base/map_values.h"
 #include "model/compose_rules.h"
 #include "model/deploy.h"
+#include "model/service_endpoint.h"
 #include "store/service/service.h"
 #include "store/view_records.h"
 
@@ -37,17 +38,38 @@ static struct compose_replica replica_of(struct arena *a, const struct service *
 	return it;
 }
 
+static int ports_read(struct arena *a, struct view_txn *view, const struct service *s,
+                      struct published_ports *out, struct err *e)
+{
+	struct service_endpoint endpoint = { 0 };
+
+	if (ports_have_ingress(&s->spec.ports) &&
+	    view_get(view, a, service_endpoint_key(a, s->account, s->id),
+	             service_endpoint_brief_fields, &endpoint, e) < 0)
+		return -1;
+	for (size_t i = 0; i < endpoint.ports.n; i++) {
+		const struct endpoint_port *p = &endpoint.ports.v[i];
+		const struct published_port shown = { p->asked.protocol, p->asked.target,
+			                              endpoint.own.ip, .host_port = p->number };
+
+		if (port_is_ingress(&p->asked))
+			ARENA_APPEND(a, out, shown);
+	}
+	return 0;
+}
+
 static int replicas_add(struct arena *a, struct view_txn *view, const struct service *s,
                         struct compose_replicas *out, struct err *e)
 {
 	bool global = mode_is_global(s->spec.mode);
 	auto_arena scratch = ARENA_INIT;
 	auto_map by_slot = { 0 };
+	struct published_ports ports = { 0 };
 	struct strs slots = { 0 };
 	struct tasks all;
 	int64_t count = 0;
 
-	if (service_tasks(&scratch, view, s, &all, e))
+	if (service_tasks(&scratch, view, s, &all, e) || ports_read(a, view, s, &ports, e))
 		return -1;
 	for (struct task *t = all.v; t < all.v + all.n; t++) {
 		struct str slot =
@@ -66,6 +88,7 @@ static int replicas_add(struct arena *a, struct view_txn *view, const struct ser
 		int64_t number = global ? ++count : t->slot + mode_is_job(s->spec.mode);
 
 		ARENA_APPEND(a, out, replica_of(a, s, t, number));
+		out->v[out->n - 1].ports = ports;
 	}
 	return 0;
 }
@@ -120,9 +143,13 @@ void compose_replica_show(struct arena *a, const struct compose_replicas *all, s
 {
 	const struct compose_replica *it = FIND_BY(all, container, c->id);
 	struct pairs *labels = &c->config.labels;
+	struct published_ports own = c->ports;
 
 	if (!it)
 		return;
+	c->ports = (struct published_ports){ 0 };
+	for (size_t i = 0; i < own.n + it->ports.n; i++)
+		ARENA_APPEND(a, &c->ports, i < own.n ? own.v[i] : it->ports.v[i - own.n]);
 	c->name = it->name;
 	pairs_set(a, labels, STR(LABEL_COMPOSE_PROJECT), it->project);
 	pairs_set(a, labels, STR(LABEL_COMPOSE_SERVICE), it->key);
@@ -130,4 +157,5 @@ void compose_replica_show(struct arena *a, const struct compose_replicas *all, s
 	          arena_printf(a, "%lld", (long long)it->number));
 	pairs_set(a, labels, STR(LABEL_COMPOSE_ONEOFF), STR("False"));
 	pairs_set(a, labels, STR("com.docker.compose.config-hash"), STR("deployed"));
+	pairs_set(a, labels, STR(LABEL_COMPOSE_PROJECT ".config_files"), STR("")); /* for `ls` */
 }

@@ -8,10 +8,11 @@
 
 /* The task that stands for one replica: the one that serves, or else the newest. */
 struct compose_replica {
-	struct str container;    /* its id */
-	struct str name;         /* that Compose would give it */
-	struct str project, key; /* as in the file */
-	struct str service;      /* its name here */
+	struct str container;         /* its id */
+	struct str name;              /* that Compose would give it */
+	struct str project, key;      /* as in the file */
+	struct str service;           /* its name here */
+	struct published_ports ports; /* of the service, which its tasks do not have */
 	int64_t number;
 	bool ended;
 };
