@@ -6,6 +6,7 @@
 
 #define CHUNK_LINE_MAX   256                          /* one size line with its extensions */
 #define CHUNK_EXTRA_MAX  (16 << 10)                   /* all extensions and trailers of one body */
+#define RESPONSE_HEADERS_MAX 1024                     /* what the door lets a site send, and its own */
 #define QUERY_MAX        256                          /* members */
 
 /* Which bytes may stand where: 1 token (methods, header names), 2 target, 4 header value. */
@@ -82,7 +83,7 @@ ptrdiff_t http_head_end(struct str bytes, int *status, struct err *e)
 }
 
 /* "Name: value" lines up to the blank one. */
-static int parse_headers(struct arena *a, struct str rest, struct http_head *h, int *status, struct err *e)
+static int parse_headers(struct arena *a, struct str rest, size_t max, struct http_head *h, int *status, struct err *e)
 {
 	struct str line, name, value;
 	ptrdiff_t eol;
@@ -98,8 +99,12 @@ static int parse_headers(struct arena *a, struct str rest, struct http_head *h, 
 		value = str_trim(value);
 		if (!all_of(value, VALUE))
 			return bad(status, 400, e, "a header's value has control characters");
+		if (h->headers.n == max) {
+			*status = 431;
+			return err_set(e, EBADMSG, "more than %zu headers", max);
+		}
 		if (h->headers.n == HTTP_HEADERS_MAX)
-			return bad(status, 431, e, "more than 100 headers");
+			h->headers.v = memcpy(arena_new_n(a, struct pair, max), h->headers.v, h->headers.n * sizeof *h->headers.v);
 		h->headers.v[h->headers.n++] = (struct pair){ name, value };
 	}
 	if (eol < 0 || rest.n != 2)
@@ -232,7 +237,7 @@ int http_parse_request(struct arena *a, struct str head, struct http_head *out, 
 	if (str_is(out->method, "PRI"))
 		return bad(status, 400, e, "HTTP/2 is not spoken here");
 	if (parse_version(version, &out->minor, status, e) || parse_target(out, status, e) ||
-	    parse_headers(a, str_drop(head, eol + 2), out, status, e))
+	    parse_headers(a, str_drop(head, eol + 2), HTTP_HEADERS_MAX, out, status, e))
 		return -1;
 	hosts = count_headers(out, "Host");
 	if (hosts > 1 || (hosts == 0 && out->minor > 0))
@@ -266,7 +271,7 @@ int http_parse_response(struct arena *a, struct str head, struct http_head *out,
 	if (code.n != 3 || !str_to_i64(code, &number) || number < 100 || !all_of(out->reason, VALUE))
 		return err_set(e, EBADMSG, "the status line is malformed");
 	out->status = (int)number;
-	if (parse_headers(a, str_drop(head, eol + 2), out, &status, e) || parse_framing(out, &status, e))
+	if (parse_headers(a, str_drop(head, eol + 2), RESPONSE_HEADERS_MAX, out, &status, e) || parse_framing(out, &status, e))
 		return -1;
 	parse_connection(out);
 	return 0;

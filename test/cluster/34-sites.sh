@@ -37,9 +37,10 @@ test_a_websocket_server_gets_its_headers_as_browsers_spell_them() {
 	# shellcheck disable=SC2016
 	as ann run -d --init --network net -l triton.http.host=ws.example.test -l triton.http.certificate=tls bb:1 \
 		busybox nc -ll -p 80 -e sh -c 'while read -r name value && [ "$value" ]; do names="$names $name"; done
-			printf "HTTP/1.0 200 OK\r\n\r\n$names"'
+			printf "HTTP/1.0 200 OK\r\n"; printf "Set-Cookie: c%s=1\r\n" $(busybox seq 300); printf "\r\n$names"'
 	until_is 10 200 code ws.example.test
 	has "$(get 1 ws.example.test / --http1.1 -H 'Sec-WebSocket-Key: AAECAwQFBgcICQoLDA0ODw==')" " Sec-WebSocket-Key:"
+	is "$(get 1 ws.example.test / --http1.1 -i | grep -ci ^set-cookie) $(get 1 ws.example.test / --http2 -i | grep -ci ^set-cookie)" "300 300"
 }
 
 sleeper() { # NAME DELAY FLAG...: its port opens after so many seconds

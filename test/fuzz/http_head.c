@@ -17,7 +17,7 @@ static void check(const struct http_head *h, struct str head)
 
 	if (h->chunked && h->length >= 0)
 		abort();
-	if (h->headers.n > HTTP_HEADERS_MAX)
+	if (h->headers.n > (h->method.n ? HTTP_HEADERS_MAX : 1024))
 		abort();
 	for (i = 0; i < h->headers.n; i++) {
 		struct str k = h->headers.v[i].key, v = h->headers.v[i].val;

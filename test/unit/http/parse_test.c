@@ -170,6 +170,24 @@ TEST(h09_a_header_too_long)
 	free(text);
 }
 
+TEST(a_response_has_as_many_headers_as_the_door_passes)
+{
+	for (size_t count = 1024; count <= 1025; count++) {
+		auto_buf text = BUF_INIT(1 << 16);
+		auto_arena a = ARENA_INIT;
+		struct http_head h;
+		struct err e;
+
+		buf_puts(&text, "HTTP/1.1 200 OK\r\n");
+		for (size_t i = 0; i < count; i++)
+			buf_printf(&text, "h%zu: %zu\r\n", i, i);
+		buf_puts(&text, "\r\n");
+		CHECK_INT(http_parse_response(&a, buf_as_str(&text), &h, &e), count > 1024 ? -1 : 0);
+		CHECK_STR(http_header(&h, "h7"), "7");
+		CHECK_STR(http_header(&h, "h1023"), "1023");
+	}
+}
+
 TEST(h10_too_many_headers)
 {
 	char text[2000] = "GET / HTTP/1.1\r\nHost: x\r\n";
