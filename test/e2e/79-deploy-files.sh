@@ -206,7 +206,7 @@ test_the_guards_hold_after_the_stack_is_removed() {
 }
 
 test_the_plan_says_what_a_service_would_lose() {
-	local blank
+	local blank debian=$ROOT/build/cache/debian-clients/usr/libexec/docker/cli-plugins/docker-compose
 	folder_begin loses
 	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data], env_file: [{path: api.env, required: false}], secrets: [key]}}'
 	echo 'secrets: {key: {file: key.txt}}' >>compose.yaml && echo word >key.txt
@@ -225,6 +225,15 @@ test_the_plan_says_what_a_service_would_lose() {
 	refused "api.env is missing or empty here, and web would lose the values of KEY" deploy
 	rm api.env
 	refused "api.env is missing or empty here" deploy
+	printf '# keys\rKEY=1\r' | tee api.env >.env
+	refused "lines of ./.env end in CR alone" deploy
+	rm .env
+	refused "lines of ./api.env end in CR alone" deploy
+
+	# Debian 13's Compose cannot print this file as it is written.
+	rm api.env && echo word >key.txt && sed -i 's|[.]/storage:/data|"${DATA:-./storage}:/data:rw"|' compose.yaml
+	[ ! -x "$debian" ] || ln -sf "$debian" "$DOCKER_CONFIG/cli-plugins/"
+	refused "web would lose the values of KEY" deploy
 }
 
 test_a_new_user_does_not_take_half_of_the_data() {

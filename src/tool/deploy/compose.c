@@ -22,7 +22,8 @@ static void flag_add(struct arena *a, struct strs *argv, const char *flag, struc
 		strs_add(a, argv, arena_printf(a, "%s=%.*s", flag, STR_ARG(values.v[i])));
 }
 
-static bool is_usable(struct arena *a)
+/* Empty without Compose. */
+static struct str version_read(struct arena *a)
 {
 	const struct subprocess p = { .argv = ARGV("docker", "compose", "version", "--short"),
 		                      .errors = DEV_NULL };
@@ -30,9 +31,15 @@ static bool is_usable(struct arena *a)
 	struct err ignored;
 
 	if (docker_command_read(a, p, STR(""), &version, &ignored))
-		return false;
-	version = str_drop(version, version.p[0] == 'v');
-	return !str_glob(STR("1.*"), version) && !str_glob(STR("2.?.*"), version) &&
+		return STR("");
+	return str_drop(version, version.p[0] == 'v');
+}
+
+static bool is_usable(struct arena *a)
+{
+	struct str version = version_read(a);
+
+	return version.n && !str_glob(STR("1.*"), version) && !str_glob(STR("2.?.*"), version) &&
 	       !str_glob(STR("2.1?.*"), version);
 }
 
@@ -144,6 +151,23 @@ const char *compose_read_as_written(struct deploy *d)
 	struct err ignored;
 
 	return docker_command_read(d->a, p, STR(""), &text, &ignored) || !text.n ? NULL : text.p;
+}
+
+/* Compose 2.26 fails on a bind such as "${A:-./a}:/a:ro", and before 2.25 it drops the key. */
+struct json *compose_read_env_files(struct deploy *d)
+{
+	const char *text = compose_may_have(d, "env_file") ? compose_read_as_written(d) : "{}";
+	struct str version;
+	struct err unreadable;
+
+	if (!text)
+		return NULL;
+	if (strcmp(text, "{}") != 0 && !strstr(text, "env_file")) {
+		version = version_read(d->a);
+		if (str_glob(STR("2.2?.*"), version) && str_cmp(version, STR("2.25")) < 0)
+			return NULL;
+	}
+	return json_parse(d->a, str_of(text), &unreadable);
 }
 
 const char *compose_default_name(struct deploy *d)

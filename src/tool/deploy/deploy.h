@@ -160,6 +160,8 @@ struct json *compose_read_all_unresolved(struct deploy *d, struct err *e);
 bool compose_may_have(struct deploy *d, const char *key);
 /* As text, with its variables' names in place of their values; NULL if Compose cannot give that. */
 const char *compose_read_as_written(struct deploy *d);
+/* A model in which the services still have their `env_file`; NULL if Compose cannot give that. */
+struct json *compose_read_env_files(struct deploy *d);
 /* The name that Compose would give a project in this directory whose file has none. */
 const char *compose_default_name(struct deploy *d);
 /* Returns whether the working directory is in a project's folder. It then fills the project's name,
@@ -175,6 +177,8 @@ int compose_variable(struct deploy *d, const char *name, const char **value, str
 int inputs_recall(struct deploy *d, struct err *e);
 /* Fills d->inputs, and refuses a folder that lacks variables or services. */
 int inputs_check(struct deploy *d, struct err *e);
+int inputs_check_line_ends(struct deploy *d, struct err *e); /* of .env or --env-file */
+bool env_file_has_cr_lines(struct str text);
 bool inputs_have_new_flags(const struct deploy *d);
 void env_file_names(struct arena *a, struct str text, struct strs *names);
 

@@ -10,6 +10,7 @@
  * Whoever may deploy has written them, so no path in them may lead out of the folder. */
 #include "tool/deploy/deploy.h"
 
+#include "base/scan.h"
 #include "codec/text.h"
 #include "os/fd.h"
 #include "tool/docker_command.h"
@@ -296,27 +297,30 @@ static void variables_check(struct deploy *d)
 		       words_join(d->a, lost));
 }
 
+static const char *env_file_path(struct deploy *d, const struct json *entry)
+{
+	const char *path = json_text(entry, json_has(entry, "path") ? "path" : "");
+
+	return *path == '/' ? path : arena_printf(d->a, "%s/%s", d->directory, path).p;
+}
+
 /* Returns the first `env_file` of the service that is missing or empty, or NULL. */
 static const char *env_file_lacking(struct deploy *d, const struct json *written)
 {
 	JSON_EACH (entry, json_at(written, "env_file")) {
-		const char *path = json_text(entry, json_has(entry, "path") ? "path" : "");
+		const char *path = env_file_path(d, entry);
 		struct stat st;
 
-		if (*path != '/')
-			path = arena_printf(d->a, "%s/%s", d->directory, path).p;
 		if (!strchr(path, '$') && (stat(path, &st) || !st.st_size))
 			return path_relative(d, path);
 	}
 	return NULL;
 }
 
-/* Compose passes over an `env_file` that is empty, or missing and not required. */
-static void env_files_check(struct deploy *d)
+/* Compose passes over an `env_file` that is empty, or missing and not required. `written` is NULL
+ * if it cannot say which files there are, so then any loss may be such a one. */
+static void env_files_check(struct deploy *d, const struct json *written)
 {
-	const struct json *written = NULL;
-	struct err unreadable;
-
 	JSON_EACH (spec, d->prune ? NULL : stack_last_specs(d->a, &d->dc.stack)) {
 		struct strs lost = { 0 };
 		const char *file;
@@ -328,8 +332,12 @@ static void env_files_check(struct deploy *d)
 		if (!lost.n)
 			continue;
 		if (!written)
-			written = json_parse(d->a, str_of(compose_read_as_written(d) ?: "{}"),
-			                     &unreadable);
+			refuse(&d->findings,
+			       "%s would lose the values of %s, and this version of Compose cannot "
+			       "say whether an env_file is missing; bring that, or add --prune to "
+			       "do "
+			       "without them",
+			       spec_key(spec), words_join(d->a, lost));
 		file = env_file_lacking(d,
 		                        json_member(json_at(written, "services"), spec_key(spec)));
 		if (file)
@@ -338,6 +346,61 @@ static void env_files_check(struct deploy *d)
 			       "bring the file, or add --prune to do without them",
 			       file, spec_key(spec), words_join(d->a, lost));
 	}
+}
+
+/* A CR ends a line only if a comment or a variable follows it. */
+bool env_file_has_cr_lines(struct str text)
+{
+	struct str before, line, name, value;
+
+	while (str_cut(text, '\r', &before, &text)) {
+		line = str_trim(str_head(text, str_cspan(text, "\r\n")));
+		line = str_drop(line, str_starts(line, STR("export ")) ? strlen("export ") : 0);
+		if (str_starts(line, STR("#")) ||
+		    (str_cut(line, '=', &name, &value) &&
+		     str_is_name(str_trim(str_drop(name, str_starts(name, STR("_")))), 1,
+		                 UINT8_MAX)))
+			return true;
+	}
+	return false;
+}
+
+/* Compose takes such a file for one comment, or for one long value. */
+static int line_ends_check(struct deploy *d, const char *path, struct err *e)
+{
+	struct stat st; /* what is read from a pipe is lost to Compose */
+	auto_fd fd =
+		stat(path, &st) == 0 && S_ISREG(st.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	struct err unreadable;
+	struct str text;
+
+	if (fd < 0 || read_to_end(d->a, fd, ENV_FILE_MAX, &text, &unreadable) ||
+	    !env_file_has_cr_lines(text))
+		return 0;
+	return err_set(e, EINVAL,
+	               "lines of %s end in CR alone, so Compose misses its variables; save it "
+	               "with LF or CR LF",
+	               *path == '/' && d->directory ? path_relative(d, path) : path);
+}
+
+int inputs_check_line_ends(struct deploy *d, struct err *e)
+{
+	for (size_t i = 0; i < d->env_files.n; i++)
+		if (line_ends_check(d, d->env_files.v[i].p, e))
+			return -1;
+	return d->env_files.n ? 0
+	                      : line_ends_check(
+					d, arena_printf(d->a, "%s/.env", d->directory ?: ".").p, e);
+}
+
+static int services_line_ends_check(struct deploy *d, const struct json *written, struct err *e)
+{
+	JSON_EACH (service, json_at(d->project.compose, "services"))
+		JSON_EACH (entry, json_at(json_member(json_at(written, "services"), service->name),
+		                          "env_file"))
+			if (line_ends_check(d, env_file_path(d, entry), e))
+				return -1;
+	return 0;
 }
 
 static void emptied_note(struct deploy *d, const struct json *spec)
@@ -420,6 +483,10 @@ static void other_env_file_note(struct deploy *d)
 
 int inputs_check(struct deploy *d, struct err *e)
 {
+	const struct json *written = compose_read_env_files(d);
+
+	if (services_line_ends_check(d, written, e))
+		return -1;
 	d->folder_id = folder_identify(d);
 	d->inputs = json_make(d->a, "{'folder':%lld}", (long long)d->folder_id);
 	for (size_t i = 0; i < d->files.n; i++)
@@ -436,7 +503,7 @@ int inputs_check(struct deploy *d, struct err *e)
 	for (size_t i = 0; i < d->project.hosts.n; i++)
 		json_append(d->a, d->inputs, "host", json_string(d->a, d->project.hosts.v[i].p));
 	variables_check(d);
-	env_files_check(d);
+	env_files_check(d, written);
 	other_env_file_note(d);
 	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack))
 		emptied_note(d, spec);

@@ -101,7 +101,9 @@ int deploy_survey(struct deploy *d, struct err *e)
 	d->project.name = d->name;
 	if (d->rollback && d->name)
 		return deploy_project_read(d, e);
-	rc = folder_read(d, e) ?: d->rollback ? 0 : inputs_check(d, e);
+	rc = folder_read(d, e);
+	if (!d->rollback) /* wrong line ends may be why Compose has failed */
+		rc = inputs_check_line_ends(d, e) ?: rc ?: inputs_check(d, e);
 	if (rc || (!d->rollback && !d->turn.attempts))
 		fputs(lines_clean(d->a, d->compose_said).p, stderr);
 	return rc;

@@ -141,4 +141,8 @@ TEST(env_file_gives_its_names_and_no_part_of_a_value)
 	                   "'one'\nC=\"-----\nc2VjcmV0=\n\\\"\nYWI=\"\n_D: 4\n\nE\nF=\nG=''\n"),
 	               &names);
 	CHECK_STR(strs_join(&a, &names, ' '), "A B C _D");
+	CHECK(env_file_has_cr_lines(STR("# keys\rA=1\r")));
+	CHECK(env_file_has_cr_lines(STR("A=1\nB=2\r\rexport _C = 3")));
+	CHECK(env_file_has_cr_lines(STR("A=1\r# the end")));
+	CHECK(!env_file_has_cr_lines(STR("# keys\r\nA=1\r\r\nB=\"x\ry\"\r")));
 }
