@@ -20,7 +20,7 @@
  *     orders/<account>/<domain>     the same for its new certificates in a registered domain
  *     door/issued/<domain>          the same for those of all accounts
  *
- * No two accounts have overlapping domains, so a name has one owner without a record of its own. */
+ * A name belongs to the account with the longest domain above it, and so needs no record itself. */
 #ifndef MODEL_DOOR_H
 #define MODEL_DOOR_H
 

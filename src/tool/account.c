@@ -135,7 +135,7 @@ static int account_add(struct admin *c, char **word, struct err *e)
 	else if (c->key)
 		printf("Account %s is there, with the key of %s.\n", word[0], c->key);
 	else
-		printf("Account %s is there. It needs a key before it can be used: triton key add %s FILE\n", word[0], word[0]);
+		printf("Account %s is there. It needs a user, or a key of its own: triton key add %s FILE\n", word[0], word[0]);
 	if (!c->json && tenant_print(c, answer, e))
 		return -1;
 	if (q.limits.disk.n && !str_is(q.limits.disk, "none"))

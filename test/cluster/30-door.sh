@@ -96,7 +96,7 @@ websocket_echo() {
 test_containers_are_served_under_names_that_their_accounts_own() {
 	local node
 	door_begin
-	refused "overlaps example.test, a domain of account ann" operator account domain add bob www.example.test
+	refused "overlaps example.test, a domain of account ann" operator account domain add bob example.test
 	refused "all accounts share" operator account domain add bob ann.apps.test
 	refused "may not claim www.example.test" app bob thief 1 -l triton.http.host=www.example.test
 	refused "may not claim x.ann.apps.test" app bob thief 1 -l triton.http.host=x.ann.apps.test
@@ -119,6 +119,13 @@ test_containers_are_served_under_names_that_their_accounts_own() {
 	refused "(60)" get 2 other.example.test # no trusted certificate
 	is "$(status_of 2 other.example.test -k)" 404
 	is "$(operator state dump | grep -c 'PRIVATE KEY')" 0
+
+	refused "account ann serves www.example.test" operator account domain add bob www.example.test
+	operator account domain add bob lent.example.test
+	app bob green 3 -l triton.http.host=lent.example.test
+	until_is 20 green get 2 lent.example.test
+	as bob rm -f green
+	operator account domain remove bob lent.example.test
 
 	# Only the door's uplink leads to a backend.
 	local port

@@ -29,6 +29,40 @@ site_begin() { # NAME NODE
 version_set() { echo "$1" | tee image/version >static/index.html && commit; }
 version_of() { inside "$1_web" 'cat /version /static/index.html; echo $PASSWORD' | xargs; }
 
+stager_docker() { on 1 env HOME="$PEOPLE/stager" bash -c 'eval "$("$0" env sh)" && exec docker "$@"' "$TRITON" "$@"; }
+
+# Types the guide's commands, while ann's shop is live.
+staging_gets_its_own_account() {
+	local home=$PEOPLE/stager name=staging.shop.example.test line words
+	mkdir -p "$home/.docker/cli-plugins" && ln -s "$COMPOSE" "$home/.docker/cli-plugins/"
+	ssh-keygen -q -t ed25519 -N '' -f "$home/staging-key"
+	sed -n '/^## Give staging/,/^## Remove/s/^laptop$ triton \(.*\) --as admin$/\1/p' "$ROOT/docs/guide/5-work-with-others.md" |
+		sed "s,~,$home,; s/example.com/example.test/" >"$home/typed"
+	is "$(wc -l <"$home/typed")" 3
+	while read -ra words; do operator "${words[@]}" </dev/null; done <"$home/typed"
+	refused "account ann serves shop.example.test" operator account domain add staging shop.example.test
+	refused "may not claim $name" by owner deploy --yes --host "$name=web:80"
+
+	by stager setup -q -y -k "$home/staging-key" -a staging https://10.77.0.1:8443
+	stager_docker import - bb:1 <"$C/busybox.tar"
+	git clone -q . "$home/shop" && cd "$home/shop"
+	refused "may not claim shop.example.test" by stager deploy --yes --host shop.example.test=web:80
+	refused "shop" by stager deploy --yes -p stolen --from shop
+	for line in "project show shop" "project snapshot shop x" "service logs shop_web" "volume snapshot triton-binds.shop"; do
+		# shellcheck disable=SC2086
+		refused "shop" by stager $line
+	done
+	refused "shop_default" stager_docker service create -d --no-resolve-image --network shop_default bb:1 true
+	is "$(stager_docker service ls -q)$(stager_docker volume ls -q)$(stager_docker ps -aq)" ""
+
+	# The same project and paths are the account's own.
+	has "$(PASSWORD=of-stager by stager deploy --yes --host "$name=web:80")" "https://$name"
+	is "$(by stager service run shop_web -- sh -c 'ls /data; echo $PASSWORD; echo spoilt >/data/new' | xargs)" of-stager
+	operator account rm staging --force
+	cd "$PEOPLE/owner/shop"
+	by owner deploy --dry-run --host "$name=web:80"
+}
+
 test_two_projects_keep_every_upload() {
 	people_begin
 	site_begin blog n3
@@ -55,6 +89,7 @@ test_two_projects_keep_every_upload() {
 	is "$(version_of staging) $(uploads staging)" "3 3 of-staging "
 	refused "usehostname" by guest deploy --yes
 	by owner deploy --yes
+	staging_gets_its_own_account
 
 	ann image prune -af
 	by ci deploy --yes --rollback

@@ -10,10 +10,10 @@
 
 #include <errno.h>
 
-static int ownership_check(struct view_txn *t, const struct door *door, struct str login,
+static int ownership_check(const struct pairs *domains, const struct door *door, struct str login,
                            struct str name, struct err *e)
 {
-	if (name_is_owned(t, door, login, name))
+	if (name_is_owned(domains, door, login, name))
 		return 0;
 	if (door->domain.n)
 		return err_set(e, EPERM,
@@ -61,14 +61,15 @@ static int records_check(struct req *r, const struct route_request *want, struct
 }
 
 static int route_check(struct req *r, struct view_txn *t, const struct door *door,
-                       const struct route_request *want, struct strs *warnings, struct err *e)
+                       const struct pairs *domains, const struct route_request *want,
+                       struct strs *warnings, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct strs hosts = route_request_hosts(a, want);
 	struct str certificate = route_label(a, want, "certificate");
 
 	for (const struct str *host = hosts.v; host < hosts.v + hosts.n; host++) {
-		if (ownership_check(t, door, who(r)->login, *host, e))
+		if (ownership_check(domains, door, who(r)->login, *host, e))
 			return -1;
 		if (door_host_is_wildcard(*host) && !want->secret.n &&
 		    !(door->domain.n && host_in_domain(*host, door->domain)))
@@ -88,6 +89,7 @@ int door_route_check(struct req *r, const struct container *c, struct strs *warn
 	auto_arena scratch = ARENA_INIT;
 	struct route_requests wanted;
 	auto_view t = { 0 };
+	struct pairs domains;
 	struct door door;
 
 	if (route_labels_parse(&scratch, &c->config, &wanted, e))
@@ -102,10 +104,11 @@ int door_route_check(struct req *r, const struct container *c, struct strs *warn
 	for (size_t i = 0; i < wanted.n; i++)
 		if (records_check(r, &wanted.v[i], e))
 			return -1;
-	if (api_view(r, &t, e) || door_read(&t, &scratch, &door, e))
+	if (api_view(r, &t, e) || door_read(&t, &scratch, &door, e) ||
+	    domains_read_sorted(&t, &scratch, &domains, e))
 		return -1;
 	for (size_t i = 0; i < wanted.n; i++)
-		if (route_check(r, &t, &door, &wanted.v[i], warnings, e))
+		if (route_check(r, &t, &door, &domains, &wanted.v[i], warnings, e))
 			return -1;
 	if (!door.enabled)
 		strs_add(&r->arena, warnings,

@@ -12,6 +12,7 @@
 #include "store/cmd/object.h"
 #include "store/service/task.h"
 #include "store/tenancy.h"
+#include "store/service/backend.h"
 
 #include <errno.h>
 
@@ -168,6 +169,8 @@ COMMAND(cmd_account_rm)
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more });
 	if (more)
 		return set_disabled(c, login, true, e);
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, login), 1, &keys, e) || (keys.n && door_touch(c, e))) /* its names may return to another account */
+		return -1;
 	if (drop_records(c, login, e) || pools_forget_account(c, &a, e))
 		return -1;
 	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||

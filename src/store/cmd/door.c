@@ -5,11 +5,13 @@
 #include "base/find.h"
 #include "codec/crypto/x509.h"
 #include "model/door_dns.h"
+#include "model/route_labels.h"
 #include "model/sealed_credential.h"
 #include "model/service.h"
 #include "store/cmd.h"
 #include "store/sealed.h"
 #include "store/service/backend.h"
+#include "store/service/routes.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -32,23 +34,80 @@ static bool overlap(struct str a, struct str b)
 	return a.n && b.n && (host_in_domain(a, b) || host_in_domain(b, a));
 }
 
+/* Domain -> account, sorted. */
+static int domains_load(struct command_env *c, struct pairs *out, struct err *e)
+{
+	struct str owner, domain;
+	struct strs keys;
+
+	*out = (struct pairs){ 0 };
+	if (txn_keys(c->t, c->a, STR(KEY_DOMAIN "/"), SIZE_MAX, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++)
+		if (str_cut(str_drop(keys.v[i], sizeof KEY_DOMAIN), '/', &owner, &domain))
+			pairs_add(c->a, out, domain, owner);
+	domains_sort(out);
+	return 0;
+}
+
+static int refuse_overlap(struct str domain, const struct pair *other, struct err *e)
+{
+	return err_set(e, EEXIST, "%.*s overlaps %.*s, a domain of account %.*s", STR_ARG(domain),
+	               STR_ARG(other->key), STR_ARG(other->val));
+}
+
 /* EEXIST if an account other than `account` has a domain above or below this one. */
 static int domain_is_free(struct command_env *c, struct str account, struct str domain,
                           struct err *e)
 {
-	struct strs keys;
+	struct pairs all;
 
-	if (txn_keys(c->t, c->a, STR(KEY_DOMAIN "/"), SIZE_MAX, &keys, e))
+	if (domains_load(c, &all, e))
 		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct str owner, other;
-
-		str_cut(str_drop(keys.v[i], sizeof KEY_DOMAIN), '/', &owner, &other);
-		if (!str_eq(owner, account) && overlap(domain, other))
-			return err_set(e, EEXIST, "%.*s overlaps %.*s, a domain of account %.*s",
-			               STR_ARG(domain), STR_ARG(other), STR_ARG(owner));
-	}
+	for (const struct pair *it = all.v; it < all.v + all.n; it++)
+		if (!str_eq(it->val, account) && overlap(domain, it->key))
+			return refuse_overlap(domain, it, e);
 	return 0;
+}
+
+/* EEXIST if a route would lose its name when `domain` is taken out of `above`. */
+static int domain_is_unused(struct command_env *c, const struct pairs *all,
+                            const struct pair *above, struct str domain, struct err *e)
+{
+	auto_scan s = scan_all(c, STR(KEY_DOOR_BACKEND "/"), door_backend_fields, e);
+	struct door_backend b;
+
+	while (SCAN_NEXT(&s, &b)) {
+		struct strs hosts = { 0 };
+
+		if (str_eq(b.account, above->val))
+			hosts = route_request_hosts(c->a, &b.route);
+		for (const struct str *host = hosts.v; host < hosts.v + hosts.n; host++)
+			if (host_in_domain(*host, domain) && domain_covering(all, *host) == above)
+				return err_set(e, EEXIST,
+				               "account %.*s serves %.*s; end that route first, or "
+				               "choose another name",
+				               STR_ARG(b.account), STR_ARG(*host));
+	}
+	return s.rc;
+}
+
+/* A part of one account's domain may go to another, and the longer name wins. */
+static int domain_is_available(struct command_env *c, const struct domain_change *in, struct err *e)
+{
+	const struct pair *above;
+	struct pairs all;
+
+	if (domains_load(c, &all, e))
+		return -1;
+	if (!(above = domain_covering(&all, in->domain)))
+		return domain_is_free(c, in->account, in->domain, e);
+	if (str_eq(above->val, in->account))
+		return 0;
+	if (str_eq(above->key, in->domain))
+		return refuse_overlap(in->domain, above, e);
+	return records_require(c, RECORDS_OPERATIONS, "a name below another account's domain", e)
+	               ?: domain_is_unused(c, &all, above, in->domain, e);
 }
 
 static int domain_add(struct command_env *c, const struct domain_change *in, struct str key,
@@ -60,7 +119,7 @@ static int domain_add(struct command_env *c, const struct domain_change *in, str
 	if (!txn_has(c->t, key_make(c->a, KEY_ACCOUNT, in->account)))
 		return err_set(e, ENOENT, "no such account: %.*s", STR_ARG(in->account));
 	if (txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, e) < 0 ||
-	    domain_is_free(c, in->account, in->domain, e) ||
+	    domain_is_available(c, in, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, in->account), DOMAINS_PER_ACCOUNT,
 	             &own, e))
 		return -1;

@@ -30,19 +30,39 @@ bool door_is_on_managers(struct view_txn *t)
 	return door_read(t, &a, &door, NULL) == 0 && door.enabled && !door.address.n;
 }
 
-bool name_is_owned(struct view_txn *t, const struct door *door, struct str account, struct str name)
+static int by_domain(const void *a, const void *b)
 {
-	auto_arena a = ARENA_INIT;
-	struct str label, val;
+	return str_cmp(((const struct pair *)a)->key, ((const struct pair *)b)->key);
+}
 
-	do {
-		bool more, granted = view_get_raw(t, &a, key_make(&a, KEY_DOMAIN, account, name),
-		                                  &val, NULL) == 1;
+void domains_sort(struct pairs *domains)
+{
+	if (domains->n)
+		qsort(domains->v, domains->n, sizeof *domains->v, by_domain);
+}
 
-		more = str_cut(name, '.', &label, &name);
-		if (granted || (more && str_eq(name, door->domain) && str_eq(label, account)))
+const struct pair *domain_covering(const struct pairs *domains, struct str name)
+{
+	const struct pair *found = NULL;
+	struct str label;
+
+	for (; domains->n && name.n && !found; str_cut(name, '.', &label, &name))
+		found = bsearch(&(struct pair){ .key = name }, domains->v, domains->n,
+		                sizeof *domains->v, by_domain);
+	return found;
+}
+
+bool name_is_owned(const struct pairs *domains, const struct door *door, struct str account,
+                   struct str name)
+{
+	const struct pair *granted = domain_covering(domains, name);
+	struct str label;
+
+	if (granted)
+		return str_eq(granted->val, account);
+	while (str_cut(name, '.', &label, &name))
+		if (str_eq(name, door->domain) && str_eq(label, account))
 			return true;
-	} while (name.n);
 	return false;
 }
 
@@ -59,6 +79,15 @@ int domains_read(struct view_txn *t, struct arena *a, struct str account, struct
 		            &domain))
 			pairs_add(a, out, domain, owner);
 	return all.failed ? -1 : 0;
+}
+
+int domains_read_sorted(struct view_txn *t, struct arena *a, struct pairs *out, struct err *e)
+{
+	*out = (struct pairs){ 0 };
+	if (domains_read(t, a, STR_NONE, out, e))
+		return -1;
+	domains_sort(out);
+	return 0;
 }
 
 bool door_address_is_pooled(struct view_txn *t, struct str address)
@@ -372,7 +401,7 @@ int routes_begin(struct view_txn *t, struct arena *a, struct routes *out, struct
 
 	*out = (struct routes){ 0 };
 	if (door_read(t, a, &out->door, e) || view_nodes(t, a, &nodes, e) ||
-	    view_cluster(t, a, &dc, e) < 0)
+	    view_cluster(t, a, &dc, e) < 0 || domains_read_sorted(t, a, &out->domains, e))
 		return -1;
 	for (const struct node *node = nodes.v; node < nodes.v + nodes.n; node++) {
 		if (str_is(node->state, "lost"))
@@ -419,7 +448,8 @@ int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struc
 		options_gather(a, route);
 		secret_share(route, out->v);
 		http1_share(route);
-		route->owned = name_is_owned(t, &out->door, route->account, route->name);
+		route->owned =
+			name_is_owned(&out->domains, &out->door, route->account, route->name);
 		if (route->owned && certificate_read(t, a, route->name, &route->certificate, e))
 			return -1;
 	}

@@ -31,7 +31,7 @@ struct route {
 	bool holds, h2c;
 	bool repeats; /* the route before it has the same name */
 	LIST_OF(const struct door_backend *) backends;
-	bool owned;  /* false: its account has lost the domain */
+	bool owned;  /* false: its account has lost the domain, or this part of it */
 	bool served; /* owned, and within its account's limit */
 	struct certificate
 		certificate; /* its own, or the wildcard; without a name: none can be ordered */
@@ -65,6 +65,7 @@ static inline struct str route_obstacle(const struct route *route)
 struct routes {
 	struct door door;
 	struct certificate of_api; /* without a name: the APIs have none */
+	struct pairs domains;      /* of all accounts, as domains_read_sorted() gives them */
 	struct strs lost_nodes;
 	bool has_dns_server;           /* so that wildcards can be ordered */
 	struct door_backends backends; /* those of lost nodes are not ready */
@@ -96,12 +97,16 @@ void route_use_wildcard(struct route *route, struct certificate wildcard);
 
 int64_t route_ready(const struct route *route); /* how many of its backends */
 
-bool name_is_owned(struct view_txn *t, const struct door *door, struct str account,
+/* The longest of the sorted `domains` that covers the name, with its account; or NULL. */
+const struct pair *domain_covering(const struct pairs *domains, struct str name);
+bool name_is_owned(const struct pairs *domains, const struct door *door, struct str account,
                    struct str name);
 
 /* Domain -> account, of one account or, if that is empty, of all. */
 int domains_read(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
                  struct err *e);
+int domains_read_sorted(struct view_txn *t, struct arena *a, struct pairs *out, struct err *e);
+void domains_sort(struct pairs *domains);
 
 bool door_address_is_pooled(struct view_txn *t, struct str address);
 

@@ -327,3 +327,38 @@ TEST(the_doors_name_needs_this_release_and_hides_no_domain)
 	REQUIRE_OK(name_set("door.example.com", ""), f.e);
 	CHECK_ERR(domain_add("a.door.example.com"), f.e, "would hide the sites");
 }
+
+static int domain_give(const char *account, const char *domain)
+{
+	return RUN(&f, CMD_DOMAIN_CHANGE, domain_change,
+	           { str_of(account), .domain = str_of(domain) });
+}
+
+TEST(a_name_below_a_domain_goes_to_another_account_unless_it_is_served)
+{
+	struct str names[] = { STR("*.shop.test"), STR("*.old.shop.test") },
+		   alias = STR("www.shop.test");
+	struct cluster dc = { 0 };
+
+	begin(ACME_DEFAULT);
+	f.from_node = false;
+	put("a/ann", account_fields, &(struct account){ .login = STR("ann") });
+	put("backend/1", door_backend_fields,
+	    &(struct door_backend){
+		    .account = STR("ann"),
+		    .route = { .names = { names, 2 }, .redirects = { &alias, 1 } } });
+	REQUIRE_OK(domain_give("ann", "shop.test"), f.e);
+	CHECK_ERR(domain_give("alice", "staging.shop.test"), f.e, "finish the upgrade");
+	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
+	dc.records = RECORDS_OPERATIONS;
+	put("m/cluster", cluster_fields, &dc);
+	CHECK_ERR(domain_give("alice", "shop.test"), f.e, "a domain of account ann");
+	CHECK_OK(domain_give("ann", "a.other.test"), f.e);
+	CHECK_ERR(domain_give("alice", "other.test"), f.e, "a domain of account ann");
+	CHECK_ERR(domain_give("alice", "www.shop.test"), f.e, "ann serves www.shop.test");
+	CHECK_ERR(domain_give("alice", "old.shop.test"), f.e, "ann serves *.old.shop.test");
+	CHECK_OK(domain_give("alice", "staging.shop.test"), f.e);
+	CHECK_OK(domain_give("ann", "shop.test"), f.e);
+	CHECK_ERR(domain_give("ann", "staging.shop.test"), f.e, "a domain of account alice");
+	fixture_close(&f);
+}
