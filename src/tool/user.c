@@ -9,6 +9,11 @@
 
 #define ROUTE "/triton/v1/users"
 
+#define HOST_PROMISE                                                                     \
+	"With --host, the key cannot take other host names, or change other projects'\n" \
+	"services. That does not keep their data or code from whoever holds the key.\n"  \
+	"For that, give them another account.\n"
+
 const char user_usage[] =
 	"usage: triton user add NAME --role ROLE --key FILE [--host NAME]...\n"
 	"       triton user list\n"
@@ -20,14 +25,9 @@ const char user_usage[] =
 	"  admin      everything that a user can do, also managing users\n"
 	"  deploy     build and deploy, but delete no volume or snapshot\n"
 	"  read-only  list and inspect, and read logs and objects\n"
-	"\n"
+	"\n" HOST_PROMISE "\n"
 	"A removed user's keys stop working at once. The services that the user has\n"
 	"deployed keep running.\n";
-
-static const char host_caveat[] =
-	"--host protects the other projects of `triton deploy`, and services that have another\n"
-	"host name. This user can still change all others, read their variables, and join their\n"
-	"networks. To keep them wholly apart, give each an account.\n";
 
 struct user_flags {
 	struct admin admin;
@@ -60,7 +60,7 @@ static int add(struct admin *c, struct user_request *q, struct err *e)
 	admin_report(c, "User %.*s has the role %.*s. %s%s", STR_ARG(user.name), STR_ARG(q->role),
 	             invite_text(c, (struct invitee){ user.account, user.cloudapi,
 	                                              user.ca_fingerprint, user.client }),
-	             q->hosts.n ? host_caveat : "");
+	             q->hosts.n ? HOST_PROMISE : "");
 	return 0;
 }
 

@@ -81,7 +81,7 @@ test_hints_work_as_they_are_printed() {
 	mkdir -p "$TMP/al/.ssh"
 	ssh-keygen -q -t ed25519 -N '' -f "$TMP/al/.ssh/id_ed25519"
 	exits 0 user add al --role deploy --host a.example.test --key "$TMP/al/.ssh/id_ed25519.pub"
-	has "$out" "can still change all others"
+	has "$out" "does not keep their data or code" "another account"
 	typed_by al "$(grep '^  ' <<<"$out") && docker service ls"
 
 	exits 0 "$TRITON" alert add http://127.0.0.1:8099/ --name chat --after 24h --as me

@@ -1,5 +1,9 @@
 /* A project is one site. A user who is limited to host names may touch a part of it, such as a
- * file, a secret or a container, only with the right to all its names. Every refusal is EPERM. */
+ * file, a secret or a container, only with the right to all its names. Every refusal is EPERM.
+ *
+ * This guards against mistakes, and is no boundary: within an account, what no check forbids is
+ * allowed. The account is the boundary, so a further way to a project's data needs no check here.
+ */
 #ifndef STORE_GATE_PROJECT_H
 #define STORE_GATE_PROJECT_H
 
