@@ -199,6 +199,41 @@ test_a_deploy_that_lacks_a_right_changes_nothing() {
 	is "$(docker service ps -q live_db | wc -l) $(docker service ls -q | wc -l)" "1 2"
 }
 
+# limit test_a_limited_key_gets_no_volume_that_a_project_calls_its_own 120
+test_a_limited_key_gets_no_volume_that_a_project_calls_its_own() {
+	local job="cd ../kept; DOCKER_CONFIG=$TMP/docker triton deploy --yes" volume own
+	owner() (cd "$TMP/kept" && "$TRITON" "$@" --yes)
+	folder_begin kept
+	compose_file <<-'END'
+		services:
+		  web: {<<: *idle, command: httpd -f, volumes: [first:/first, cache:/cache, lent:/lent]}
+		volumes: {first: {}, cache: {driver_opts: {scope: node}}, lent: {external: true}}
+	END
+	cd "$ROOT" || return
+	users_begin
+	trap 'docker stack rm kept; "$TRITON" account domain remove me example.test --run-dir "$RUN"; users_end' EXIT
+	"$TRITON" account domain add me example.test --run-dir "$RUN"
+	colleague job --role deploy --host stage.example.test
+	docker volume create kept_first && docker volume create lent
+	owner deploy --host kept.example.test=web:80
+	own=$("$TRITON" project show kept --json --as me | jq -r '.volumes[] | select(.own) | .name')
+	has "$own" kept_first kept_cache.
+	for volume in $own; do
+		refused "project kept: *usehostname" typed_by job "docker create -v $volume:/v busybox true"
+		refused "project kept: *usehostname" typed_by job "triton volume snapshot $volume"
+	done
+	docker rm "$(typed_by job 'docker create -v lent:/v busybox true')"
+
+	owner project remove
+	for volume in kept_first kept_cache; do
+		refused "project kept: *usehostname" typed_by job "triton volume undelete $volume --to taken"
+	done
+	refused "project kept: *usehostname" typed_by job "$job --host stage.example.test=web:80"
+	"$TRITON" volume undelete kept_first --as me
+	refused "project kept: *usehostname" typed_by job "docker create -v kept_first:/v busybox true"
+	docker volume rm kept_first lent
+}
+
 # The socket shows whose rights a service has: only the account may remove a volume.
 # limit test_a_deploy_key_gets_no_rights_through_the_owners_commands 150
 test_a_deploy_key_gets_no_rights_through_the_owners_commands() {

@@ -99,7 +99,6 @@ static int find_volume(struct lookup *l, struct err *e)
 	if (api_volume_find(l->r, l->ref, &v, e))
 		return -1;
 	l->out->id = l->public_id = v.name;
-	l->out->project = volume_project(&v);
 	return 0;
 }
 
@@ -216,7 +215,7 @@ int resource_find(struct req *r, struct view_txn *t, struct str collection, stru
 }
 
 static int project_check(struct req *r, struct view_txn *t, const char *action,
-                         const struct resource *o, struct err *e)
+                         struct str collection, const struct resource *o, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct judge j = api_judge(r, t, &a);
@@ -224,7 +223,8 @@ static int project_check(struct req *r, struct view_txn *t, const char *action,
 
 	q.action = str_of(action);
 	q.resource = o->policy;
-	return judge_project_within(&j, &q, o->project, e);
+	return str_is(collection, "volumes") ? judge_volume_owners(&j, &q, o->id, e)
+	                                     : judge_project_within(&j, &q, o->project, e);
 }
 
 static int authorize(struct req *r, const char *action, struct str collection, struct str ref,
@@ -244,7 +244,7 @@ static int authorize(struct req *r, const char *action, struct str collection, s
 		return -1;
 	if (resource_find(r, &t, collection, ref, o, &missing) == 0)
 		return api_authorize(r, action, &o->policy, e)
-		               ?: project_check(r, &t, action, o, e);
+		               ?: project_check(r, &t, action, collection, o, e);
 	if (missing.code == ENOENT && api_authorize(r, action, &o->policy, NULL) == 0)
 		return 0;
 	/* Clients rely on "not found". The handler must not look again: it might find one now. */

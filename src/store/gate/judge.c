@@ -242,7 +242,7 @@ static int need_volume(const struct judge *j, struct str name, bool anonymous, b
 	if (volume_holds_binds(name) && need_tree(j, e))
 		return -1;
 	return need_named(j, "getvolume", "volumes", name, e)
-	               ?: judge_project(j, volume_project(&v), e);
+	               ?: judge_volume_owners(j, NULL, name, e);
 }
 
 /* A name with placeholders needs the right to every volume that it can come to mean. */
@@ -287,8 +287,7 @@ int judge_removed_volume(const struct judge *j, const char *action, const struct
 	struct policy_resource was = { .path = path_of(j, "volumes", name),
 		                       .role_tags = it->roles };
 
-	if ((volume_holds_binds(name) && need_tree(j, e)) ||
-	    judge_project(j, volume_project(&it->volume), e))
+	if ((volume_holds_binds(name) && need_tree(j, e)) || judge_removed_volume_owners(j, it, e))
 		return -1;
 	return need(j, action, was, e);
 }

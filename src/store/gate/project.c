@@ -1,12 +1,15 @@
 #include "store/gate/project.h"
 
 #include "model/binds.h"
-#include "store/project/read.h"
+#include "model/keys.h"
+#include "model/node_volume.h"
+#include "store/project/data.h"
 
 #include <errno.h>
 
 /* A project without a host name is open only to those who have begun it or written a part of it,
- * since its first deploy creates the database before the site. */
+ * since its first deploy creates the database before the site. A removed one still counts, as its
+ * volumes can be undeleted and its snapshots stay. */
 static int need_project(const struct judge *j, struct str name, struct err *e)
 {
 	struct stack_members members;
@@ -14,7 +17,7 @@ static int need_project(const struct judge *j, struct str name, struct err *e)
 	struct project_record p;
 	bool exists, is_own;
 
-	if (project_get(j->state, j->account, name, &p, e) < 0 ||
+	if (project_get_any(j->state, j->account, name, &p, e) < 0 ||
 	    stack_members_read(j->state, j->account, name, &members, e))
 		return -1;
 	exists = p.name.n;
@@ -70,6 +73,48 @@ int judge_project(const struct judge *j, struct str name, struct err *e)
 	struct policy_request q = request_to_deploy(j);
 
 	return judge_project_within(j, &q, name, e);
+}
+
+static int need_owners(const struct judge *j, const struct volume *v, const struct volume *whole,
+                       struct err *e)
+{
+	struct strs owners;
+
+	if (volume_owners_read(j->state, v, whole->name.n ? whole : v, &owners, e))
+		return -1;
+	for (size_t i = 0; i < owners.n; i++)
+		if (project_name_is_valid(owners.v[i]) && need_project(j, owners.v[i], e))
+			return -1;
+	return 0;
+}
+
+static int volume_read(const struct judge *j, struct str name, struct volume *out, struct err *e)
+{
+	*out = (struct volume){ 0 };
+	return name.n ? state_get(j->state, key_make(j->state.a, KEY_VOLUME, j->account, name),
+	                          volume_fields, out, e)
+	              : 0;
+}
+
+int judge_volume_owners(const struct judge *j, const struct policy_request *q, struct str name,
+                        struct err *e)
+{
+	struct volume v, whole;
+	int found;
+
+	if (!(q ? judge_is_limited_to_hosts(j, q) : judge_is_limited_to_projects(j)))
+		return 0;
+	if ((found = volume_read(j, name, &v, e)) <= 0)
+		return found;
+	if (volume_read(j, pairs_value(&v.options, OPTION_NODE_VOLUME_OF), &whole, e) < 0)
+		return -1;
+	return need_owners(j, &v, &whole, e);
+}
+
+int judge_removed_volume_owners(const struct judge *j, const struct removed_volume *it,
+                                struct err *e)
+{
+	return judge_is_limited_to_projects(j) ? need_owners(j, &it->volume, &it->whole, e) : 0;
 }
 
 /* A placeholder in the path of a template may come to mean any project. */

@@ -16,6 +16,12 @@ int judge_project(const struct judge *j, struct str name, struct err *e);
 /* The same within the request `q`, which a role without that limit may allow. */
 int judge_project_within(const struct judge *j, const struct policy_request *q, struct str name,
                          struct err *e);
+/* For the projects that own the volume (store/project/data.h), within `q` or, with NULL, a deploy.
+ */
+int judge_volume_owners(const struct judge *j, const struct policy_request *q, struct str name,
+                        struct err *e);
+int judge_removed_volume_owners(const struct judge *j, const struct removed_volume *it,
+                                struct err *e);
 /* For the projects at and below a path of the account's tree. */
 int judge_tree_path(const struct judge *j, struct str path, struct err *e);
 

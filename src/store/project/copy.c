@@ -5,6 +5,7 @@
 #include "base/find.h"
 #include "model/author.h"
 #include "model/binds.h"
+#include "model/deploy.h"
 #include "store/booking.h"
 #include "store/gate/gate.h"
 #include "store/migration.h"
@@ -14,6 +15,7 @@
 #include "store/restore.h"
 #include "store/service/service.h"
 #include "store/service/task.h"
+#include "store/snapshot_list.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -161,15 +163,47 @@ static bool is_rescue(const struct project_origin *of)
 	return str_starts(of->snapshot, STR(LOST_WRITES_LABEL));
 }
 
+/* The source lists its snapshots, but for the one that is taken for a copy. */
+static bool is_listed(const struct project_record *source, struct str volume, struct str label)
+{
+	const struct project_snapshot *listed = FIND_BY(&source->snapshots, label, label);
+
+	return listed ? strs_has(&listed->volumes, volume)
+	              : snapshot_name_is_automatic(label) && str_starts(label, STR(COPY_SNAPSHOT));
+}
+
+/* Snapshots outlast their volume. A user's right to a volume does not cover those of an earlier one
+ * with the same name. */
+static int snapshot_check(struct command_env *c, const struct project_record *source,
+                          const struct project_volume *from, struct str volume, struct str label,
+                          struct err *e)
+{
+	const struct volume_snapshot *it;
+	struct volume_snapshots all = { 0 };
+
+	if (from && is_listed(source, volume, label) &&
+	    snapshots_list(command_state(c), c->account, volume, &all, e))
+		return -1;
+	if (!from || !(it = FIND_BY(&all, name, label)))
+		return err_set(e, ENOENT, "%.*s has no snapshot %.*s@%.*s", STR_ARG(source->name),
+		               STR_ARG(str_head(volume, 128)), STR_ARG(label));
+	if (gate_sender(c).n && MAX(it->order, it->created.ns) < volume_id(&from->volume))
+		return err_set(e, EPERM,
+		               "%.*s@%.*s is of a volume that has been removed since; copy it with "
+		               "the account's own key",
+		               STR_ARG(volume), STR_ARG(label));
+	return 0;
+}
+
 COMMAND(cmd_project_copy)
 {
 	const struct project_copy *q = in;
 	struct container spare = { .account = c->account };
-	struct project_record p, source = { c->account, .name = q->of.project };
+	struct project_record p, source;
 	struct project_volumes sources;
 	struct used_volumes all;
 
-	if (!project_name_is_valid(source.name) || !str_is_name(q->of.snapshot, 1, 128) ||
+	if (!project_name_is_valid(q->of.project) || !str_is_name(q->of.snapshot, 1, 128) ||
 	    q->volumes.n > PROJECT_VOLUMES_MAX)
 		return err_set(e, EINVAL,
 		               "a copy needs a project and a snapshot, and has at most %d volumes",
@@ -183,8 +217,11 @@ COMMAND(cmd_project_copy)
 		               : err_set(e, EEXIST,
 		                         "%.*s has data already; choose another name with -p",
 		                         STR_ARG(p.name));
-	if (used_volumes_read(command_state(c), c->account, &all, e) || place_clear(c, &p, &all, e))
+	if (used_volumes_read(command_state(c), c->account, &all, e) ||
+	    place_clear(c, &p, &all, e) ||
+	    project_get(command_state(c), c->account, q->of.project, &source, e) < 0)
 		return -1;
+	source.name = q->of.project;
 	sources = project_volumes_of(c->a, &all, &source);
 	p.creator = author_of(gate_sender(c));
 	p.copy_of = q->of;
@@ -194,12 +231,8 @@ COMMAND(cmd_project_copy)
 	for (const struct pair *it = q->volumes.v; it < q->volumes.v + q->volumes.n; it++) {
 		const struct project_volume *from = FIND_BY(&sources, volume.name, it->val);
 
-		if (!from ||
-		    !volume_snapshot_exists(command_state(c), c->account, it->val, q->of.snapshot))
-			return err_set(e, ENOENT, "%.*s has no snapshot %.*s@%.*s",
-			               STR_ARG(source.name), STR_ARG(str_head(it->val, 128)),
-			               STR_ARG(q->of.snapshot));
-		if (volume_copy(c, &p, it->key, &from->volume, &spare, e))
+		if (snapshot_check(c, &source, from, it->val, q->of.snapshot, e) ||
+		    volume_copy(c, &p, it->key, &from->volume, &spare, e))
 			return -1;
 		p.has_volume |= volume_holds_binds(it->key);
 	}

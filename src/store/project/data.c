@@ -125,16 +125,60 @@ int used_volumes_read(struct object_tree state, struct str account, struct used_
 	               ?: containers_add(state, account, out, e);
 }
 
+/* --- whose they are --- */
+
+/* One without a project's labels belongs to the stacks that mount it and do not call it external.
+ */
+static struct strs owners_of(struct arena *a, const struct used_volume *it)
+{
+	struct strs all = { 0 };
+
+	if (it->project.n) {
+		strs_add(a, &all, it->project);
+		return all;
+	}
+	for (const struct volume_use *use = it->uses.v; use < it->uses.v + it->uses.n; use++)
+		if (use->stack.n && !use->is_external && !strs_has(&all, use->stack))
+			strs_add(a, &all, use->stack);
+	return all;
+}
+
+static int removers_add(struct object_tree state, const struct volume *v, struct strs *out,
+                        struct err *e)
+{
+	auto_state_walk all = { .state = state,
+		                .prefix = key_prefix(state.a, KEY_PROJECT, v->account) };
+	struct project_record p;
+	int more;
+
+	while ((more = STATE_NEXT(&all, project_record_fields, &p, e)) > 0)
+		if (strs_has(&p.removed_volumes, v->name))
+			strs_add(state.a, out, arena_str(state.a, p.name));
+	return more;
+}
+
+int volume_owners_read(struct object_tree state, const struct volume *v, const struct volume *whole,
+                       struct strs *out, struct err *e)
+{
+	struct used_volume it = { *v, .project = volume_project(whole) };
+
+	if (!it.project.n && services_add(state, v->account, &(struct used_volumes){ &it, 1 }, e))
+		return -1;
+	*out = owners_of(state.a, &it);
+	return it.project.n ? 0 : removers_add(state, v, out, e);
+}
+
 /* --- those of one project --- */
 
 /* Once its services are gone, nothing says which volumes were external, so the record does. */
 static struct project_volume volume_seen_by(struct arena *a, const struct used_volume *it,
                                             const struct project_record *p)
 {
+	const struct strs owners = owners_of(a, it);
 	struct project_volume out = {
 		.volume = it->volume,
 		.has_files = it->volume.node.n && !pairs_get(&it->volume.options, STR("type")),
-		.is_own = !it->project.n || str_eq(it->project, p->name),
+		.is_own = strs_has(&owners, p->name),
 	};
 
 	for (const struct volume_use *use = it->uses.v; use < it->uses.v + it->uses.n; use++) {

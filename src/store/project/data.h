@@ -42,6 +42,11 @@ struct project_volumes project_volumes_of(struct arena *a, const struct used_vol
 int project_volumes_get(struct object_tree state, const struct project_record *p,
                         struct project_volumes *out, struct err *e);
 
+/* The projects whose own volume this is, or would be if nobody else used it. It may have been
+ * removed. `whole` is the one with scope=node to which it belongs, or else the same. */
+int volume_owners_read(struct object_tree state, const struct volume *v, const struct volume *whole,
+                       struct strs *out, struct err *e);
+
 /* The writable paths of the account's tree that these services bind. */
 struct strs members_tree_paths(struct arena *a, const struct stack_members *members);
 

@@ -32,13 +32,18 @@ static int any_is_undeleted(struct object_tree state, const struct project_recor
 	return found;
 }
 
+int project_get_any(struct object_tree state, struct str account, struct str name,
+                    struct project_record *out, struct err *e)
+{
+	*out = (struct project_record){ 0 };
+	return record_get(state, KEY_PROJECT, account, name, project_record_fields, out, e);
+}
+
 int project_get(struct object_tree state, struct str account, struct str name,
                 struct project_record *out, struct err *e)
 {
-	int found;
+	int found = project_get_any(state, account, name, out, e);
 
-	*out = (struct project_record){ 0 };
-	found = record_get(state, KEY_PROJECT, account, name, project_record_fields, out, e);
 	if (found > 0 && out->removed && !(found = any_is_undeleted(state, out, e)))
 		*out = (struct project_record){ 0 };
 	return found;

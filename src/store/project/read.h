@@ -9,6 +9,9 @@
 /* These return 1, 0 with `out` zeroed, or -1. */
 int project_get(struct object_tree state, struct str account, struct str name,
                 struct project_record *out, struct err *e);
+/* Also that of a removed project, which project_get() takes for absent. */
+int project_get_any(struct object_tree state, struct str account, struct str name,
+                    struct project_record *out, struct err *e);
 int deploying_get(struct object_tree state, struct str account, struct str name,
                   struct deploy_begin *out, struct err *e);
 /* With `number` 0, the one that runs or has run last. */

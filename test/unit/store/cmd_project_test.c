@@ -2,8 +2,13 @@
 #include "unit/store/fixture.h"
 
 #include "base/version.h"
+#include "codec/rec.h"
 #include "model/binds.h"
+#include "model/deploy.h"
+#include "model/object.h"
 #include "model/project.h"
+#include "model/rbac.h"
+#include "object/tree.h"
 
 static struct fixture f;
 
@@ -123,4 +128,77 @@ TEST(project_knows_a_deploy_that_overlaps_a_backup)
 	CHECK_INT(release_deployed_during(&p, 65, 70), 0);
 	CHECK_INT(release_current_at(&p, 55), 1);
 	CHECK_INT(release_current_at(&p, 65), 2);
+}
+
+static void record_store(struct str key, const struct field *fields, const void *record)
+{
+	struct txn t;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put(&t, key, fields, record, &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+}
+
+/* A new volume of the project p1, in place of any other with its name. */
+static void data_create(void)
+{
+	struct pair label = { STR(LABEL_STACK), STR("p1") };
+
+	record_store(key_make(&f.a, KEY_VOLUME, STR("alice"), STR("data")), volume_fields,
+	             &(struct volume){ STR("data"), STR("alice"), STR("node1"),
+	                               .labels = { &label, 1 }, .created.ns = f.now_ns += 1000 });
+}
+
+static void data_snapshot(struct str label)
+{
+	REQUIRE_OK(RUN(&f, CMD_OBJECT_PUT, object_change,
+	               { .path = key_join(&f.a, STR("/alice/stor/volume-snapshots/data/"), label),
+	                 .object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
+	                 .parents = true }),
+	           f.e);
+}
+
+/* p1 has its volume and no service, and lists one snapshot. */
+static void saved_project_begin(struct str label)
+{
+	struct str volume = STR("data");
+	struct project_snapshot listed = { label, .volumes = { &volume, 1 } };
+
+	begin();
+	data_create();
+	data_snapshot(label);
+	record_store(key_of(1), project_record_fields,
+	             &(struct project_record){ STR("alice"), STR("p1"), .current = 1,
+	                                       .snapshots = { &listed, 1 } });
+}
+
+static int copy_as(struct str user, const char *label)
+{
+	struct pair volume = { STR("p2_data"), STR("data") };
+	const struct project_copy q = {
+		STR("p2"), STR("me"), { STR("p1"), .snapshot = str_of(label) }, { &volume, 1 }
+	};
+
+	return RUN(&f, CMD_AS_USER, user_command,
+	           { CMD_PROJECT_COPY, rec_encode_arena(&f.a, project_copy_fields, &q),
+	             .user = user });
+}
+
+TEST(project_copy_takes_only_the_snapshots_of_its_source)
+{
+	const struct rbac_change ci = { .kind = STR(KEY_USER), .name = STR("ci") };
+	struct rbac_entry user = { 0 };
+
+	saved_project_begin(STR("listed"));
+	REQUIRE_OK(fixture_run(&f, CMD_RBAC_PUT, rbac_change_fields, &ci, rbac_entry_fields, &user),
+	           f.e);
+	REQUIRE_OK(lock("p2"), f.e);
+	data_snapshot(STR("unlisted"));
+	CHECK_ERR(copy_as(STR_NONE, "unlisted"), f.e, "p1 has no snapshot data@unlisted");
+	data_snapshot(STR(COPY_SNAPSHOT "20270101000000000"));
+	data_create();
+	CHECK_ERR(copy_as(user.id, "listed"), f.e, "has been removed since");
+	CHECK_ERR(copy_as(user.id, COPY_SNAPSHOT "20270101000000000"), f.e,
+	          "has been removed since");
+	fixture_close(&f);
 }
