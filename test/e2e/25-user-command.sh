@@ -206,7 +206,7 @@ test_a_limited_key_gets_no_volume_that_a_project_calls_its_own() {
 	folder_begin kept
 	compose_file <<-'END'
 		services:
-		  web: {<<: *idle, command: httpd -f, volumes: [first:/first, cache:/cache, lent:/lent]}
+		  web: {<<: *idle, command: httpd -f, volumes: [first:/first, cache:/cache, lent:/lent], labels: {triton.http.users: staff}}
 		volumes: {first: {}, cache: {driver_opts: {scope: node}}, lent: {external: true}}
 	END
 	cd "$ROOT" || return
@@ -215,6 +215,7 @@ test_a_limited_key_gets_no_volume_that_a_project_calls_its_own() {
 	"$TRITON" account domain add me example.test --run-dir "$RUN"
 	colleague job --role deploy --host stage.example.test
 	docker volume create kept_first && docker volume create lent
+	echo ann:x | docker secret create staff -
 	owner deploy --host kept.example.test=web:80
 	own=$("$TRITON" project show kept --json --as me | jq -r '.volumes[] | select(.own) | .name')
 	has "$own" kept_first kept_cache.
@@ -223,6 +224,8 @@ test_a_limited_key_gets_no_volume_that_a_project_calls_its_own() {
 		refused "project kept: *usehostname" typed_by job "triton volume snapshot $volume"
 	done
 	docker rm "$(typed_by job 'docker create -v lent:/v busybox true')"
+	printf 'version: "3.9"\nservices: {x: {image: busybox, secrets: [s]}}\nsecrets: {s: {name: staff, file: key.pub}}\n' >"$TMP/job/stack.yaml"
+	refused "a route uses the secret staff: *usehostname*kept.example.test" typed_by job 'docker stack deploy -c stack.yaml other'
 
 	owner project remove
 	for volume in kept_first kept_cache; do
@@ -232,6 +235,8 @@ test_a_limited_key_gets_no_volume_that_a_project_calls_its_own() {
 	"$TRITON" volume undelete kept_first --as me
 	refused "project kept: *usehostname" typed_by job "docker create -v kept_first:/v busybox true"
 	docker volume rm kept_first lent
+	docker secret rm staff
+	docker network rm other_default
 }
 
 # The socket shows whose rights a service has: only the account may remove a volume.

@@ -93,6 +93,29 @@ static int record_check(struct gate *g, const struct change *change, struct err 
 	                                    : judge_deploy(j, name, e);
 }
 
+/* A route names its certificate and its password file, and gets whatever bytes have that name. */
+static int route_secret_check(struct gate *g, struct str name, struct err *e)
+{
+	auto_state_walk all = { .state = g->judge.state, .prefix = STR(KEY_DOOR_BACKEND "/") };
+	const struct judge *j = judge_of(g, e);
+	struct door_backend b;
+	int more;
+
+	if (!j || !judge_is_limited_to_projects(j))
+		return j ? 0 : -1;
+	while ((more = STATE_NEXT(&all, door_backend_fields, &b, e)) > 0) {
+		struct strs hosts = { 0 };
+
+		if (str_eq(b.account, j->account) &&
+		    (str_eq(b.route.secret, name) || str_eq(b.route.options.users, name)))
+			hosts = route_request_hosts(&all.a, &b.route);
+		for (size_t i = 0; i < hosts.n; i++)
+			if (judge_host_name(j, hosts.v[i], e))
+				return err_wrap(e, "a route uses the secret %.*s", STR_ARG(name));
+	}
+	return more;
+}
+
 /* The client of 0.6.0 finds its history and its lock by their names. */
 static int secret_check(struct gate *g, const struct change *change, struct err *e)
 {
@@ -104,6 +127,9 @@ static int secret_check(struct gate *g, const struct change *change, struct err 
 	if ((str_ends(after.name, STR(CONFIG_OF_HISTORY)) ||
 	     str_ends(after.name, STR(CONFIG_OF_LOCK))) &&
 	    project_check(g, str_head(after.name, (size_t)str_rfind(after.name, '.')), e))
+		return -1;
+	if (after.revision != before.revision && !after.is_config && !before.is_config &&
+	    route_secret_check(g, after.name.n ? after.name : before.name, e))
 		return -1;
 	return labels_check(g, &before.labels, e) ?: labels_check(g, &after.labels, e);
 }
