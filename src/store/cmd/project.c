@@ -9,6 +9,7 @@
 #include "model/binds.h"
 #include "model/rbac.h"
 #include "store/gate/gate.h"
+#include "store/project/data.h"
 
 #include <errno.h>
 
@@ -63,8 +64,7 @@ static int retired_evict(struct command_env *c, struct err *e)
 	return all.rc ?: oldest.name.n ? project_delete(c, &oldest, e) ?: 1 : 0;
 }
 
-/* The snapshots of a removed project's volumes stay, so its successor can restore their data. One
- * that a user has begun does not get them, since a copy would read them. */
+/* The snapshots of a removed project's volumes stay, so its successor can restore their data. */
 static int snapshots_inherit(struct command_env *c, struct project_record *p, struct err *e)
 {
 	struct project_record removed = { 0 };
@@ -97,7 +97,7 @@ int project_create(struct command_env *c, struct str name, struct project_record
 	*p = (struct project_record){ c->account, name, .creator = author_of(gate_sender(c)) };
 	if (former_release_drop(c, p, e)) /* of a removed project with this name */
 		return -1;
-	return gate_sender(c).n ? 0 : snapshots_inherit(c, p, e);
+	return snapshots_inherit(c, p, e);
 }
 
 /* It keeps the inputs, or the next deploy would run with the variables of another env file. */
@@ -121,6 +121,16 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 	return releases_trim(c, p, 0, e) ?: txn_del(c->t, deploying_key(c, p->name), e);
 }
 
+static bool has_saved_data(struct command_env *c, const struct project_record *p)
+{
+	struct project_snapshots whole = project_snapshots_of(command_state(c), p, c->now_ns);
+
+	for (size_t i = 0; i < whole.n; i++)
+		if (whole.v[i].volumes.n)
+			return true;
+	return false;
+}
+
 int project_save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
                            struct err *e)
 {
@@ -130,7 +140,7 @@ int project_save_or_retire(struct command_env *c, struct project_record *p, bool
 	    (!members.n && (project_retire(c, p, e) || (wholly && releases_drop(c, p, e)))))
 		return -1;
 	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
-	    p->removing || p->waiting.n || p->failover)
+	    p->removing || p->waiting.n || p->failover || has_saved_data(c, p))
 		return project_save(c, p, e);
 	return project_delete(c, p, e);
 }

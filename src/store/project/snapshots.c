@@ -8,7 +8,9 @@
 
 #include <errno.h>
 
-/* Labels of one kind, such as those of deploys, displace only each other. */
+#define SNAPSHOTS_OF_DEPLOYS 1000 /* of one project; unlike the others, they keep no release */
+
+/* Labels of one kind, such as those of deploys, have a limit of their own. */
 static struct str kind_of(struct str label)
 {
 	return snapshot_name_is_automatic(label) ? str_head(label, (size_t)str_find(label, '.'))
@@ -21,24 +23,28 @@ static void entry_remove(struct project_snapshots *all, struct project_snapshot 
 	memmove(it, it + 1, (size_t)(all->v + all->n - it) * sizeof *it);
 }
 
+/* An entry stays for as long as its volumes' snapshots do, so only an empty one makes way. */
 static int room_make(struct project_record *p, struct str kind, struct err *e)
 {
-	struct project_snapshot *oldest = NULL;
-	size_t count = 0;
+	size_t count = 0,
+	       limit = str_is(kind, "before-deploy") ? SNAPSHOTS_OF_DEPLOYS : SNAPSHOTS_BY_HAND;
+	struct project_snapshot *oldest_empty = NULL;
 
 	for (size_t i = p->snapshots.n; i-- > 0;) {
 		if (!str_eq(kind_of(p->snapshots.v[i].label), kind))
 			continue;
-		oldest = &p->snapshots.v[i];
+		if (!p->snapshots.v[i].volumes.n)
+			oldest_empty = &p->snapshots.v[i];
 		count++;
 	}
-	if (kind.n && count >= SNAPSHOTS_AUTOMATIC)
-		entry_remove(&p->snapshots, oldest);
-	if (!kind.n && count >= SNAPSHOTS_BY_HAND)
-		return err_set(e, EPERM,
-		               "%.*s has %d snapshots, which is the limit; remove one with `triton "
-		               "project remove-snapshot`",
-		               STR_ARG(p->name), SNAPSHOTS_BY_HAND);
+	if (kind.n && count >= SNAPSHOTS_AUTOMATIC && oldest_empty)
+		entry_remove(&p->snapshots, oldest_empty);
+	else if (count >= limit)
+		return err_set(
+			e, EPERM,
+			"%.*s has %zu snapshots%s%.*s, which is the limit; remove one with `triton "
+			"project remove-snapshot`",
+			STR_ARG(p->name), limit, kind.n ? " named " : "", STR_ARG(kind));
 	return 0;
 }
 

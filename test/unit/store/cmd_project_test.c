@@ -202,3 +202,29 @@ TEST(project_copy_takes_only_the_snapshots_of_its_source)
 	          "has been removed since");
 	fixture_close(&f);
 }
+
+TEST(project_lists_a_snapshot_for_as_long_as_its_data_is_there)
+{
+	const struct str label = STR(DEPLOY_SNAPSHOT "20270101000000000");
+	struct project_record p = { 0 };
+
+	saved_project_begin(label);
+	REQUIRE_OK(lock("p1"), f.e);
+	for (int i = 1; i <= 2 * SNAPSHOTS_AUTOMATIC; i++) {
+		REQUIRE(fixture_get(&f, key_of(1), project_record_fields, &p));
+		p.current = 1; /* which a project without services loses */
+		record_store(key_of(1), project_record_fields, &p);
+		p = (struct project_record){ 0 };
+		REQUIRE_OK(RUN(&f, CMD_PROJECT_SNAPSHOT, project_snapshot_set,
+		               { STR("p1"), STR("me"),
+		                 .label = arena_printf(&f.a, DEPLOY_SNAPSHOT "%017d", i) }),
+		           f.e);
+	}
+	REQUIRE_OK(
+		RUN(&f, CMD_PROJECT_LOCK, project_lock, { STR("p1"), STR("me"), .leaves = true }),
+		f.e);
+	REQUIRE(fixture_get(&f, key_of(1), project_record_fields, &p));
+	REQUIRE(p.snapshots.n == SNAPSHOTS_AUTOMATIC);
+	CHECK(str_eq(p.snapshots.v->label, label));
+	fixture_close(&f);
+}
