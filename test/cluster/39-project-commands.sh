@@ -152,6 +152,15 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	refused "cannot share" ann service update -d --mount-add src=blog_db,dst=/live trial_web
 	refused "trial is a copy" ann create -l com.docker.compose.project=trial -l com.docker.compose.oneoff=True bb:1 true
 	refused "cannot join" ann service update -d --network-add blog_default trial_web
+	refused "cannot join" ann network connect blog_default "$(ann ps -qf name=^trial_web)"
+	refused "cannot get the host name" ann service update -d --label-add triton.http.b.host=b.example.test trial_web
+	refused "cannot have the label" ann service update -d --container-label-add triton.cns.services=web trial_web
+	refused "cannot send its log" ann service update -d --log-driver syslog --log-opt syslog-address=udp://10.77.0.9:514 trial_web
+	refused "cannot have name servers" ann service update -d --dns-add 10.77.0.9 trial_web
+	refused "cannot leave" ann service update -d --label-rm com.docker.stack.namespace trial_web
+	ann import -c 'LABEL triton.http.host=image.example.test' - labelled:1 <"$C/busybox.tar"
+	echo 'services: {agent: {image: "labelled:1"}}' >labelled.yaml
+	refused "image.example.test from its image" by ci deploy --yes -p trial -f compose.yaml -f labelled.yaml
 	is "$(outcome by ci deploy -p trial --from blog)" unchanged
 	refused "is not the copy" by ci deploy --yes -p blog --from trial
 

@@ -5,6 +5,7 @@
 #include "model/vm.h"
 #include "store/cmd.h"
 #include "store/default_ipv6.h"
+#include "store/project/project.h"
 
 #include <errno.h>
 
@@ -178,7 +179,7 @@ COMMAND(cmd_network_connect)
 		return 0;
 	if (ct.endpoints.n >= ENDPOINTS_MAX)
 		return err_set(e, EINVAL, "a container can be on %d networks at most", ENDPOINTS_MAX);
-	if (endpoint_join(c, &ct, &ep, e))
+	if (endpoint_join(c, &ct, &ep, e) || copy_check_connect(c, &ct, ep.network_id, e))
 		return -1;
 	append(c, &ct.endpoints, &ep);
 	ct.net_error = STR_NONE;

@@ -5,7 +5,11 @@
 #include "base/find.h"
 #include "model/author.h"
 #include "model/binds.h"
+#include "model/cns.h"
 #include "model/deploy.h"
+#include "model/logdest.h"
+#include "model/pool.h"
+#include "model/service_endpoint.h"
 #include "store/booking.h"
 #include "store/gate/gate.h"
 #include "store/migration.h"
@@ -268,6 +272,8 @@ int copy_confirm_filled(struct command_env *c, struct project_record *p, struct 
 
 /* --- its services --- */
 
+#define FOREIGN_NETWORK "join a network that was not made for the copy"
+
 static bool mount_stays_within(struct command_env *c, const struct project_record *p,
                                const struct mount_point *m)
 {
@@ -298,12 +304,73 @@ static bool network_stays_within(struct command_env *c, const struct project_rec
 	       (p->copy_of.online || pairs_get(&n.labels, STR(LABEL_OFFLINE)));
 }
 
+/* A service of a copy as it is to be, and as it is. */
+struct copy_service {
+	const struct service_spec *spec;
+	const struct container *ct;
+	struct container present; /* zeroed if it is new */
+};
+
+/* A deploy writes the names of --host into the labels of the service itself. So a new name that
+ * comes from its image, or outside a deploy, is none of those. Returns the first, or nothing. */
+static struct str stray_host(struct command_env *c, const struct project_record *p,
+                             const struct copy_service *s)
+{
+	struct container written = { .config = s->ct->config };
+	struct strs wanted = { 0 }, allowed = { 0 };
+
+	written.config.labels = s->spec->labels;
+	container_hosts_add(c->a, s->ct, &wanted);
+	container_hosts_add(c->a, &s->present, &allowed);
+	if (project_is_locked(c, p))
+		container_hosts_add(c->a, &written, &allowed);
+	for (size_t i = 0; i < wanted.n; i++)
+		if (!strs_has(&allowed, wanted.v[i]))
+			return wanted.v[i];
+	return STR_NONE;
+}
+
+/* One that asks for a public address or joins a service in DNS, or nothing. */
+static struct str outward_label(const struct pairs *labels)
+{
+	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++)
+		if (str_is(l->key, LABEL_CNS_SERVICES) || str_is(l->key, LABEL_ADDRESS) ||
+		    (str_is(l->key, LABEL_POOL) && !str_is(l->val, "none")))
+			return l->key;
+	return STR_NONE;
+}
+
+static bool sends_its_log(const struct container *ct)
+{
+	struct log_dest dest;
+	struct err malformed;
+
+	return log_dest_parse(&ct->host.log_config, &dest, &malformed) == 0 &&
+	       dest.driver != LOG_FILE && dest.driver != LOG_NONE;
+}
+
 /* What it would do that a copy must not, or NULL. */
 static const char *breach_of(struct command_env *c, const struct project_record *p,
-                             const struct service_spec *spec, const struct container *ct)
+                             const struct copy_service *s)
 {
+	const struct service_spec *spec = s->spec;
+	const struct container *ct = s->ct;
 	bool is_apart = spec->networks.n || str_is(ct->host.network_mode, "none");
+	struct str host = stray_host(c, p, s), label = outward_label(&ct->config.labels);
 
+	if (!str_eq(pairs_value(&spec->labels, LABEL_STACK), p->name))
+		return "leave it";
+	if (host.n)
+		return arena_printf(c->a, "get the host name %.*s from its image or by hand",
+		                    STR_ARG(str_head(host, 80)))
+		        .p;
+	if (label.n || (label = outward_label(&spec->labels)).n)
+		return arena_printf(c->a, "have the label %.*s, nor can its image", STR_ARG(label))
+		        .p;
+	if (!p->copy_of.online && sends_its_log(ct))
+		return "send its log to the outside";
+	if (!p->copy_of.online && ct->host.dns.n)
+		return "have name servers of its own";
 	if (spec->ports.n)
 		return "publish a port";
 	if (spec->schedule.n)
@@ -311,7 +378,7 @@ static const char *breach_of(struct command_env *c, const struct project_record 
 	for (size_t i = 0; i < spec->networks.n; i++)
 		is_apart &= network_stays_within(c, p, spec->networks.v[i].id);
 	if (!is_apart)
-		return "join a network that was not made for the copy";
+		return FOREIGN_NETWORK;
 	for (const struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++)
 		if (!mount_stays_within(c, p, m))
 			return arena_printf(c->a, "share what it mounts at %.*s",
@@ -320,22 +387,61 @@ static const char *breach_of(struct command_env *c, const struct project_record 
 	return NULL;
 }
 
-int copy_check_service(struct command_env *c, const struct service_put *q, struct err *e)
+/* Returns 1 if the service belongs to a copy, 0, or -1. */
+static int copy_get(struct command_env *c, const struct service_spec *spec,
+                    struct project_record *out, struct err *e)
 {
-	struct project_record p;
-	const char *breach;
-
-	if (project_get(command_state(c), c->account, pairs_value(&q->spec.labels, LABEL_STACK), &p,
+	if (project_get(command_state(c), c->account, pairs_value(&spec->labels, LABEL_STACK), out,
 	                e) < 0)
 		return -1;
-	if (!p.copy_of.project.n)
-		return 0;
-	if (!p.copy_of.filled)
-		return refuse_unfilled(&p, e);
-	if (!(breach = breach_of(c, &p, &q->spec, &q->template.container)))
-		return 0;
+	return out->copy_of.project.n != 0;
+}
+
+static int refuse_breach(const struct project_record *p, struct str name, const char *breach,
+                         struct err *e)
+{
 	return err_set(e, EPERM,
 	               "%.*s is a copy of %.*s, so %.*s cannot %s; change it with `triton deploy` "
 	               "of this release",
-	               STR_ARG(p.name), STR_ARG(p.copy_of.project), STR_ARG(q->spec.name), breach);
+	               STR_ARG(p->name), STR_ARG(p->copy_of.project), STR_ARG(name), breach);
+}
+
+int copy_check_service(struct command_env *c, const struct service_put *q, struct err *e)
+{
+	struct copy_service s = { &q->spec, .ct = &q->template.container };
+	struct service was = { 0 };
+	struct project_record p;
+	const char *breach;
+	int is_copy;
+
+	if (q->rollback)
+		return 0;
+	if (q->id.n && service_load(c, q->id, &was, e))
+		return -1;
+	if ((is_copy = copy_get(c, &was.spec, &p, e) ?: copy_get(c, &q->spec, &p, e)) <= 0)
+		return is_copy;
+	if (!p.copy_of.filled)
+		return refuse_unfilled(&p, e);
+	if (str_eq(pairs_value(&was.spec.labels, LABEL_STACK), p.name) &&
+	    template_container_get(command_state(c), &was, was.spec.template, &s.present, e))
+		return -1;
+	breach = breach_of(c, &p, &s);
+	return breach ? refuse_breach(&p, q->spec.name, breach, e) : 0;
+}
+
+int copy_check_connect(struct command_env *c, const struct container *ct, struct str network,
+                       struct err *e)
+{
+	struct service s = { 0 };
+	struct project_record p;
+	struct err gone;
+	int is_copy;
+
+	if (!ct->task.service.n || service_load(c, ct->task.service, &s, &gone))
+		return 0;
+	if ((is_copy = copy_get(c, &s.spec, &p, e)) <= 0)
+		return is_copy;
+	return network_stays_within(c, &p, network)
+	               ? 0
+	               : refuse_breach(&p, s.spec.name, FOREIGN_NETWORK, e);
 }

@@ -118,6 +118,9 @@ int project_snapshot_add(struct command_env *c, struct project_record *p, struct
 int copy_confirm_filled(struct command_env *c, struct project_record *p, struct err *e);
 /* EPERM if this is a service of a copy, and would reach beyond it. */
 int copy_check_service(struct command_env *c, const struct service_put *q, struct err *e);
+/* The same for a container of such a service that is to join the network. */
+int copy_check_connect(struct command_env *c, const struct container *ct, struct str network,
+                       struct err *e);
 
 /* --- removal.c --- */
 

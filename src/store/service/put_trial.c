@@ -97,6 +97,8 @@ static int prerequisites_make(struct command_env *c, struct service_put *put, st
 	if (project_get(command_state(c), c->account, service_project(&put->spec), &p, e) < 0)
 		return -1;
 	p.copy_of.filled = p.has_volume = true;
+	p.lock_holder = STR("trial"); /* as in the deploy, which alone gives a copy host names */
+	p.lock_renewed.ns = c->now_ns;
 	if (p.copy_of.project.n &&
 	    txn_put(c->t, project_key(c->a, c->account, p.name), project_record_fields, &p, e))
 		return -1;
