@@ -4,6 +4,7 @@
 #include "model/deploy.h"
 #include "model/image.h"
 #include "model/keys.h"
+#include "model/node_volume.h"
 
 const struct field release_entry_fields[] = {
 	FIELD(1, release_entry, number, "number", 0),
@@ -261,12 +262,14 @@ struct str volume_project(const struct volume *v)
 	return named.n ? named : labels_project(&v->labels);
 }
 
-/* An undelete under another name takes the project's labels away, which makes it ordinary data. */
+/* An undelete under another name takes the project's labels away, which makes it ordinary data.
+ * A node volume never has those, and loses this one instead. */
 bool volume_is_of_copy(const struct volume *v)
 {
 	struct str copy = pairs_value(&v->labels, LABEL_COPY);
 
-	return copy.n && str_eq(copy, volume_project(v));
+	return copy.n && (str_eq(copy, volume_project(v)) ||
+	                  pairs_get(&v->options, STR(OPTION_NODE_VOLUME_OF)));
 }
 
 bool release_is_kept(const struct project_record *p, int64_t number)

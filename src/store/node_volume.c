@@ -3,6 +3,7 @@
 #include "base/find.h"
 #include "base/version.h"
 #include "model/instance.h"
+#include "model/project.h"
 #include "model/share.h"
 #include "model/sizing.h"
 #include "store/cmd.h"
@@ -66,7 +67,7 @@ static int choose_name(struct command_env *c, struct str of, struct str node, st
 	return 0;
 }
 
-/* It gets no labels, since Compose finds a project's volumes by theirs. */
+/* It gets only the label of a copy, since Compose finds a project's volumes by theirs. */
 static int describe_new(struct command_env *c, const struct node_volumes *others, struct str node,
                         struct volume *v, struct err *e)
 {
@@ -86,6 +87,8 @@ static int describe_new(struct command_env *c, const struct node_volumes *others
 		              .size = whole.size,
 		              .mode = whole.mode };
 	pairs_add(c->a, &v->options, STR(OPTION_NODE_VOLUME_OF), whole.name);
+	if (volume_is_of_copy(&whole))
+		pairs_add(c->a, &v->labels, STR(LABEL_COPY), volume_project(&whole));
 	return choose_name(c, whole.name, node, &v->name, e);
 }
 

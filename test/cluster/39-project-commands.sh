@@ -164,6 +164,10 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	is "$(outcome by ci deploy -p trial --from blog)" unchanged
 	refused "is not the copy" by ci deploy --yes -p blog --from trial
 
+	by owner volume snapshot triton-binds all
+	is "$(by owner volume snapshots | grep -oE 'triton-binds.(blog|trial)@all')" triton-binds.blog@all
+	by owner volume remove-snapshot triton-binds@all
+
 	by owner deploy --yes -p old --from blog@early --online
 	is "$(state_of old) $(inside old_web "wget -qO- http://$address/row")" "v2 1 2 / 1 a a a a a b"
 	refused "no copy that this key has made" by ci project remove old --yes

@@ -13,7 +13,8 @@
 #define TOGETHER_NS (10 * NS_PER_SECOND) /* within which one request begins its restores */
 
 /* Those that the caller may touch. */
-static int parts_read(struct req *r, struct str volume, struct volumes *out, struct err *e)
+static int parts_and_copies_read(struct req *r, struct str volume, struct volumes *out,
+                                 struct err *e)
 {
 	struct volumes all = { 0 };
 	auto_view t = { 0 };
@@ -25,6 +26,20 @@ static int parts_read(struct req *r, struct str volume, struct volumes *out, str
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
 		if (project_authorize(r, &t, volume_name_project(all.v[i].name), e) == 0)
+			ARENA_APPEND(&r->arena, out, all.v[i]);
+	return 0;
+}
+
+/* Snapshots are backed up, and the data of a copy must not be. */
+static int parts_read(struct req *r, struct str volume, struct volumes *out, struct err *e)
+{
+	struct volumes all;
+
+	*out = (struct volumes){ 0 };
+	if (parts_and_copies_read(r, volume, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (!volume_is_of_copy(&all.v[i]))
 			ARENA_APPEND(&r->arena, out, all.v[i]);
 	return 0;
 }
@@ -95,7 +110,7 @@ int tree_snapshot_remove_parts(struct req *r, const struct volume_snapshot *s, s
 	struct volume_snapshot part;
 	struct volumes parts;
 
-	if (parts_read(r, s->volume, &parts, e))
+	if (parts_and_copies_read(r, s->volume, &parts, e)) /* 0.7.0 has covered those too */
 		return -1;
 	for (size_t i = 0; i < parts.n; i++)
 		if (api_volume_snapshot_find(r, reference(r, parts.v[i].name, s->name), &part, e)

@@ -5,6 +5,7 @@
 #include "base/find.h"
 #include "codec/rec.h"
 #include "model/instance.h"
+#include "model/project.h"
 #include "store/drbd_volume.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
@@ -65,7 +66,7 @@ static struct pairs labels_for_copy(struct arena *a, const struct pairs *labels)
 	struct pairs out = { 0 };
 
 	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++)
-		if (!str_starts(l->key, STR("com.docker.")))
+		if (!str_starts(l->key, STR("com.docker.")) && !str_is(l->key, LABEL_COPY))
 			pairs_add(a, &out, l->key, l->val);
 	return out;
 }

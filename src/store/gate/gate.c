@@ -429,7 +429,8 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 	if (!was)
 		return judge_collection(j, "createvolume", "volumes", e);
 	if ((g->cmd == CMD_PROJECT_REMOVE || g->cmd == CMD_PROJECT_COPY) &&
-	    volume_is_of_copy(&before) && judge_has_made_copy(j, volume_project(&before)))
+	    volume_is_of_copy(&before) &&
+	    judge_has_made_copy(j, pairs_value(&before.labels, LABEL_COPY)))
 		return 0;
 	if (judge_volume_loss(j, &before, e) == 0)
 		return 0;

@@ -253,7 +253,8 @@ static void warn_removed_copies(struct loader *l)
 			        "because "
 			        "copies are in no backup; make it again with `triton deploy "
 			        "--from`\n",
-			        STR_ARG(v->account), STR_ARG(v->name), STR_ARG(volume_project(v)));
+			        STR_ARG(v->account), STR_ARG(v->name),
+			        STR_ARG(pairs_value(&v->labels, LABEL_COPY)));
 	}
 }
 

@@ -228,3 +228,36 @@ TEST(project_lists_a_snapshot_for_as_long_as_its_data_is_there)
 	CHECK(str_eq(p.snapshots.v->label, label));
 	fixture_close(&f);
 }
+
+TEST(project_copy_has_node_volumes_that_count_as_its_data)
+{
+	struct pair labels[] = { { STR(LABEL_STACK), STR("p2") }, { STR(LABEL_COPY), STR("p2") } };
+	struct pair scope = { STR("scope"), STR("node") };
+	struct mount_point cache = { .type = STR("volume"),
+		                     .name = STR("cache"),
+		                     .destination = STR("/c") };
+	struct volume part = { 0 };
+
+	begin();
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
+	               { .id = STR("node1"),
+	                 .name = STR("n1"),
+	                 .cpus = 8,
+	                 .memory = 8LL << 30,
+	                 .disk = 800LL << 30,
+	                 .records = triton_records }),
+	           f.e);
+	record_store(key_make(&f.a, KEY_VOLUME, STR("alice"), cache.name), volume_fields,
+	             &(struct volume){ cache.name, STR("alice"), .labels = { labels, 2 },
+	                               .options = { &scope, 1 } });
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_CREATE, container_create,
+	               { .c = { .image_id = f.image_id,
+	                        .host.network_mode = STR("none"),
+	                        .mounts = { &cache, 1 } } }),
+	           f.e);
+	REQUIRE(fixture_get(&f, key_make(&f.a, KEY_VOLUME, STR("alice"), STR("cache.n1")),
+	                    volume_fields, &part));
+	CHECK(volume_is_of_copy(&part));
+	CHECK(!volume_project(&part).n);
+	fixture_close(&f);
+}
