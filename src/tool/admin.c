@@ -233,7 +233,18 @@ int admin_file(struct admin *c, const char *path, size_t max, struct str *out, s
 
 void admin_puts(struct str text)
 {
-	fwrite(text.p, 1, text.n, stdout);
+	size_t done = 0;
+
+	for (size_t i = 0; i + 1 < text.n; i++) {     /* JSON may have C1 controls, which a terminal obeys; their escapes mean the same */
+		unsigned char next = (unsigned char)text.p[i + 1];
+
+		if ((unsigned char)text.p[i] != 0xc2 || next < 0x80 || next >= 0xa0)
+			continue;
+		fwrite(text.p + done, 1, i - done, stdout);
+		printf("\\u%04x", next);
+		done = i + 2;
+	}
+	fwrite(text.p + done, 1, text.n - done, stdout);
 	if (text.n && text.p[text.n - 1] != '\n')
 		putchar('\n');
 }

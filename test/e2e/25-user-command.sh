@@ -227,6 +227,14 @@ test_a_limited_key_gets_no_volume_that_a_project_calls_its_own() {
 	printf 'version: "3.9"\nservices: {x: {image: busybox, secrets: [s]}}\nsecrets: {s: {name: staff, file: key.pub}}\n' >"$TMP/job/stack.yaml"
 	refused "a route uses the secret staff: *usehostname*kept.example.test" typed_by job 'docker stack deploy -c stack.yaml other'
 
+	docker service create -d --no-resolve-image --name kept_gone --replicas 0 -l com.docker.stack.namespace=kept \
+		-l deploy.triton.service=gone -l $'deploy.triton.hosts=$(id)\xc2\x9b:80' busybox
+	refused "--host '\$(id)" owner deploy
+	docker service update -d --label-add $'deploy.triton.service=gone\xc2\x9b' kept_gone
+	exits 0 "$TRITON" project show kept --json --as me
+	has "$out" u009b
+	has_not "$out" $'\xc2\x9b'
+
 	owner project remove
 	for volume in kept_first kept_cache; do
 		refused "project kept: *usehostname" typed_by job "triton volume undelete $volume --to taken"

@@ -5,6 +5,7 @@
 #include "model/compose_rules.h"
 #include "model/deploy.h"
 #include "model/door.h"
+#include "tool/profile.h"
 
 #define NETWORKS "TaskTemplate/Networks"
 #define PORTS    "EndpointSpec/Ports"
@@ -94,6 +95,13 @@ void translate_networks(struct translation *t)
 
 /* --- --host --- */
 
+/* For a command in a message. A name can come from a label, which any deploy key may have written.
+ */
+static const char *quoted(struct arena *a, const char *name)
+{
+	return shell_quote(a, str_of(name)).p;
+}
+
 static void host_set(struct arena *a, struct json *hosts, struct str name, struct str service,
                      struct str port)
 {
@@ -150,7 +158,8 @@ struct json *hosts_resolve(const struct project *p, const struct stack *s, struc
 			       "%s leads to the service %s, which the file lacks; name another "
 			       "with "
 			       "--host %s=SERVICE, or none with --host %s=",
-			       host->name, json_text(host, "service"), host->name, host->name);
+			       host->name, json_text(host, "service"), quoted(f->a, host->name),
+			       quoted(f->a, host->name));
 	return hosts;
 }
 
@@ -197,7 +206,7 @@ static const char *http_port(struct translation *t, const struct json *host)
 		return "80";
 	if (ports->first->next)
 		refuse(t->findings, "%s listens on the ports %s; choose one with --host %s=%s:PORT",
-		       t->key, json_print(t->a, ports).p, host->name, t->key);
+		       t->key, json_print(t->a, ports).p, quoted(t->a, host->name), t->key);
 	return ports->first->text;
 }
 
