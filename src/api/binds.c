@@ -244,9 +244,18 @@ static int report_missing(struct arena *a, const struct container *c, const stru
 	return 0;
 }
 
-static int check_sources(struct req *r, struct container *c, struct strs *warnings, struct err *e)
+/* A failed deploy must be able to go back while the node of the project's files is lost. */
+static bool may_go_unchecked(const struct create_request *q, const struct mount_point *m,
+                             const struct err *e)
+{
+	return q->has_run && e->code != EPERM && !is_system_path(m->source);
+}
+
+static int check_sources(struct req *r, struct container *c, struct create_request *q,
+                         struct err *e)
 {
 	auto_tree_session tree = { .r = r };
+	struct strs *warnings = &q->warnings;
 
 	for (size_t i = 0; i < c->mounts.n;) {
 		const struct mount_point *m = &c->mounts.v[i++];
@@ -254,8 +263,11 @@ static int check_sources(struct req *r, struct container *c, struct strs *warnin
 
 		if (!mount_in_tree(m))
 			continue;
-		if (tree_mode_read(&tree, m->source, &mode, e))
+		if (tree_mode_read(&tree, m->source, &mode, e)) {
+			if (may_go_unchecked(q, m, e))
+				continue;
 			return -1;
+		}
 		/* A tree has no devices, though a bind of /dev/shm gives it a /dev. */
 		if ((!mode || str_is(m->source, "/dev")) && str_eq(m->source, m->destination) &&
 		    is_system_path(m->source)) {
@@ -301,5 +313,5 @@ int binds_prepare(struct req *r, struct container *c, struct create_request *q, 
 	if (!uses_tree || q->never_runs)
 		return 0;
 	/* The gate judges the mount, but this look at the tree tells which paths exist. */
-	return bind_tree_authorize(r, "bindfiles", e) ?: check_sources(r, c, &q->warnings, e);
+	return bind_tree_authorize(r, "bindfiles", e) ?: check_sources(r, c, q, e);
 }

@@ -29,6 +29,7 @@ struct create_request {
 	const struct account *account;                /* for its grants; NULL has none */
 	bool        nesting;                          /* see uses_nesting() */
 	bool        privileges_withheld;              /* its user may not nest, so --privileged gives nothing */
+	bool        has_run;                          /* as part of a release, so the files of its binds may be on a lost node */
 	bool        never_runs;                       /* so the files of its binds and images may be missing, or on a lost node */
 	bool        without_image;                    /* it is only checked, as if its image were empty */
 	struct str  author;                           /* model/author.h; empty: the caller */

@@ -1,10 +1,13 @@
 /* Puts the files of a release at its writable paths. */
 #include "deploy/run.h"
 
+#include "base/clock.h"
 #include "base/find.h"
 #include "deploy/checkout.h"
+#include "model/binds.h"
 
-#define ANNOUNCED_FILES 2000 /* take seconds */
+#define ANNOUNCED_FILES 2000  /* take seconds */
+#define FAILOVER_MS     40000 /* for which the way back waits for one */
 
 static void folder_release(struct folder *f)
 {
@@ -117,6 +120,17 @@ static int backward(struct run *r, const struct operation_checkout *failed, cons
 	return changed ?: r->is_resumed && failed && failed->changes;
 }
 
+/* The specs must go back all the same, or the failed version would start when the data is back. */
+static bool is_out_of_reach(const struct run *r)
+{
+	const struct json *history = r->dc.history;
+
+	return json_member(json_at(history, "lost_volumes"),
+	                   r->dc.stack.bound_volume ?: BIND_TREE) &&
+	       (!json_has(history, "record/failover") ||
+	        (r->outage_ms && clock_mono_ms() - r->outage_ms > FAILOVER_MS));
+}
+
 /* Returns whether the rollout has changed files there, or -1. `version` only counts in an undo. */
 static int path_check_out(struct run *r, struct str live, const char *version, bool is_undo,
                           struct err *e)
@@ -130,7 +144,14 @@ static int path_check_out(struct run *r, struct str live, const char *version, b
 	if (!it && (!is_undo || !*version))
 		return 0;
 	live = run_keep(r, live);
-	changed = is_undo ? backward(r, it, live.p, version, e) : forward(r, it, e);
+	if (is_undo && is_out_of_reach(r) && it && it->changes)
+		run_say(r,
+		        "warning: %s keeps the new files until the next deploy, since its node is "
+		        "lost",
+		        tree_shown_path(&r->dc, live.p));
+	changed = !is_undo             ? forward(r, it, e)
+	          : is_out_of_reach(r) ? 0
+	                               : backward(r, it, live.p, version, e);
 	sync_disconnect(&r->dc.tree);
 	if (changed < 0)
 		return err_wrap(e, "%s", tree_shown_path(&r->dc, live.p));

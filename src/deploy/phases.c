@@ -324,6 +324,10 @@ static void success_blame(struct run *r)
 {
 	const char *name = r->dc.project, *trouble = remaining_trouble(r);
 
+	if (!json_first(r->dc.stack.services) && !json_first(r->dc.stack.containers)) {
+		run_blame(r, arena_printf(r->dc.a, "%s has no services now", name).p);
+		return;
+	}
 	run_blame(r, r->op.kind == OPERATION_RESTORE
 	                     ? arena_printf(r->dc.a, "Nothing was restored, and %s is as it was%s",
 	                                    name, trouble)

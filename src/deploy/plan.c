@@ -227,13 +227,14 @@ static void order_visit(struct arena *a, const struct json *release, const struc
 }
 
 /* A renamed database must not run twice on the same files. */
-static bool takes_over_from(const struct step *step, const struct json *leaving)
+bool spec_takes_over(const struct json *spec, const struct json *present,
+                     const struct json *leaving)
 {
-	const struct json *has = json_at(step->spec, CONTAINER "Mounts");
-	const struct json *had = json_at(step->present, "Spec/" CONTAINER "Mounts");
+	const struct json *has = json_at(spec, CONTAINER "Mounts");
+	const struct json *had = json_at(present, "Spec/" CONTAINER "Mounts");
 
 	JSON_EACH (port, json_at(leaving, "EndpointSpec/Ports"))
-		if (spec_publishes(step->spec, port))
+		if (spec_publishes(spec, port))
 			return true;
 	JSON_EACH (mount, json_at(leaving, CONTAINER "Mounts"))
 		if (mount_holds_data(mount) &&
@@ -251,7 +252,8 @@ static void removal_add(struct arena *a, struct plan *plan, const struct json *s
 		             .present = service };
 
 	for (size_t i = 0; i < plan->steps.n; i++)
-		step.in_the_way |= takes_over_from(&plan->steps.v[i], step.spec);
+		step.in_the_way |=
+			spec_takes_over(plan->steps.v[i].spec, plan->steps.v[i].present, step.spec);
 	ARENA_APPEND(a, &plan->steps, step);
 }
 

@@ -36,6 +36,10 @@ void spec_snapshots_add(struct arena *a, const struct stack *s, const struct jso
 const char *volume_behind(const struct stack *s, const struct json *mount);
 /* A glob. Each replica has its own volume where the name has a placeholder. */
 struct str volume_pattern(struct arena *a, const char *source);
+/* Whether the spec needs a port or the data of `leaving`, which the service `present` has not had.
+ */
+bool spec_takes_over(const struct json *spec, const struct json *present,
+                     const struct json *leaving);
 bool specs_differ(struct arena *a, const struct json *one, const struct json *other);
 bool step_only_retries(const struct step *step); /* a service that has failed */
 

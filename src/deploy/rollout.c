@@ -166,8 +166,8 @@ struct operation_steps steps_make(struct arena *a, const struct plan *plan, bool
 static int wave_of(const struct operation_step *s)
 {
 	if (s->action == ACTION_REMOVE)
-		return s->in_the_way ? 0 : 2;
-	return s->is_last ? 3 : 1;
+		return s->in_the_way ? 0 : 1;
+	return s->is_last ? 2 : 0;
 }
 
 bool rollout_has_failed(const struct rollout *r)
@@ -195,8 +195,8 @@ static bool frees_port_for(const struct rollout *r, const struct operation_step 
 }
 
 /* In the last wave, a service leaves a network before those that it depends on do. */
-static bool may_begin(const struct rollout *r, const struct operation_step *s,
-                      const struct json *services)
+static bool has_its_turn(const struct rollout *r, const struct operation_step *s,
+                         const struct json *services)
 {
 	const struct json *spec = spec_of(r, s);
 
@@ -215,7 +215,32 @@ static bool may_begin(const struct rollout *r, const struct operation_step *s,
 	return true;
 }
 
-/* If steps wait for each other, the first is tried all the same. */
+static bool gives_way_to(const struct rollout *r, const struct operation_step *removal,
+                         const struct operation_step *s, const struct json *services)
+{
+	return removal->action == ACTION_REMOVE && removal->state < STEP_DONE &&
+	       s->action != ACTION_REMOVE && s->state == STEP_WAITING && !s->is_last &&
+	       spec_takes_over(spec_of(r, s), json_member(services, s->service.p),
+	                       json_at(json_member(services, removal->service.p), "Spec"));
+}
+
+/* What is in the way serves until the first of its successors could start. */
+static bool may_begin(const struct rollout *r, const struct operation_step *s,
+                      const struct json *services)
+{
+	bool has_successor = false;
+
+	EACH_STEP (other, r) {
+		if (gives_way_to(r, other, s, services))
+			return false;
+		if (gives_way_to(r, s, other, services) && has_its_turn(r, other, services))
+			return true;
+		has_successor |= gives_way_to(r, s, other, services);
+	}
+	return s->action == ACTION_REMOVE ? !has_successor : has_its_turn(r, s, services);
+}
+
+/* If steps wait for each other, a removal or else the first is tried all the same. */
 struct operation_step *rollout_next(const struct rollout *r, const struct json *services)
 {
 	struct operation_step *first = NULL;
@@ -234,9 +259,9 @@ struct operation_step *rollout_next(const struct rollout *r, const struct json *
 		any_active |= is_active(s);
 		if (s->state != STEP_WAITING || wave_of(s) != wave)
 			continue;
-		if (s->action == ACTION_REMOVE || may_begin(r, s, services))
+		if (may_begin(r, s, services))
 			return s;
-		first = first ?: s;
+		first = first && s->action != ACTION_REMOVE ? first : s;
 	}
 	return any_active ? NULL : first;
 }

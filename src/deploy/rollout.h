@@ -15,9 +15,10 @@
  *     BEGUN..READY   DONE      it has settled, has ended with 0, or has failed but is dispensable
  *     any but DONE   FAILED    a request fails, the planner gives it up, or its time is over
  *
- * Steps run in four waves: the removal of what is in the way, the changes, the other removals, and
- * the last steps of services that have kept a host name or a network until their successors were
- * ready. After a failure no step begins and only jobs are awaited, unless the rollout goes on. */
+ * Steps run in three waves: the changes with the removal of what is in their way, other removals,
+ * and the last steps of services that have kept a host name or a network until their successors
+ * were ready. After a failure no step begins and only jobs are awaited, unless the rollout goes on.
+ */
 #ifndef DEPLOY_ROLLOUT_H
 #define DEPLOY_ROLLOUT_H
 

@@ -187,6 +187,7 @@ static int phase_run(struct run *r, struct err *e)
 {
 	int64_t phase = r->op.progress.phase;
 
+	r->dc.history = NULL; /* its arena is gone */
 	if (r->op.term > (operation_may_go_back(r->op.kind, phase) ? TERMS_FORWARD : TERMS_MAX))
 		return err_set(e, EIO, "it was interrupted %lld times", (long long)r->op.term - 1);
 	if (is_cancelled(r) && phase != PHASE_SWITCHING)
@@ -208,6 +209,15 @@ static int64_t phase_after_failure(const struct run *r)
 	return PHASE_FAILED;
 }
 
+static void removals_note(struct run *r)
+{
+	struct operation_progress *p = &r->op.progress;
+
+	for (const struct operation_step *s = p->steps.v; s < p->steps.v + p->steps.n; s++)
+		if (s->is_sent && (s->action == ACTION_REMOVE || s->in_the_way))
+			strs_add(&r->lasting, &p->removed, s->service);
+}
+
 static int phase_enter(struct run *r, int64_t phase, struct err *e)
 {
 	struct operation_progress *p = &r->op.progress;
@@ -215,9 +225,10 @@ static int phase_enter(struct run *r, int64_t phase, struct err *e)
 	if (phase == PHASE_COPYING && !r->request.copy.of.project.n)
 		phase = operation_phase_after(r->op.kind, phase);
 	if (phase == PHASE_GOING_BACK) {
+		removals_note(r);
 		p->steps = (struct operation_steps){ 0 };
 		p->checked_out = p->refreshed = (struct strs){ 0 };
-		if (p->has_begun)
+		if (p->has_begun && (!r->dc.history || json_has(r->dc.history, "record/current")))
 			run_say(r, "Going back");
 	}
 	p->phase = phase == PHASE_DONE && p->error.n ? PHASE_FAILED : phase;
@@ -226,8 +237,8 @@ static int phase_enter(struct run *r, int64_t phase, struct err *e)
 	return run_report(r, e);
 }
 
-/* Runs the phase once. It is tried again after an outage, until `*outage_ms` is long ago. */
-static int phase_attempt(struct run *r, int64_t *outage_ms, struct err *e)
+/* Runs the phase once. It is tried again after an outage, for up to OUTAGE_MS. */
+static int phase_attempt(struct run *r, struct err *e)
 {
 	struct operation_progress *p = &r->op.progress;
 	int64_t next = phase_run(r, e);
@@ -242,12 +253,12 @@ static int phase_attempt(struct run *r, int64_t *outage_ms, struct err *e)
 		        STR_ARG(r->op.author.login), e->msg);
 		return run_report(r, e);
 	}
-	*outage_ms = next < 0 && remote_is_outage(e) ? *outage_ms ?: clock_mono_ms() : 0;
-	if (*outage_ms && clock_mono_ms() - *outage_ms < OUTAGE_MS) {
+	r->outage_ms = next < 0 && remote_is_outage(e) ? r->outage_ms ?: clock_mono_ms() : 0;
+	if (r->outage_ms && clock_mono_ms() - r->outage_ms < OUTAGE_MS) {
 		r->is_resumed = true;
 		return run_pause(r, RETRY_MS, &cancelled) && r->is_stopped ? -1 : 0;
 	}
-	*outage_ms = 0;
+	r->outage_ms = 0;
 	if (next < 0)
 		run_blame(r, e->msg);
 	return phase_enter(r,
@@ -287,11 +298,11 @@ static void run_open(struct run *r)
 	strs_reopen(&r->lasting, &p->warnings);
 	strs_reopen(&r->lasting, &p->checked_out);
 	strs_reopen(&r->lasting, &p->refreshed);
+	strs_reopen(&r->lasting, &p->removed);
 }
 
 int operation_run(struct run *r, struct err *e)
 {
-	int64_t outage_ms = 0;
 	int rc = 0;
 
 	run_open(r);
@@ -302,7 +313,7 @@ int operation_run(struct run *r, struct err *e)
 		auto_arena a = ARENA_INIT;
 
 		r->dc.a = &a;
-		rc = phase_attempt(r, &outage_ms, e);
+		rc = phase_attempt(r, e);
 		r->dc.a = &r->lasting;
 	}
 	return rc;

@@ -38,6 +38,7 @@ struct run {
 	const struct json *goal;
 	bool is_stopped, is_dirty;
 	int64_t reported_ms;
+	int64_t outage_ms; /* since when the phase has been failing for an outage, or 0 */
 };
 
 /* Returns 0 once its end is reported, whichever that is. Otherwise another driver must go on. */

@@ -144,6 +144,9 @@ static int step_begin(struct steps *x, struct operation_step *s, const struct js
 	bool is_resumed = s->state == STEP_SENDING;
 	int refreshed;
 
+	if (s->existed && !service && s->action != ACTION_REMOVE && !s->in_the_way &&
+	    x->run->op.kind != OPERATION_RESTORE)
+		return err_set(e, EIO, "somebody has removed it");
 	if (!is_resumed && rollout_skips(&x->rollout, s, service)) {
 		s->state = STEP_DONE;
 		return 0;
@@ -343,6 +346,19 @@ static void plan_adopt(struct arena *a, struct plan *plan)
 	plan->steps.n = kept;
 }
 
+/* What somebody has removed meanwhile, as with `docker stack rm`, does not come back. */
+static void plan_spare_removed(struct run *r, struct plan *plan)
+{
+	size_t kept = 0;
+
+	for (const struct step *it = plan->steps.v; it < plan->steps.v + plan->steps.n; it++)
+		if (it->present || strs_has(&r->op.progress.removed, it->name))
+			plan->steps.v[kept++] = *it;
+		else
+			run_say(r, "%s: stays removed", spec_key(it->spec));
+	plan->steps.n = kept;
+}
+
 static void steps_plan(struct steps *x)
 {
 	struct run *r = x->run;
@@ -356,6 +372,8 @@ static void steps_plan(struct steps *x)
 			plan_add_files(a, &x->dc->stack, arena_cstr(a, files->v[i].live), &plan);
 	if (r->request.is_adopted && !returns)
 		plan_adopt(a, &plan);
+	if (is_undo && r->op.kind != OPERATION_RESTORE && !r->request.resumes)
+		plan_spare_removed(r, &plan);
 	for (const struct step *it = plan.steps.v; it < plan.steps.v + plan.steps.n; it++)
 		if (!it->present && !spec_is_job(it->spec) &&
 		    (returns || json_member(x->dc->stack.released, it->name.p)))

@@ -99,6 +99,7 @@ const struct field operation_progress_fields[] = {
 	FIELD(14, operation_progress, warnings, "warnings", 0),
 	FIELD_LIST(15, operation_progress, log, "log", 0, line_fields, struct operation_line),
 	FIELD(16, operation_progress, lines_dropped, "lines_dropped", 0),
+	FIELD(30, operation_progress, removed, "removed", 0),
 	FIELD_KEEP_UNKNOWN(operation_progress, unknown),
 	FIELD_END,
 };

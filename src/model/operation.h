@@ -193,6 +193,7 @@ struct operation_progress {
 
 	struct operation_steps steps;
 	struct strs checked_out, refreshed; /* live paths; those whose files have changed */
+	struct strs removed;                /* the services, once it goes back */
 	struct strs answered;               /* the routes that worked before, as HOST/PATH */
 
 	struct str snapshot;         /* the label of those that it has taken */

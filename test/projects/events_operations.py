@@ -70,7 +70,7 @@ def erring_deploy_is_interrupted(project):
 
 @event(1)
 def bad_migration_is_interrupted(project):
-    """The renamed service waits for it. Going back brings the old one, with its host name."""
+    """The renamed service waits for it, and the old one keeps its host name."""
     own_volume(project)
     page, _ = prepare(project, "damages")
     before, earlier = project.remember(), shown(project.name)["snapshots"]
@@ -83,6 +83,8 @@ def bad_migration_is_interrupted(project):
     project.version_add()
     project.seen["./damage"] = "damage"
     check_whole(project, "after it has gone back")
+    check("web: removing" not in str(shown(project.name)["operation"]["log"]),
+          "expected the old service to serve while the migration runs")
     known = {it["label"] for it in earlier}
     labels = [it["label"] for it in shown(project.name)["snapshots"]
               if it["label"] not in known and it["label"].startswith("before-deploy")]
@@ -168,7 +170,46 @@ def driver_dies(project):
             harness("until_ok", 30, "none_is_lost")
 
 
+def is_going_back(operation, service):
+    """Its step has sent the spec, and says what it waits for."""
+    return operation["phase"] == "going-back" and any(
+        it["name"] == service and it["message"] for it in operation["steps"])
+
+
+@event(1, alone=True)
+def home_is_cut_off_in_a_deploy(project):
+    """The old spec must be back before n3 is, or the failed version would start with the data."""
+    owner.triton("project", "failover", project.name, "off", "--yes")
+    if project.volume()["node"] != "n3":
+        owner.triton("volume", "move", own_volume(project), "n3")
+    catch_up(project)
+    page = project.version_add()
+    with operations.held(project.name, "deploy", owner, (*DEPLOY, "--timeout", "3s"), page, "start",
+                         cwd=project.folder.path) as operation:
+        harness("link_down", 3)
+        try:
+            eventually(lambda: owner.attempt("project", "show", project.name, "--json"),
+                       "the old spec of web", lambda it: it.status == 0 and
+                       is_going_back(it.json()["operation"], "web"))
+        finally:
+            harness("link_up", 3)
+            harness("until_ok", 30, "none_is_lost")
+    project.version_add()
+    eventually(lambda: await_site(project), "the old version", {project.seen["page"]}.__eq__)
+
+
 # --- somebody cancels ---
+
+@event(1)
+def stack_is_removed_in_a_deploy(project):
+    catch_up(project)
+    project.version_add()
+    with deploy_held(project, "migrate") as operation:
+        owner.docker_attempt("stack", "rm", project.name)
+        operation.finish("gone-back")
+    check_is(shown(project.name)["services"], [], "the services after `docker stack rm`")
+    deploy_anew(project)
+
 
 @event(1)
 def deploy_is_cancelled(project):

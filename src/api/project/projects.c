@@ -192,6 +192,7 @@ static int request_make(struct arena *a, const struct release_return *q,
 	if (service_decode(a, json_print(a, spec), out, e))
 		return -1;
 	out->released = stored;
+	out->create.has_run = true;
 	out->create.never_runs = q->stopped;
 	return 0;
 }

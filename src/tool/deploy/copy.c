@@ -104,6 +104,12 @@ static void passwords_note(struct deploy *d, const struct json *spec)
 			     words_join(d->a, r->names), STR_ARG(r->options.path), spec_key(spec));
 }
 
+bool copy_has_lost_writes(const struct deploy *d)
+{
+	return str_starts(str_of(json_text(d->dc.history, "record/copy_of/snapshot")),
+	                  STR(LOST_WRITES_LABEL));
+}
+
 void copy_plan(struct deploy *d, const struct json *release)
 {
 	if (!d->project.is_copy)
@@ -117,7 +123,9 @@ void copy_plan(struct deploy *d, const struct json *release)
 	             : "reaches nothing outside");
 	JSON_EACH (spec, release)
 		passwords_note(d, spec);
-	if (d->copy.from && !d->copy.source)
+	if (d->copy.from && !d->copy.source && copy_has_lost_writes(d))
+		note(&d->findings, "it has those files already, and keeps them");
+	else if (d->copy.from && !d->copy.source)
 		note(&d->findings,
 		     "it has been copied before, and keeps its data; for fresh data, first run "
 		     "`triton project remove %s`",

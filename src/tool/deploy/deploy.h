@@ -145,6 +145,7 @@ int sites_verify_here(struct deploy *d, struct err *e);
 int copy_survey(struct deploy *d, struct err *e);
 void copy_plan(struct deploy *d, const struct json *release);
 /* Warns that a snapshot of a copy is backed up. `shown` is as in `triton project show`. */
+bool copy_has_lost_writes(const struct deploy *d); /* which a failover has left behind */
 void copy_snapshot_note(struct deploy *d, const struct json *shown);
 void copy_request_fill(struct deploy *d, struct operation_request *q);
 

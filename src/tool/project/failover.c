@@ -39,8 +39,10 @@ static void volumes_show(struct project_call *c, bool on)
 	if (on)
 		deploy_say(d,
 		           "  A second server keeps a standby, which takes as much disk as the "
-		           "data. It "
-		           "counts as %s towards your disk limit, and its snapshots are billed",
+		           "data, and "
+		           "its snapshots are billed. If you have a disk limit, the volumes' "
+		           "quotas of %s "
+		           "count twice",
 		           table_size(d->a, quotas).p);
 }
 
@@ -55,7 +57,7 @@ static void plan_show(struct project_call *c, bool on)
 		deploy_say(
 			d,
 			"If their server is lost, the services wait for it. The standby is "
-		        "deleted. "
+			"deleted. "
 			"The snapshots stay until you remove them; see `triton volume snapshots`");
 		return;
 	}

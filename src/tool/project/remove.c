@@ -31,6 +31,8 @@ static void plan_show(struct project_call *c)
 	JSON_EACH (path, json_at(c->shown, "shared_paths"))
 		note(&d->findings, "%s stays, in the account's tree; see `triton bind`",
 		     path->text);
+	if (copy_has_lost_writes(d))
+		note(&d->findings, "it has the only copy of the writes that a failover has lost");
 	JSON_EACH (s, json_at(c->shown, "snapshots"))
 		if (json_has(s, "volumes") &&
 		    !snapshot_name_is_automatic(str_of(json_text(s, "label"))))
@@ -82,6 +84,8 @@ static void way_back_show(struct project_call *c, struct str deploy_again)
 	}
 	if (!first)
 		deploy_say(&c->deploy, "  %s", deploy_again.p);
+	if (!first && json_has(c->shown, "failover"))
+		deploy_say(&c->deploy, "  triton project failover %s on", c->deploy.project.name);
 }
 
 int project_remove(struct project_call *c, struct err *e)

@@ -199,6 +199,37 @@ TEST(rollout_keeps_its_order_sends_each_spec_once_and_ends)
 	CHECK(failures > ROUNDS / 20 && failures < ROUNDS / 2 && hand_overs > ROUNDS / 4);
 }
 
+TEST(rollout_removes_a_renamed_writer_only_when_its_successor_can_start)
+{
+	auto_arena a = ARENA_INIT;
+	struct world w = { &a, .services = json_make(&a, "{}") };
+	struct json *goal = json_make(&a, "{}"), *specs[3];
+	struct strs order = { 0 };
+	struct operation_step *s;
+	struct plan plan;
+
+	for (int i = 0; i < 3; i++) {
+		specs[i] = spec_draw(&a, i, "new", false);
+		json_put(&a, specs[i], SPEC_AFTER, json_string(&a, i == 2 ? "p_s0" : ""));
+		if (i)
+			json_put(&a, specs[i], CONTAINER "Mounts",
+			         json_make(&a, "[{'Type':'volume','Source':'data'}]"));
+		if (i != 1)
+			json_set(&a, goal, json_text(specs[i], "Name"), specs[i]);
+	}
+	service_set(&w, specs[1], "running");
+	plan = release_plan(&a, &(struct stack){ .services = w.services }, goal, false);
+	w.r = (struct rollout){ &a, goal, .steps = steps_make(&a, &plan, true) };
+	s = rollout_next(&w.r, w.services);
+	s->state = STEP_BEGUN;
+	CHECK(!rollout_next(&w.r, w.services));
+	for (; s; s = rollout_next(&w.r, w.services)) {
+		strs_add(&a, &order, s->name);
+		s->state = STEP_DONE;
+	}
+	CHECK_STR(strs_join(&a, &order, ' '), "s0 s1 s2");
+}
+
 /* Returns when a server that does not listen yet is given up. It prints until `busy_ms`. */
 static int64_t patience_ms(int64_t busy_ms)
 {
