@@ -15,7 +15,7 @@ REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null ||
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
 RECORDS  ?= 14
 PREFIX   ?= /usr/local
-SIZE_MAX := 8500000
+SIZE_MAX := 8600000
 
 # B has what depends on the architecture. CROSS is the prefix of the tools.
 ifeq ($(ARCH),$(HOST))

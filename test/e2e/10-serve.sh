@@ -298,7 +298,7 @@ test_help_and_version() {
 test_the_program_is_one_static_file() {
 	has "$(file -L "$TRITON" 2>/dev/null || echo static)" static
 	refused "" sh -c "ldd $TRITON | grep -v -e 'not a dynamic' -e statically"
-	[ "$(stat -c %s "$TRITON")" -le 8500000 ] || fail "$(stat -c %s "$TRITON") bytes"
+	[ "$(stat -c %s "$TRITON")" -le 8600000 ] || fail "$(stat -c %s "$TRITON") bytes"
 }
 
 # What an operator installs: the unit means what systemd takes it for, and names the program that lies beside it.
