@@ -4,6 +4,7 @@
 # In a `console` block, "HOST# " or "HOST$ " starts a command. The lines below it must appear in its
 # output, in order. "..." matches anything; <NAME> matches a word, which later commands may use.
 # A command with the comment "# repeat until" is retried, and one with "# this fails" must fail.
+# A page can hide the first comment: commands that match the pattern $REPEATED_COMMANDS are retried too.
 # A `yaml` block becomes compose.yaml.
 # The line "<!-- test: COMMAND -->" does what the prose asks the reader to do by hand.
 
@@ -15,6 +16,10 @@ shell_run() { eval "$1"; } # COMMAND: as typed at the prompt of $HOST
 
 ends_as_announced() { # COMMAND
 	if shell_run "$1"; then [[ $1 != *'# this fails' ]]; else [[ $1 == *'# this fails' ]]; fi
+}
+
+may_be_repeated() { # COMMAND
+	[[ $1 == *'# repeat until'* ]] || [[ -n ${REPEATED_COMMANDS:-} && $1 =~ $REPEATED_COMMANDS ]]
 }
 
 output_has() { # LINE...: in stdin
@@ -37,7 +42,7 @@ type_command() { # "PROMPT COMMAND" LINE...
 	local typed=${1#* } HOST=${HOSTS[${1%%[#\$]*}]} deadline=$((SECONDS + 30 * PATIENCE)) name
 	for name in "${!VALUES[@]}"; do typed=${typed//"$name"/${VALUES[$name]}}; done
 	until ends_as_announced "$typed" >"$C/output" 2>&1 </dev/null && output_has "${@:2}" <"$C/output"; do
-		[[ $typed == *'# repeat until'* && $SECONDS -lt $deadline ]] ||
+		{ may_be_repeated "$typed" && [[ $SECONDS -lt $deadline ]]; } ||
 			fail "$(tail -n 25 "$C/output"; printf '%s\n' '--- the page says:' "$@")"
 		sleep 0.5
 	done
