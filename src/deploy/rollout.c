@@ -459,6 +459,7 @@ static struct verdict service_observe(struct rollout *r, struct operation_step *
 {
 	const struct json *service = json_member(services, s->service.p);
 	const char *message = json_text(service, "Progress/message");
+	const char *cause = strstr(message, ": "); /* it follows the count of tasks */
 	bool failed = json_has(service, "Progress/failed");
 	struct step_clock *clock = clock_of(r, s);
 	struct census c = census_take(service);
@@ -484,14 +485,15 @@ static struct verdict service_observe(struct rollout *r, struct operation_step *
 	if (failed && (is_dispensable(r, s) || !may_yet_recover(r, s, services)))
 		return give_up(r, s, message);
 	if (c.closed && port_is_awaited(r, s))
-		return rollout_wait(r, s, c.listens ? message : "nothing listens on its port");
+		return rollout_wait(r, s,
+		                    c.listens && cause ? cause + 2 : "nothing listens on its port");
 	if (!failed && json_has(service, "Progress/settled"))
 		return (struct verdict){ VERDICT_READY, "ready" };
 	if (c.running && c.running >= json_int(service, "ServiceStatus/DesiredTasks") &&
 	    c.running >= json_int(service, "ServiceStatus/RunningTasks")) {
 		s->state = STEP_READY;
 		message = failed ? message : "up; watching that it stays up";
-	} else if (!failed && !strchr(message, ':')) { /* it names no obstacle */
+	} else if (!failed && !cause) {
 		message = c.checking ? "waiting for its health check" : "starting";
 	}
 	return rollout_wait(r, s, message);

@@ -167,7 +167,7 @@ test_a_version_that_does_not_listen_gives_way_to_one_whose_deploy_was_interrupte
 	kill $! || true
 	"$TRITON" service wait deaf
 	PORT=81 exits 1 deploy --timeout 5s
-	has "$out" "nothing listens on its port*deaf is back at the version before"
+	has "$out" "it listens on port 81, not 80*deaf is back at the version before"
 	is "$(PORT=80 planned)" "web unchanged"
 }
 

@@ -313,8 +313,14 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 	words = options_parse(deploy_options, "deploy", argc, argv, d, e);
 	if (words < 0)
 		return -1;
-	for (int i = 1; i <= words; i++)
-		strs_add(d->a, &d->subset.named, str_of(argv[i]));
+	for (int i = 1; i <= words; i++) {
+		struct str word = str_of(argv[i]);
+
+		if (str_ends(word, STR(".yaml")) || str_ends(word, STR(".yml")) ||
+		    strchr(word.p, '/'))
+			return err_set(e, EINVAL, "%s is no service; name a file with -f", word.p);
+		strs_add(d->a, &d->subset.named, word);
+	}
 	if (words && (d->rollback || d->copy.from))
 		return err_set(
 			e, EINVAL,
