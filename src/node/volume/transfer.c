@@ -171,8 +171,7 @@ static int add_standby(struct local_transfer *t, struct err *e)
 	    view_get(&t->txn, t->a, key_make(t->a, KEY_RESTORE, v.account, name),
 	             volume_restore_fields, &last, e) < 0)
 		return -1;
-	if (!str_eq(s.node, t->n->id) || !str_eq(s.id, t->call->id) ||
-	    restore_is_running(&last))
+	if (!str_eq(s.node, t->n->id) || !str_eq(s.id, t->call->id) || restore_is_running(&last))
 		return outdated(e);
 	add(t, TREE_VOLUME, name, volume_quota(&v), v.created.ns);
 	return 0;
