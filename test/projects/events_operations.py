@@ -185,7 +185,7 @@ def home_is_cut_off_in_a_deploy(project):
     catch_up(project)
     page = project.version_add()
     with operations.held(project.name, "deploy", owner, (*DEPLOY, "--timeout", "3s"), page, "start",
-                         cwd=project.folder.path) as operation:
+                         cwd=project.folder.path):
         harness("link_down", 3)
         try:
             eventually(lambda: owner.attempt("project", "show", project.name, "--json"),
