@@ -428,7 +428,7 @@ static int sweep_pass(struct objects o, struct room room, struct err *e)
 	for (const struct consumer *c = all.v; c < all.v + all.n; c++) {
 		struct str path = arena_printf(o.a, DEFAULT_SNAPSHOT_ROOT "/%s", c->account.p);
 
-		if (c > all.v) /* the largest always gives way */
+		if (all.n > 1) /* also the largest: the room may be taken by another's upload */
 			room.claim = c->bytes * (int64_t)all.n;
 		if (directories_get(o, path, &volumes, e) ||
 		    (!volumes.n && object_remove(o, path, e) && e->code != ENOTEMPTY))
