@@ -74,6 +74,28 @@ database_start() {
 	docker_at 1 run -d --name writer -v db:/d bb:1 sh -c "$WRITER"
 }
 
+# A pack of 32 MiB is sent between two patches.
+patches_fill_more_than_a_pack() {
+	local wide
+	wide=$(files 1 db)/wide
+	head -c 48M /dev/urandom >"$wide"
+	operator volume snapshot db narrow
+	python3 - "$wide" <<-'END'
+		import mmap, os, sys
+		fd = os.open(sys.argv[1], os.O_WRONLY | os.O_DIRECT)
+		pages = mmap.mmap(-1, 46 << 12)
+		for at in range(0, 48 << 20, 256 << 10):
+		    pages[:] = os.urandom(len(pages))
+		    os.pwrite(fd, pages, at)
+	END
+	operator volume snapshot db wide
+	operator volume snapshots db --json | jq -e '.[] | select(.name == "wide").added < 40e6'
+	operator volume get db@wide wide | tar -xO | cmp - "$wide"
+	rm "$wide"
+	operator volume remove-snapshot db@narrow
+	operator volume remove-snapshot db@wide
+}
+
 is_stopping() { operator volume moves | grep -q stopping; }
 
 # The change goes to the device below the disk, and to the page that the writer reaches last.
@@ -124,6 +146,7 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	is_of_one_instant "$(compgen -G "$(files '?' saved)")"
 	snapshot fourth
 	is "$(listed .whole_files)" null
+	patches_fill_more_than_a_pack
 
 	kill -9 "$(serve_pid 1)"
 	serve_start 1

@@ -56,10 +56,10 @@ void __wrap_sha256_end(const struct sha256 *s, unsigned char out[32])
 	end(*(const struct state *)s, out);
 }
 
-void __wrap_sha256_many(struct sha256_job *jobs, size_t count, size_t length)
+void __wrap_sha256_many(struct sha256_job *jobs, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		end(add((struct state){ 0 }, jobs[i].message, length), jobs[i].digest);
+		end(add((struct state){ 0 }, jobs[i].message, jobs[i].length), jobs[i].digest);
 }
 
 uint32_t __wrap_crc32c(uint32_t crc, const void *p, size_t n)

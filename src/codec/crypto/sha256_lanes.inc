@@ -2,9 +2,9 @@
  *
  * sha256_many.c includes this once for each width, with COMPRESS as the function's name, WIDTH as
  * the number of lanes, and TARGET as the attribute that selects the instructions. The function
- * hashes the WIDTH messages from `first` on. */
+ * hashes the first WIDTH messages. */
 
-TARGET static void COMPRESS(struct batch *batch, size_t first)
+TARGET static void COMPRESS(struct batch *batch)
 {
 	typedef uint32_t vector __attribute__((vector_size(4 * WIDTH)));
 	union {
@@ -14,13 +14,13 @@ TARGET static void COMPRESS(struct batch *batch, size_t first)
 	vector state[8];
 
 	for (int i = 0; i < 8; i++)
-		__builtin_memcpy(&state[i], &batch->state[i][first], sizeof *state);
+		__builtin_memcpy(&state[i], &batch->state[i][0], sizeof *state);
 	for (size_t at = 0; at < batch->length; at += BLOCK) {
 		vector a = state[0], b = state[1], c = state[2], d = state[3];
 		vector e = state[4], f = state[5], g = state[6], h = state[7];
 
 		for (size_t lane = 0; lane < WIDTH; lane++) {
-			const char *block = batch->messages[first + lane] + at;
+			const char *block = batch->messages[lane] + at;
 
 #pragma GCC unroll 16
 			for (size_t t = 0; t < 16; t++)
@@ -42,7 +42,7 @@ TARGET static void COMPRESS(struct batch *batch, size_t first)
 		state[4] += e, state[5] += f, state[6] += g, state[7] += h;
 	}
 	for (int i = 0; i < 8; i++)
-		__builtin_memcpy(&batch->state[i][first], &state[i], sizeof *state);
+		__builtin_memcpy(&batch->state[i][0], &state[i], sizeof *state);
 }
 
 #undef COMPRESS

@@ -16,7 +16,9 @@
 struct batch {
 	uint32_t state[8][SHA256_LANES];
 	const char *messages[SHA256_LANES];
-	size_t length; /* a multiple of BLOCK */
+	size_t length; /* of the next step; a multiple of BLOCK */
+	struct sha256_job *jobs[SHA256_LANES];
+	size_t busy; /* the first lanes; the others repeat the work of lane 0 */
 };
 
 #define ROTATE(x, n)      ((x) >> (n) | (x) << (32 - (n)))
@@ -76,9 +78,9 @@ static size_t widest(void)
 	return known;
 }
 
-static void compress(struct batch *batch, size_t first, size_t width)
+static void compress(struct batch *batch, size_t width)
 {
-	(width == 16 ? compress_16 : width == 8 ? compress_8 : compress_4)(batch, first);
+	(width == 16 ? compress_16 : width == 8 ? compress_8 : compress_4)(batch);
 }
 #else
 static size_t widest(void)
@@ -86,49 +88,93 @@ static size_t widest(void)
 	return 4;
 }
 
-static void compress(struct batch *batch, size_t first, size_t width)
+static void compress(struct batch *batch, size_t width)
 {
 	(void)width;
-	compress_4(batch, first);
+	compress_4(batch);
 }
 #endif
 
-void sha256_many_in_lanes(struct sha256_job *jobs, size_t count, size_t length, size_t width)
+static void lane_begin(struct batch *batch, struct sha256_job *job)
 {
-	struct batch batch = { .length = length - length % BLOCK };
+	const size_t lane = batch->busy++;
 	br_sha256_context sum;
 
 	br_sha256_init(&sum);
-	for (size_t lane = 0; lane < SHA256_LANES; lane++) {
-		batch.messages[lane] = jobs[lane < count ? lane : 0].message;
-		for (int i = 0; i < 8; i++)
-			batch.state[i][lane] = sum.val[i];
-	}
-	width = MIN(width, widest());
-	for (size_t first = 0; first < count; first += width)
-		compress(&batch, first, width);
-	for (size_t lane = 0; lane < count; lane++) {
-		uint32_t state[8];
+	for (int i = 0; i < 8; i++)
+		batch->state[i][lane] = sum.val[i];
+	batch->jobs[lane] = job;
+	batch->messages[lane] = job->message;
+}
 
-		for (int i = 0; i < 8; i++)
-			state[i] = htobe32(batch.state[i][lane]);
-		br_sha256_set_state(&sum, state, batch.length);
-		br_sha256_update(&sum, batch.messages[lane] + batch.length, length % BLOCK);
-		br_sha256_out(&sum, jobs[lane].digest);
+static size_t lane_rest(const struct batch *batch, size_t lane)
+{
+	const struct sha256_job *job = batch->jobs[lane];
+
+	return job->length - (size_t)(batch->messages[lane] - (const char *)job->message);
+}
+
+/* Hashes the rest of its message without vectors. The last busy lane takes its place. */
+static void lane_end(struct batch *batch, size_t lane)
+{
+	const size_t rest = lane_rest(batch, lane), last = --batch->busy;
+	br_sha256_context sum;
+	uint32_t state[8];
+
+	for (int i = 0; i < 8; i++) {
+		state[i] = htobe32(batch->state[i][lane]);
+		batch->state[i][lane] = batch->state[i][last];
+	}
+	br_sha256_init(&sum);
+	br_sha256_set_state(&sum, state, batch->jobs[lane]->length - rest);
+	br_sha256_update(&sum, batch->messages[lane], rest);
+	br_sha256_out(&sum, batch->jobs[lane]->digest);
+	batch->jobs[lane] = batch->jobs[last];
+	batch->messages[lane] = batch->messages[last];
+}
+
+/* Goes on to the last whole block of the shortest message. */
+static void step(struct batch *batch, size_t width)
+{
+	batch->length = SIZE_MAX;
+	for (size_t lane = 0; lane < batch->busy; lane++)
+		batch->length = MIN(batch->length, lane_rest(batch, lane) / BLOCK * BLOCK);
+	for (size_t lane = batch->busy; lane < width; lane++)
+		batch->messages[lane] = batch->messages[0];
+	compress(batch, width);
+	for (size_t lane = 0; lane < batch->busy; lane++)
+		batch->messages[lane] += batch->length;
+}
+
+void sha256_many_in_lanes(struct sha256_job *jobs, size_t count, size_t width)
+{
+	struct batch batch = { 0 };
+
+	width = MIN(width, widest());
+	for (size_t next = 0; next < count || batch.busy;) {
+		while (next < count && batch.busy < width)
+			lane_begin(&batch, &jobs[next++]);
+		if (batch.busy < LANES_MIN)
+			lane_end(&batch, 0);
+		else
+			step(&batch, width);
+		for (size_t lane = batch.busy; lane--;)
+			if (lane_rest(&batch, lane) < BLOCK)
+				lane_end(&batch, lane);
 	}
 }
 
-void sha256_many(struct sha256_job *jobs, size_t count, size_t length)
+void sha256_many(struct sha256_job *jobs, size_t count)
 {
-	if (count >= LANES_MIN && !sha256_has_instructions()) {
-		sha256_many_in_lanes(jobs, count, length, SHA256_LANES);
+	if (!sha256_has_instructions()) {
+		sha256_many_in_lanes(jobs, count, SHA256_LANES);
 		return;
 	}
 	for (size_t i = 0; i < count; i++) {
 		struct sha256 sum;
 
 		sha256_init(&sum);
-		sha256_add(&sum, jobs[i].message, length);
+		sha256_add(&sum, jobs[i].message, jobs[i].length);
 		sha256_end(&sum, jobs[i].digest);
 	}
 }

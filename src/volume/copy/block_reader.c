@@ -185,12 +185,12 @@ static void blocks_hash(struct planned_block *const *held, size_t count)
 
 		if (b->length == COPY_BLOCK && !is_all_zeros(b->data, b->length)) {
 			whole[n] = b;
-			jobs[n++].message = b->data;
+			jobs[n++] = (struct sha256_job){ .message = b->data, .length = COPY_BLOCK };
 		} else {
 			block_hash(b);
 		}
 	}
-	sha256_many(jobs, n, COPY_BLOCK);
+	sha256_many(jobs, n);
 	for (size_t i = 0; i < n; i++)
 		memcpy(whole[i]->hash, jobs[i].digest, COPY_HASH);
 	for (size_t i = 0; i < count; i++)

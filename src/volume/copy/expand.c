@@ -67,7 +67,7 @@ void expander_free(struct expander *x)
 
 void expander_check_late(struct expander *x)
 {
-	x->batch = x->batch ?: layer_batch_new();
+	x->batch = x->batch ?: layer_batch_new(NULL);
 }
 
 static void put(struct expander *x, struct copy_frame f)

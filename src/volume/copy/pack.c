@@ -70,8 +70,8 @@ static int send_file(struct packer *p, uint64_t id, struct str head, int fd, int
 	if (head.n && copy_stream_put(s, &f, e))
 		return -1;
 	for (; from < to; from += (int64_t)f.data.n) {
-		f.data = str_make(p->block, (size_t)MIN(COPY_BLOCK, to - from));
-		if (pread(fd, p->block, f.data.n, from) != (ssize_t)f.data.n)
+		f.data = str_make(p->sending, (size_t)MIN(COPY_BLOCK, to - from));
+		if (pread(fd, p->sending, f.data.n, from) != (ssize_t)f.data.n)
 			return scratch_failed(e);
 		if (copy_stream_put(s, &f, e))
 			return -1;
@@ -565,6 +565,7 @@ int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e)
 	p.origin = arena_printf(&p.arena, "%.*s %llx", STR_ARG(scratch->boot_id),
 	                        (unsigned long long)root.st_dev);
 	p.block = arena_alloc(&p.arena, COPY_BLOCK);
+	p.sending = arena_alloc(&p.arena, COPY_BLOCK);
 	c->disk_fd = scratch->spool;
 	c->report = report_busy;
 	rc = obey(&p, e);

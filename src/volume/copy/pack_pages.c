@@ -2,6 +2,8 @@
  * until a block has so many that it is stored anew. */
 #include "volume/copy/packer.h"
 
+#include "volume/copy/layer_batch.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/param.h>
@@ -18,6 +20,7 @@ struct tracked_file {
 	bool has_patches;         /* although it was read whole */
 	struct page_set anew;     /* blocks to read whole, each with all its pages */
 	struct page_set suspects; /* blocks that have changed untold */
+	struct layer_batch *patches;
 };
 
 static int64_t word_of(int64_t offset)
@@ -281,15 +284,15 @@ static int blocks_put(struct tracked_file *t, const struct page_set *pages, uint
 	return rc ?: holes_put(t, &word, PAGE_END, e);
 }
 
-static int patch_put(void *packer, int64_t offset, uint64_t pages, char *block, struct err *e)
+static int patch_put(void *file, int64_t offset, uint64_t pages, char *block, struct err *e)
 {
 	struct manifest_block patch = { .offset = offset, .pages = pages };
-	struct packer *p = packer;
+	struct tracked_file *t = file;
 
-	manifest_patch_hash(&patch, block, patch.hash);
-	return packer_store(p, &patch, block, e) || shelf_put_patch(&p->shelf, &patch, e)
-	               ? -1
-	               : packer_report(p, e);
+	if (packer_store(t->p, &patch, block, e) ||
+	    layer_batch_put_patch(t->patches, &patch, block, e))
+		return -1;
+	return packer_report(t->p, e);
 }
 
 static int changes_put(struct tracked_file *t, uint32_t *run, struct err *e)
@@ -307,7 +310,9 @@ static int changes_put(struct tracked_file *t, uint32_t *run, struct err *e)
 	if (blocks_put(t, &in_blocks, t->is_first ? t->old : 0, e))
 		return -1;
 	*run = run_begin(t, *run);
-	return pages_read(t->fd, &in_patches, t->p->block, patch_put, t->p, e);
+	t->patches = layer_batch_new(&t->p->shelf);
+	return pages_read(t->fd, &in_patches, t->p->block, patch_put, t, e)
+	               ?: layer_batch_flush(t->patches, e);
 }
 
 static int all_put(struct tracked_file *t, uint32_t *run, struct err *e)
@@ -336,6 +341,7 @@ int packer_put_tracked(struct packer *p, struct copy_frame *entry, int fd, const
 	     (p->read_whole ? all_put : changes_put)(&t, &entry->run, e);
 	page_set_release(&t.anew);
 	page_set_release(&t.suspects);
+	layer_batch_free(t.patches);
 	if (rc)
 		return -1;
 	entry->patched = !p->read_whole || t.has_patches;

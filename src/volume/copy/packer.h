@@ -15,6 +15,7 @@ struct packer {
 	struct arena arena, scratch;
 	struct str origin;
 	char *block;
+	char *sending; /* apart from `block`, which the caller of packer_store() may still need */
 	enum pack_order order;
 	int64_t passes;
 	bool rehearses;       /* `order` is then PACK_LIVE */

@@ -3,6 +3,7 @@
 #include "unit/test.h"
 
 #include <errno.h>
+#include <sys/mman.h>
 
 #define LAYERS 18 /* one full batch, and a part of one */
 
@@ -19,7 +20,7 @@ static int load_all(uint64_t pages, uint64_t damaged)
 {
 	static char wanted[COPY_BLOCK], got[COPY_BLOCK];
 	struct manifest_layer l = { { .pages = pages }, COPY_BLOCK, pages != UINT64_MAX };
-	struct layer_batch *b = layer_batch_new();
+	struct layer_batch *b = layer_batch_new(NULL);
 	struct err e = { 0 };
 	int rc = 0;
 
@@ -46,4 +47,35 @@ TEST(a_damaged_layer_is_found_at_any_place_of_a_batch)
 		for (uint64_t damaged = 1; damaged <= LAYERS; damaged += i ? 1 : LAYERS - 1)
 			CHECK_INT(load_all(shapes[i], damaged), EBADMSG);
 	}
+}
+
+TEST(patches_of_any_length_reach_the_shelf_in_order_with_their_hashes)
+{
+	enum { PATCHES = 100 }; /* of more pages than one batch holds */
+	static char block[COPY_BLOCK];
+	static struct manifest_block wanted[PATCHES];
+	struct shelf shelf = { .fd = memfd_create("shelf", 0) };
+	const uint32_t run = shelf_begin(&shelf, (struct shelf_run){ .size = INT64_MAX });
+	struct layer_batch *b = layer_batch_new(&shelf);
+	struct shelf_reader reader;
+	struct manifest_stack got;
+	struct err e;
+
+	for (int i = 0; i < PATCHES; i++) {
+		wanted[i].offset = i * COPY_BLOCK;
+		wanted[i].pages = test_rand() | UINT64_C(1) << i % 64;
+		for (int page = 0; page < 64; page++)
+			block[page * MANIFEST_PAGE] = (char)test_rand();
+		REQUIRE(layer_batch_put_patch(b, &wanted[i], block, &e) == 0);
+		manifest_patch_hash(&wanted[i], block, wanted[i].hash);
+	}
+	REQUIRE(layer_batch_flush(b, &e) == 0);
+	reader = shelf_read(&shelf, run);
+	for (int i = 0; i < PATCHES; i++) {
+		REQUIRE(shelf_next(&reader, &got, &e) == 1 && got.patches == 1);
+		CHECK(memcmp(&got.layers[1], &wanted[i], sizeof *wanted) == 0);
+	}
+	shelf_reader_release(&reader);
+	arena_release(&shelf.arena);
+	layer_batch_free(b);
 }
