@@ -3,8 +3,8 @@
 #
 # In a `console` block, "HOST# " or "HOST$ " starts a command. The lines below it must appear in its
 # output, in order. "..." matches anything; <NAME> matches a word, which later commands may use.
-# A command with the comment "# repeat until" is retried, and one with "# this fails" must fail.
-# A page can hide the first comment: commands that match the pattern $REPEATED_COMMANDS are retried too.
+# A command with the comment "# this fails" must fail. One that matches the pattern
+# $REPEATED_COMMANDS is retried; a page sets that before a block, and it ends with the block.
 # A `yaml` block becomes compose.yaml.
 # The line "<!-- test: COMMAND -->" does what the prose asks the reader to do by hand.
 
@@ -19,7 +19,7 @@ ends_as_announced() { # COMMAND
 }
 
 may_be_repeated() { # COMMAND
-	[[ $1 == *'# repeat until'* ]] || [[ -n ${REPEATED_COMMANDS:-} && $1 =~ $REPEATED_COMMANDS ]]
+	[[ -n ${REPEATED_COMMANDS:-} && $1 =~ $REPEATED_COMMANDS ]]
 }
 
 output_has() { # LINE...: in stdin
@@ -57,6 +57,7 @@ follow_page() { # FILE
 			step=() count=$((count + 1))
 		fi
 		case $block:$line in
+		console:'```') block='' REPEATED_COMMANDS='' ;;
 		*:'```'*) block=${line:3} ;;
 		console:*) step+=("$line") ;;
 		':<!-- test: '*' -->') eval "${line:11:-4}" ;;
