@@ -91,7 +91,7 @@ static const struct applet applets[] = {
 	{ "bill",    tool_bill,    "what containers cost, by the minute", bill_usage, bill_options, false },
 	{ "audit",   tool_audit,   "who did what, and who was refused", audit_usage, audit_options, false },
 	{ "version", tool_version, "version and licences", version_usage, version_options, false },
-	{ "help",    help,         "this list, or all about one command", "usage: triton help [COMMAND]\n", NULL, false },
+	{ "help",    help,         "this list, or all about one command", "usage: triton help [COMMAND [SUBCOMMAND]]\n", NULL, false },
 
 	APPLET_GROUP("For operators, on a node or after `triton setup`"),
 	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },
@@ -106,17 +106,17 @@ static const struct applet applets[] = {
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
 	{ "storage", tool_storage, "the object store: health, scrub, settings", storage_usage, storage_options, false },
 	{ "image",   tool_image,   "the images that every account can create instances from", image_usage, image_options, false },
-	{ "system",  tool_system,  "install qemu for virtual machines, the door, or restic for backups", system_usage, system_options, false },
+	{ "system",  tool_system,  "install qemu for VMs, the door, or restic for backups", system_usage, system_options, false },
 	{ "netboot", tool_netboot, "install further machines over the network", netboot_usage, netboot_options, false },
 	{ "backup",  tool_backup,  "save the data center, with or without its data", backup_usage, backup_options, false },
 	{ "state",   state,        "print the replicated state", state_usage, state_options, false },
 
 	APPLET_GROUP("On a node only"),
-	NODE_APPLET("serve",   role_serve,   "run this machine as a node; the first start makes a data center", serve_usage, NULL),
+	NODE_APPLET("serve",   role_serve,   "run this machine as a node of a new or existing data center", serve_usage, NULL),
 	NODE_APPLET("check",   tool_check,   "try whether this machine can be a node", check_usage, NULL),
 	NODE_APPLET("restore", tool_restore, "make a new data directory from a backup", restore_usage, restore_options),
 	NODE_APPLET("recover", tool_recover, "make a survivor the only voter when the majority is gone", recover_usage, recover_options),
-	NODE_APPLET("ssh-keys", tool_ssh_keys, "let accounts use triton over SSH, from macOS and Windows too", ssh_keys_usage, ssh_keys_options),
+	NODE_APPLET("ssh-keys", tool_ssh_keys, "let accounts use triton over SSH, also from Windows", ssh_keys_usage, ssh_keys_options),
 
 #if !CLIENT_BUILD
 	{ "pull",    role_pull,    "fetch an image (started by the node)", NULL, NULL, true },
@@ -160,6 +160,15 @@ static bool is_help(const char *word)
 	return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
+/* After `--`, it is meant for another program, as in `triton service exec web -- df -h`. */
+static bool asks_for_help(int argc, char **argv)
+{
+	for (int i = 2; i < argc; i++)
+		if (strcmp(argv[i], "--") == 0)
+			return false;
+	return is_help(argv[argc - 1]);
+}
+
 int main(int argc, char **argv)
 {
 	const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
@@ -192,10 +201,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "triton: there is no command %s; `triton help` lists all\n", argv[1]);
 		return 2;
 	}
-	if (argc > 2 && is_help(argv[argc - 1])) {
-		argv[2] = argv[1];
-		argv[1] = "help";
-		return help(2, argv + 1);
-	}
+	if (asks_for_help(argc, argv))
+		return help(argc - 1, argv);
 	return a->run(argc - 1, argv + 1);
 }

@@ -14,6 +14,7 @@ const char accesskey_usage[] =
 	"       triton accesskey remove ID\n"
 	"\n"
 	"Keys for S3 clients, whose endpoint is the MANTA_URL of `triton env`.\n"
+	"@add\n"
 	"`add` prints the secret once, as lines for a shell. A key for one of the\n"
 	"account's users can do what that user's default roles allow.\n";
 

@@ -41,6 +41,7 @@ const char account_usage[] =
 	"       triton account rm LOGIN [--force]  with its volumes, objects, images and networks; on a terminal it asks first\n"
 	"\n"
 	"An account is a login name with SSH public keys. It sees only what it owns.\n"
+	"@add, limit\n"
 	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
 
 const struct option account_options[] = {

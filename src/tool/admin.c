@@ -257,16 +257,10 @@ void admin_print_json(const struct field *f, const void *object)
 	admin_puts(buf_as_str(&b));
 }
 
-/* Every command takes docker's short forms too. */
-static const char *long_form(const char *verb)
-{
-	return strcmp(verb, "ls") == 0 ? "list" : strcmp(verb, "rm") == 0 ? "remove" : verb;
-}
-
 static const struct admin_verb *verb_find(const struct admin_verb *verbs, const char *name)
 {
 	for (; verbs->name; verbs++)
-		if (strcmp(long_form(verbs->name), long_form(name)) == 0)
+		if (str_eq(verb_long_form(str_of(verbs->name)), verb_long_form(str_of(name))))
 			return verbs;
 	return NULL;
 }

@@ -47,12 +47,14 @@ struct admin {                                        /* zeroed */
 };
 
 #define ADMIN_INIT ((struct admin){ 0 })
+#define AS_OPTION(type, as) \
+	OPTION_VALUE(type, as, "as", 0, "LOGIN", "the account to use, of those that are set up here (default: the one that docker uses)")
 #define ADMIN_TARGET_AT(type, run_dir, as) \
-	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the account that docker uses or has a context for, or the only one)"), \
+	AS_OPTION(type, as), \
 	OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
 #define ADMIN_TARGET_OPTIONS(type) ADMIN_TARGET_AT(type, admin.run_dir, admin.as) /* for a struct with a member `admin` */
 #define ACT_AS_OPTION(type, act_as) \
-	OPTION_VALUE(type, act_as, "act-as", 0, "LOGIN", "for operators: work as this account, with its rights")
+	OPTION_VALUE(type, act_as, "act-as", 0, "LOGIN", "for operators: work with this account's rights")
 #define ADMIN_OPTIONS \
 	ADMIN_TARGET_AT(admin, run_dir, as), \
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON")

@@ -17,7 +17,11 @@ const char alert_usage[] =
 	"\n"
 	"Sends the problems of `triton status` to a webhook of Slack, Mattermost,\n"
 	"Discord, ntfy or your own: once when a problem has lasted, and once when it\n"
-	"ends. The URL - is read from standard input. `silence` takes the name of a\n"
+	"ends.\n"
+	"@add\n"
+	"The URL - is read from standard input.\n"
+	"@silence\n"
+	"`silence` takes the name of a\n"
 	"receiver, of an object such as a node or a service, or of a type of problem,\n"
 	"and a time such as 2h, or off.\n";
 

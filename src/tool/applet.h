@@ -9,7 +9,7 @@ struct applet {
 	const char *name;
 	int       (*run)(int argc, char **argv);      /* argv[0] is the applet's name; returns the exit status */
 	const char *summary;                          /* one line, lower case, no full stop */
-	const char *usage;                            /* "usage: triton ..." and what there is to say, ending in '\n' */
+	const char *usage;                            /* "usage: triton ..." and what there is to say: tool/help_page.h */
 	const struct option *options;                 /* listed below the usage; NULL: none, or the usage has them */
 	bool        hidden;                           /* a role: started by serve, not by people */
 };
@@ -17,7 +17,7 @@ struct applet {
 /* A row that is no command: the heading of the rows below it in `triton help`. */
 #define APPLET_GROUP(heading) { .name = "", .summary = (heading) }
 
-/* `triton help [COMMAND]`. The table ends with name NULL. */
+/* `triton help [COMMAND [SUBCOMMAND]]`. The table ends with name NULL. */
 int help_main(const struct applet *table, int argc, char **argv);
 
 /* The list of all commands. */

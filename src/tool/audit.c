@@ -10,8 +10,8 @@
 #define HEADING    "TIME|NODE|WHO|FROM|API|EVENT|STATUS|REQUEST"
 
 const char audit_usage[] =
-	"usage: triton audit [--since TIME] [--until TIME] [--account LOGIN] [--event EVENT]\n"
-	"                    [--match TEXT] [--node NODE] [--tail N]\n"
+	"usage: triton audit [--since TIME] [--until TIME] [--account LOGIN] [--event EVENT] "
+	"[--match TEXT] [--node NODE] [--tail N]\n"
 	"\n"
 	"Shows who changed, entered or copied what, and who was refused, in all APIs and on all\n"
 	"nodes; the newest first. An account sees its own lines, an operator all. Times are UTC.\n"

@@ -39,13 +39,20 @@ const char backup_usage[] =
 	"       triton backup schedule DEST --key FILE --check\n"
 	"       triton backup FILE\n"
 	"\n"
+	"@-\n"
 	"With --data it saves the state, objects, images, volumes and the disks of instances: encrypted, and only what DEST lacks.\n"
-	"DEST is a directory, or s3://BUCKET/PREFIX with the usual AWS_ variables. It needs restic. `verify` reads it all back.\n"
+	"@\n"
+	"DEST is a directory, or s3://BUCKET/PREFIX with the usual AWS_ variables. It needs restic.\n"
+	"@verify\n"
+	"`verify` reads it all back.\n"
+	"@schedule\n"
 	"Make a key with `openssl rand -hex 32 >FILE`, and keep a copy elsewhere: nothing can be restored without it.\n"
 	"\n"
+	"@schedule\n"
 	"With `schedule` the data center takes such backups by itself: now, and then every 24h unless you give --every. A directory\n"
 	"is then one of the managers'. Without DEST it shows the schedule.\n"
 	"\n"
+	"@-\n"
 	"With FILE it writes only the state, as it is at this moment, and the authority to a new file. Images, volumes and what\n"
 	"containers wrote are not in it. The file holds every secret of the data center: keep it safe.\n"
 	"Of objects it has the names, and the content of those up to 1 KiB; the rest is in DATA_DIR/objects on the nodes.\n"
@@ -60,25 +67,28 @@ const char restore_usage[] =
 	"\n"
 	"Makes a new data directory from what `triton backup` wrote. `triton serve` on it is the only node of the data center as it\n"
 	"was then; others join it with new tokens. The nodes of then are shown as lost; `triton node remove` forgets them.\n"
+	"\n"
 	"For a backup with data, then run `triton restore --data`: it brings back objects, images, volumes and disks, and can be repeated.\n"
 	"With --volume or --objects it brings only that into the running data center, and replaces nothing without --force.\n"
+	"\n"
 	"A backup in a FILE holds no data: pulled images are pulled again, and `triton status` counts what has no content.\n"
 	"Objects above 1 KiB are lost until `triton storage adopt` has taken in the old nodes' data directories: keep those.\n"
+	"\n"
 	"If one node has survived, use `triton recover` there instead: it keeps containers, images and volumes.\n";
 
 const struct option backup_options[] = {
-	OPTION_VALUE(backup_command, dest, "data", 0, "DEST", "back up the data as well, to this directory or bucket"),
+	OPTION_VALUE(backup_command, dest, "data", 0, "DEST", "@-\n" "back up the data as well, to this directory or bucket"),
 	OPTION_VALUE(backup_command, key, "key", 0, "FILE", "the key that DEST is encrypted with"),
-	OPTION_VALUE(backup_command, keep, "keep", 0, "N", "afterwards delete all but the last N good backups (default: keep all)"),
-	OPTION_VALUE(backup_command, every, "every", 0, "SPAN", "keep running, and back up at this interval, such as 24h"),
-	OPTION_SWITCH(backup_command, check, "check", 0, "leave the schedule as it is, and only try the key on DEST"),
-	OPTION_SWITCH(backup_command, exclusive, "exclusive", 0, "set no schedule if DEST belongs to another data center"),
-	OPTION_SWITCH(backup_command, off, "off", 0, "end the schedule"),
-	OPTION_SWITCH(backup_command, now, "now", 0, "begin the schedule's next backup at once"),
-	OPTION_SWITCH(backup_command, images, "restore-images", 0, "get the images that no node has any more from the schedule's last backup"),
-	OPTION_VALUE(backup_command, name, "backup", 0, "NAME", "the backup to verify (default: the latest good one), or to list the volumes of"),
-	OPTION_SWITCH(backup_command, full, "full", 0, "read everything, also what DEST has already"),
-	OPTION_SWITCH(backup_command, volumes, "volumes", 0, "list the volumes that each backup has"),
+	OPTION_VALUE(backup_command, keep, "keep", 0, "N", "@schedule\n" "afterwards delete all but the last N good backups (default: keep all)"),
+	OPTION_VALUE(backup_command, every, "every", 0, "SPAN", "@schedule\n" "back up at this interval, such as 24h; with --data, the command keeps running"),
+	OPTION_SWITCH(backup_command, check, "check", 0, "schedule: leave the schedule as it is, and only try the key on DEST"),
+	OPTION_SWITCH(backup_command, exclusive, "exclusive", 0, "schedule: set no schedule if DEST belongs to another data center"),
+	OPTION_SWITCH(backup_command, off, "off", 0, "schedule: end the schedule"),
+	OPTION_SWITCH(backup_command, now, "now", 0, "schedule: begin the schedule's next backup at once"),
+	OPTION_SWITCH(backup_command, images, "restore-images", 0, "schedule: get the images that no node has any more from the schedule's last backup"),
+	OPTION_VALUE(backup_command, name, "backup", 0, "NAME", "verify: this backup (default: the latest good one); list: the volumes of this backup"),
+	OPTION_SWITCH(backup_command, full, "full", 0, "@-\n" "read everything, also what DEST has already"),
+	OPTION_SWITCH(backup_command, volumes, "volumes", 0, "list: show the volumes that each backup has"),
 	ADMIN_TARGET_OPTIONS(backup_command),
 	OPTION_SWITCH(backup_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END

@@ -7,7 +7,9 @@ const char billing_usage[] =
 	"usage: triton billing prices             past, present and future prices\n"
 	"       triton billing currency [CODE]    show or set the currency, such as EUR\n"
 	"\n"
+	"@currency\n"
 	"A new currency applies to all open months. Prices are not converted.\n"
+	"@prices\n"
 	"`triton package price` sets a price, and `triton bill` shows the bill.\n";
 
 const struct option billing_options[] = { ADMIN_OPTIONS, OPTION_END };

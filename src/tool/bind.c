@@ -13,12 +13,13 @@ const char bind_usage[] =
 	"       triton bind remove PATH [--force]\n"
 	"\n"
 	"The files behind your account's bind mounts, from `triton sync` or from containers.\n"
+	"@remove\n"
 	"`remove` deletes PATH and all below it in the data center; local files stay.\n";
 
 const struct option bind_options[] = {
-	OPTION_SWITCH(admin, force, "force", 0, "remove it even if a container binds it"),
+	OPTION_SWITCH(admin, force, "force", 0, "remove: remove it even if a container binds it"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
-	OPTION_VALUE(admin, as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	AS_OPTION(admin, as),
 	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };

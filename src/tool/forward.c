@@ -20,7 +20,7 @@ const char forward_usage[] =
 	"be published. LOCAL defaults to PORT; 0 takes a free port. It runs until interrupted.\n";
 
 const struct option forward_options[] = {
-	OPTION_VALUE(admin, as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	AS_OPTION(admin, as),
 	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
 };

@@ -25,6 +25,7 @@ const char fwrule_usage[] =
 	"\n"
 	"Rules apply to guarded containers: docker run --label " LABEL_FIREWALL "=on.\n"
 	"These accept only ping, their published ports and what a rule allows.\n"
+	"@add\n"
 	"A tag is a label. For example:\n"
 	"\n"
 	"  FROM tag web TO tag role = db ALLOW tcp PORT 5432\n"
@@ -32,7 +33,7 @@ const char fwrule_usage[] =
 	"  FROM all vms TO any BLOCK tcp PORT 25 PRIORITY 10\n";
 
 const struct option fwrule_options[] = {
-	ACCOUNT_TARGET_AT(admin, run_dir, as),
+	ADMIN_TARGET_AT(admin, run_dir, as),
 	ACT_AS_OPTION(admin, act_as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	OPTION_SWITCH(admin, log, "log", 0, "add: log the connections that the rule decides"),

@@ -1,7 +1,8 @@
-/* `triton help [COMMAND]`, printed from the applet table. */
+/* `triton help [COMMAND [SUBCOMMAND]]`, printed from the applet table. */
 #include "tool/applet.h"
 
 #include "base/str.h"
+#include "tool/help_page.h"
 
 #include <string.h>
 
@@ -21,7 +22,7 @@ void help_list(const struct applet *table, FILE *to)
 			fprintf(to, "\n%s:\n", a->summary);
 		else if (!a->hidden)
 			fprintf(to, "  triton %-10s %s\n", a->name, a->summary);
-	fputs("\n`triton help COMMAND` says more. The Docker side is used with the docker command: see `triton help setup`.\n", to);
+	fputs("\n`triton help COMMAND` says more. Containers are run with the docker command:\nsee `triton help setup`.\n", to);
 }
 
 const struct applet *help_applets;
@@ -29,15 +30,9 @@ const struct applet *help_applets;
 void help_synopsis(const char *command, const char *verb, FILE *to)
 {
 	const struct applet *a = help_applets ? applet_find(help_applets, command) : NULL;
-	struct str rest = str_of(a ? a->usage : NULL), line;
-	char start[64];
 
-	snprintf(start, sizeof start, "triton %s %s%s", command, verb, verb[0] ? " " : "");
-	while (str_next(&rest, '\n', &line) && line.n) {
-		line = str_drop(line, strlen("usage: "));
-		if (str_starts(line, str_of(start)))
-			fprintf(to, "  %.*s\n", STR_ARG(line));
-	}
+	if (a && a->usage)
+		help_page_print_usage(a, verb, to);
 }
 
 int help_main(const struct applet *table, int argc, char **argv)
@@ -54,13 +49,8 @@ int help_main(const struct applet *table, int argc, char **argv)
 		return 2;
 	}
 	if (a->usage)
-		fputs(a->usage, stdout);
+		help_page_print(a, argc - 2, argv + 2, stdout);
 	else
 		printf("triton %s: %s\n", a->name, a->summary);
-	if (a->options) {
-		if (!a->usage || !str_ends(str_of(a->usage), STR("\n\n")))
-			putchar('\n');
-		options_print(a->options, stdout);
-	}
 	return 0;
 }

@@ -16,7 +16,9 @@ const char key_usage[] =
 	"       triton key list LOGIN\n"
 	"       triton key rm LOGIN FINGERPRINT   as `key list` shows it, MD5 or SHA256\n"
 	"\n"
+	"@add\n"
 	"FILE is a .pub or authorized_keys file, or has public keys in RFC 4716 or PEM form.\n"
+	"@rm\n"
 	"A key that is removed stops working at once, for open connections as well.\n";
 
 const struct option key_options[] = { ADMIN_OPTIONS, OPTION_END };

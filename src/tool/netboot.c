@@ -14,9 +14,11 @@ const char netboot_usage[] =
 	"usage: triton netboot on [--for TIME] [--dhcp FIRST-LAST] [--accept-all] [--node NODE]\n"
 	"       triton netboot off [--node NODE]\n"
 	"\n"
-	"A node that runs triton's system image serves it by UEFI HTTP boot and PXE. A machine\n"
-	"that boots from it installs itself on its blank disk and waits for `triton node "
-	"accept`.\n";
+	"A node that runs triton's system image serves it by UEFI HTTP boot and PXE.\n"
+	"@on\n"
+	"A machine\n"
+	"that boots from it installs itself on its blank disk and waits for\n"
+	"`triton node accept`.\n";
 
 struct netboot {
 	struct admin admin;
@@ -26,11 +28,12 @@ struct netboot {
 
 const struct option netboot_options[] = {
 	OPTION_VALUE(netboot, span, "for", 0, "TIME",
-	             "turn off after this time (default 1h, at most 24h)"),
+	             "on: turn off after this time (default 1h, at most 24h)"),
 	OPTION_VALUE(netboot, dhcp, "dhcp", 0, "FIRST-LAST",
-	             "be the DHCP server; new machines keep these addresses"),
-	OPTION_SWITCH(netboot, accept_all, "accept-all", 0,
-	              "admit every machine: anyone on that network can take over the data center"),
+	             "on: be the DHCP server; new machines keep these addresses"),
+	OPTION_SWITCH(
+		netboot, accept_all, "accept-all", 0,
+		"on: admit every machine: anyone on that network can take over the data center"),
 	OPTION_VALUE(netboot, node, "node", 0, "NODE",
 	             "the node that serves (default: the one that is asked)"),
 	OPTION_SWITCH(netboot, admin.json, "json", 0, "print JSON"),

@@ -27,7 +27,9 @@ const char network_usage[] =
 	"       triton network who ADDRESS [--at TIME]   the accounts and containers that had it\n"
 	"\n"
 	"With an address pool, each new container that publishes a port gets its own\n"
-	"address on the LAN. Choose a range that no DHCP server gives out. The label\n"
+	"address on the LAN.\n"
+	"@add\n"
+	"Choose a range that no DHCP server gives out. The label\n"
 	"triton.network.public=NAME picks a pool; =none publishes on the nodes.\n";
 
 #define ADD_VALUE(member, value, help) \

@@ -30,14 +30,17 @@ const char node_usage[] =
 	"       triton node label NODE KEY=VALUE    for constraints: docker run -e constraint:KEY==VALUE\n"
 	"       triton node label NODE KEY          takes the label away\n"
 	"       triton node remove NODE [--force]   it is gone for good; the volumes of a lost node are restored on others\n"
-	"       triton node reboot NODE             from here on: nodes that run triton's system image\n"
+	"       triton node reboot NODE\n"
 	"       triton node poweroff NODE\n"
-	"       triton node upgrade NODE|--all FILE boots FILE (triton-system.img); falls back if that fails\n"
+	"       triton node upgrade NODE|--all FILE  boots FILE (triton-system.img); falls back if that fails\n"
 	"       triton node disk list NODE\n"
 	"       triton node disk key NODE           prints the recovery key of its encrypted data\n"
 	"       triton node disk replace NODE DISK  puts DISK in place of a mirror's missing or failed half\n"
 	"\n"
-	"NODE is a name, an id, or how an id begins.\n";
+	"NODE is a name, an id, or how an id begins.\n"
+	"@reboot, poweroff, upgrade, disk\n"
+	"Only nodes that run triton's system image can be rebooted, powered off or upgraded from\n"
+	"here, or have their disks managed.\n";
 
 const struct option node_options[] = {
 	OPTION_SWITCH(admin, force, "force", 0, "remove: delete what the refusal has named; disk replace: erase what is on DISK"),

@@ -132,13 +132,7 @@ struct strs options_take_repeated(struct arena *a, const char *flag, int *argc, 
 	return values;
 }
 
-void options_print(const struct option *table, FILE *to)
+struct str verb_long_form(struct str verb)
 {
-	for (; table->name; table++) {
-		char left[64];
-
-		snprintf(left, sizeof(left), "%s%c%s--%s%s%s", table->letter ? "-" : "", table->letter ? table->letter : ' ',
-			 table->letter ? ", " : "   ", table->name, table->value ? " " : "", table->value ? table->value : "");
-		fprintf(to, "  %-26s %s\n", left, table->help);
-	}
+	return str_is(verb, "ls") ? STR("list") : str_is(verb, "rm") ? STR("remove") : verb;
 }

@@ -15,7 +15,7 @@ struct option {
 	char        letter;                           /* one-letter form (`-k`), 0: none */
 	const char *value;                            /* what stands for the value in help: "DIR"; NULL: a switch */
 	size_t      off;                              /* of a `const char *` (value) or a `bool` (switch) */
-	const char *help;
+	const char *help;                             /* see tool/help_page.h */
 };
 
 #define OPTION_VALUE(type, member, name_, letter_, value_, help_) \
@@ -36,7 +36,7 @@ bool options_first_word_is(const struct option *table, const char *word, int arg
 /* Takes every use of a flag out of argv, since options_parse() keeps one value only. */
 struct strs options_take_repeated(struct arena *a, const char *flag, int *argc, char **argv);
 
-/* "  --run-dir DIR   the instance..." for each flag. */
-void options_print(const struct option *table, FILE *to);
+/* Commands take docker's short forms too: ls and rm. */
+struct str verb_long_form(struct str verb);
 
 #endif

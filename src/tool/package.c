@@ -20,6 +20,7 @@ const char package_usage[] =
 	"       triton package price NAME PRICE    per hour of running, such as 0.026\n"
 	"\n"
 	"docker run -m 3g takes the smallest package that has as much; --label com.joyent.package=NAME takes that one.\n"
+	"@add\n"
 	"Sizes are written as 512m, 96g or 2t.\n";
 
 const struct option package_options[] = {

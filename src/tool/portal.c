@@ -35,7 +35,7 @@ const struct option portal_options[] = {
 	OPTION_VALUE(portal_command, seconds, "seconds", 0, "N",
 	             "how long the link is valid (default 60, at most 600)"),
 	OPTION_SWITCH(portal_command, sign_out, "sign-out", 0, "end all sessions of this key"),
-	ACCOUNT_TARGET_AT(portal_command, admin.run_dir, admin.as),
+	ADMIN_TARGET_AT(portal_command, admin.run_dir, admin.as),
 	ACT_AS_OPTION(portal_command, admin.act_as),
 	OPTION_SWITCH(portal_command, admin.json, "json", 0, "print JSON, and open nothing"),
 	OPTION_END,

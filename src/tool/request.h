@@ -7,13 +7,6 @@
 #include "tool/admin.h"
 #include "tool/table.h"
 
-/* For commands that any account can run. */
-#define ACCOUNT_TARGET_AT(type, run_dir, as)                                  \
-	OPTION_VALUE(type, as, "as", 0, "LOGIN",                              \
-	             "the account, if several are set up or this is a node"), \
-		OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR",              \
-	                     "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
-
 /* `target` with one more parameter. The value NULL is sent as an empty one. */
 struct str admin_query(struct admin *c, struct str target, const char *name, const char *value);
 

@@ -16,24 +16,24 @@
 
 const char storage_usage[] =
 	"usage: triton storage status               health, settings, and what each node holds\n"
-	"       triton storage check [PATH] [--all] list unreadable objects; fails if there are "
-	"any\n"
+	"       triton storage check [PATH] [--all]  list unreadable objects; fails if any is\n"
 	"       triton storage prune                delete the snapshots and logs that are lost\n"
 	"       triton storage scrub                verify every copy now, in buckets too\n"
 	"       triton storage adopt DIR            take in the objects of an old data directory\n"
 	"       triton storage price PRICE [--from DAY]    per GiB and hour, for each copy\n"
 	"       triton storage set NAME VALUE\n"
 	"\n"
+	"@set\n"
 	"Settings, with their defaults:\n"
-	"  ceiling 3000000    objects and directories in the data center\n"
-	"  encrypted-disks no yes declares that all disks with objects are encrypted, so\n"
-	"                     that S3 accepts AES256; dm-crypt is recognized without it\n"
-	"  grace 1m           until the space of a deleted object is freed\n"
-	"  repair-after 10m   until the copies of a lost node are made again\n"
-	"  repair-rate 100m   bytes per second that a node repairs, and that it scrubs\n"
-	"  s3 off             or https://HOST/BUCKET[/PREFIX], where new objects' bytes go;\n"
-	"                     reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION or\n"
-	"                     AWS_DEFAULT_REGION, and AWS_CA_BUNDLE\n";
+	"  ceiling 3000000     objects and directories in the data center\n"
+	"  encrypted-disks no  yes declares that all disks with objects are encrypted, so\n"
+	"                      that S3 accepts AES256; dm-crypt is recognized without it\n"
+	"  grace 1m            until the space of a deleted object is freed\n"
+	"  repair-after 10m    until the copies of a lost node are made again\n"
+	"  repair-rate 100m    bytes per second that a node repairs, and that it scrubs\n"
+	"  s3 off              or https://HOST/BUCKET[/PREFIX], where new objects' bytes go;\n"
+	"                      reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION or\n"
+	"                      AWS_DEFAULT_REGION, and AWS_CA_BUNDLE\n";
 
 const struct option storage_options[] = {
 	OPTION_SWITCH(admin, all, "all", 0, "check: also those that are short of copies"),

@@ -52,7 +52,7 @@ const struct option sync_options[] = {
 	             "read more patterns, such as .dockerignore"),
 	OPTION_SWITCH(sync_command, quiet, "quiet", 'q', "print only errors"),
 	OPTION_SWITCH(sync_command, admin.json, "json", 0, "print one line of JSON per sync"),
-	OPTION_VALUE(sync_command, admin.as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	AS_OPTION(sync_command, admin.as),
 	ACT_AS_OPTION(sync_command, admin.act_as),
 	OPTION_END,
 };

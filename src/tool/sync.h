@@ -10,8 +10,6 @@ int tool_bind(int argc, char **argv);
 extern const char sync_usage[], bind_usage[];
 extern const struct option sync_options[], bind_options[];
 
-#define SYNC_AS_HELP "the account (default: that of DOCKER_CERT_PATH, or the last one set up)"
-
 /* Sets c->as to the account that the docker command uses, where the files must go. */
 int sync_choose_account(struct admin *c, struct err *e);
 

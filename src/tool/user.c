@@ -19,13 +19,15 @@ const char user_usage[] =
 	"       triton user list\n"
 	"       triton user remove NAME\n"
 	"\n"
-	"Gives a colleague or a CI job a key of their own to your account. `add` prints\n"
-	"what they have to type. The roles are:\n"
+	"@add\n"
+	"Gives a colleague or a CI job a key of their own to your account.\n"
+	"`add` prints what they have to type. The roles are:\n"
 	"\n"
 	"  admin      everything that a user can do, also managing users\n"
 	"  deploy     build and deploy, but delete no volume or snapshot\n"
 	"  read-only  list and inspect, and read logs and objects\n"
 	"\n" HOST_PROMISE "\n"
+	"@remove\n"
 	"A removed user's keys stop working at once. The services that the user has\n"
 	"deployed keep running.\n";
 
@@ -35,14 +37,14 @@ struct user_flags {
 };
 
 const struct option user_options[] = {
-	OPTION_VALUE(user_flags, role, "role", 0, "ROLE", "admin, deploy or read-only"),
+	OPTION_VALUE(user_flags, role, "role", 0, "ROLE", "add: admin, deploy or read-only"),
 	OPTION_VALUE(user_flags, admin.key, "key", 0, "FILE",
-	             "the user's SSH public key; - reads it from stdin"),
+	             "add: the user's SSH public key; - reads it from stdin"),
 	OPTION_VALUE(user_flags, host, "host", 0, "NAME",
-	             "limit the role deploy to this name at the door; may be repeated"),
+	             "add: limit the role deploy to this name at the door; may be repeated"),
 	OPTION_VALUE(user_flags, admin.owner, "account", 0, "LOGIN",
 	             "for operators: act on this account"),
-	ACCOUNT_TARGET_AT(user_flags, admin.run_dir, admin.as),
+	ADMIN_TARGET_AT(user_flags, admin.run_dir, admin.as),
 	ACT_AS_OPTION(user_flags, admin.act_as),
 	OPTION_SWITCH(user_flags, admin.json, "json", 0, "print JSON"),
 	OPTION_END,

@@ -25,7 +25,17 @@ const char deploy_usage[] =
 	"Without -f, --env-file and --profile, it uses those of the last deploy.\n"
 	"With SERVICE, it deploys only that and what it depends on, and leaves the others alone.\n"
 	"\n"
-	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n";
+	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n"
+	"\n"
+	"Examples:\n"
+	"  # Deploy this folder, and serve its service web at https://shop.example.com\n"
+	"  triton deploy --host shop.example.com=web\n"
+	"  # See what the next deploy would change\n"
+	"  triton deploy --dry-run\n"
+	"  # Make the project trial, with a copy of the data of shop\n"
+	"  triton deploy -p trial --from shop\n"
+	"  # Return to the deploy before\n"
+	"  triton deploy --rollback\n";
 
 const struct option deploy_options[] = {
 	OPTION_VALUE(deploy, repeated, "file", 'f', "FILE", "a Compose file; may be repeated"),
@@ -55,8 +65,7 @@ const struct option deploy_options[] = {
 	OPTION_VALUE(deploy, timeout, "timeout", 0, "TIME",
 	             "for a service that gets no further (default 2m)"),
 	OPTION_SWITCH(deploy, admin.json, "json", 0, "print the plan and the outcome as JSON"),
-	OPTION_VALUE(deploy, admin.as, "as", 0, "LOGIN",
-	             "the account (default: docker's, or the last one set up)"),
+	AS_OPTION(deploy, admin.as),
 	ACT_AS_OPTION(deploy, admin.act_as),
 	OPTION_END,
 };

@@ -42,7 +42,7 @@ const struct option import_options[] = {
 	OPTION_SWITCH(command, privileged, "privileged", 0,
 	              "let containers have the options for operators"),
 	OPTION_SWITCH(command, admin.json, "json", 0, "print one line of JSON per application"),
-	OPTION_VALUE(command, admin.as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	AS_OPTION(command, admin.as),
 	ACT_AS_OPTION(command, admin.act_as),
 	OPTION_END,
 };

@@ -45,7 +45,15 @@ const char install_usage[] =
 	"ones. A living node's data moves, a dead node's is restored, and a lost quorum is\n"
 	"recovered. --restore makes empty servers the data center of a backup. The plan says\n"
 	"what each volume will lose. DEST and SOURCE are s3://BUCKET/PREFIX, with the usual\n"
-	"AWS_ variables, or a directory on the first host.\n";
+	"AWS_ variables, or a directory on the first host.\n"
+	"\n"
+	"Examples:\n"
+	"  # One server, with HTTPS for example.com and the names below it\n"
+	"  triton install --domain example.com root@192.0.2.1\n"
+	"  # Add two servers; after an upgrade of triton, this upgrades all three\n"
+	"  triton install root@192.0.2.1 root@192.0.2.2 root@192.0.2.3\n"
+	"  # Replace the dead server n1 with a new one\n"
+	"  triton install --remove n1 root@192.0.2.2 root@192.0.2.3 root@192.0.2.4\n";
 
 const struct option install_options[] = {
 	OPTION_VALUE(install_flags, key, "key", 'k', "KEY",

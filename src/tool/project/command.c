@@ -8,26 +8,39 @@
 #include <errno.h>
 
 const char project_usage[] =
-	"usage: triton project list                     addresses, health, releases, data at risk\n"
-	"       triton project show [NAME]              also services, volumes and snapshots\n"
-	"       triton project snapshot [NAME [LABEL]]  save all its data, and keep its release\n"
+	"usage: triton project list                     addresses, health, data at risk\n"
+	"       triton project show [NAME]              also services, volumes, snapshots\n"
+	"       triton project snapshot [NAME [LABEL]]  save all its data and its release\n"
 	"       triton project restore [NAME] LABEL     take code and data back together\n"
-	"       triton project restore [NAME] --backup  the same, from the scheduled backup\n"
+	"       triton project restore [NAME] --backup  the same, from the last backup\n"
 	"       triton project remove-snapshot [NAME] LABEL\n"
 	"       triton project remove [NAME]            with its names, images and data\n"
-	"       triton project failover [NAME] on|off   go on by itself if its server is lost\n"
-	"       triton project wait [NAME]              follow its deploy or other operation\n"
-	"       triton project cancel [NAME]            make that operation go back\n"
+	"       triton project failover [NAME] on|off   survive the loss of its server\n"
+	"       triton project wait [NAME]              follow its current operation\n"
+	"       triton project cancel [NAME]            make its operation go back\n"
 	"\n"
-	"A project is an application that `triton deploy` has made. Without NAME, it is that of\n"
-	"this folder. What can give up data shows its plan and asks, and prints the way back.\n"
-	"The data center finishes each change, also if this command is interrupted; `wait` ends\n"
-	"with the status that the command would have had.\n"
-	"AT RISK is the writes that the loss of a server would cost. To make a copy, run\n"
-	"`triton deploy -p NEW --from NAME`.\n";
+	"A project is an application that `triton deploy` has made.\n"
+	"@show, wait, snapshot, restore, remove-snapshot, remove, failover, cancel\n"
+	"Without NAME, it is that of this folder.\n"
+	"@list, show\n"
+	"AT RISK is the writes that the loss of a server would cost.\n"
+	"@snapshot\n"
+	"To make a copy of a project, run `triton deploy -p NEW --from NAME`.\n"
+	"\n"
+	"@failover\n"
+	"With failover on, a second server keeps a copy of the project's data, and takes over if\n"
+	"the first is lost. That loses the writes of about the last 20 seconds.\n"
+	"\n"
+	"@restore, remove-snapshot, remove, failover\n"
+	"What can give up data shows its plan and asks, and prints the way back.\n"
+	"@snapshot, restore, remove-snapshot, remove, failover, wait\n"
+	"The data center finishes each change, also if its command is interrupted.\n"
+	"@wait\n"
+	"`wait` ends with the status that the command would have had.\n";
 
 const struct option project_options[] = {
 	OPTION_VALUE(project_call, deploy.name, "project-name", 'p', "NAME",
+	             "@show, wait, snapshot, restore, remove-snapshot, remove, failover, cancel\n"
 	             "the project, in place of the word NAME"),
 	OPTION_SWITCH(project_call, backup, "backup", 0, "restore: from the last scheduled backup"),
 	OPTION_VALUE(project_call, deploy.to, "to", 0, "N",
@@ -36,11 +49,14 @@ const struct option project_options[] = {
 	              "restore: take no snapshot for the way back"),
 	OPTION_VALUE(project_call, deploy.timeout, "timeout", 0, "TIME",
 	             "restore: for a service that gets no further (default 2m)"),
-	OPTION_SWITCH(project_call, deploy.dry_run, "dry-run", 0, "only show the plan"),
-	OPTION_SWITCH(project_call, deploy.yes, "yes", 'y', "do not ask"),
+	OPTION_SWITCH(project_call, deploy.dry_run, "dry-run", 0,
+	              "@snapshot, restore, remove-snapshot, remove, failover, cancel\n"
+	              "only show the plan"),
+	OPTION_SWITCH(project_call, deploy.yes, "yes", 'y',
+	              "@snapshot, restore, remove-snapshot, remove, failover, cancel\n"
+	              "do not ask"),
 	OPTION_SWITCH(project_call, deploy.admin.json, "json", 0, "print JSON"),
-	OPTION_VALUE(project_call, deploy.admin.as, "as", 0, "LOGIN",
-	             "the account (default: docker's, or the last one set up)"),
+	AS_OPTION(project_call, deploy.admin.as),
 	ACT_AS_OPTION(project_call, deploy.admin.act_as),
 	OPTION_END,
 };
