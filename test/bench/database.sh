@@ -123,18 +123,44 @@ database_rate() { in_db pgbench -n -N -c 4 -T "${DATABASE_RATE_FOR:-120}" | awk 
 database_standby_is() { snapshot_cli list --json | jq -e ".[] | select(.name == \"pg\") | $1"; } # FILTER
 database_runs_on_5() { docker_at 5 inspect -f '{{.State.Running}} {{.Node.Name}}' db | grep -x 'true n5'; }
 
-# The rate without the standby is measured before and after that with it.
+database_node_cpu() { # NODE: ms of its roles and of the node role's children, ended or not
+	local node
+	node=$(role_pid "$1" node)
+	{ awk '$2 { print $2 }' "$RUN/$1/roles" && cat "/proc/$node/task/$node/children"; } |
+		xargs printf '/proc/%s/stat\n' | xargs cat 2>/dev/null |
+		awk -v tick="$(getconf CLK_TCK)" '{ sum += $14 + $15 + $16 + $17 } END { print int(sum * 1000 / tick) }'
+}
+
+database_cpu() { # ms so far: of the database with pgbench, of its node, and of the standby's
+	curl -sf --unix-socket "$RUN/4/docker.sock" 'http://d/containers/db/stats?stream=0&one-shot=1' |
+		jq '.cpu_stats.cpu_usage.total_usage / 1e6 | floor'
+	database_node_cpu 4
+	database_node_cpu 5
+}
+
+database_rate_and_cpu() { # the rate, and what those three have used meanwhile
+	local before
+	before=$(database_cpu)
+	database_rate
+	paste <(database_cpu) - <<<"$before" | awk '{ print $1 - $2 }'
+}
+
+# The rate without the standby is measured before and after that with it. Both nodes share the
+# machine's CPUs with the database, so only the CPU times tell which of them costs what.
 database_standby() {
-	local without with cut
+	local without with cut own home standby
 	default_snapshot off
 	without=$(database_rate)
 	snapshot_cli set pg snapshot=10s keep=3 failover=snapshot >/dev/null 2>&1
 	until_ok 3600 database_standby_is '.standby_snapshot | length > 0'
-	with=$(database_rate)
+	read -r with own home standby < <(database_rate_and_cpu | xargs)
+	database_standby_is '.copies_error // "" | length == 0' >/dev/null || fail "$(snapshot_cli list)"
 	snapshot_cli set pg snapshot=off >/dev/null
 	without=$(((without + $(database_rate)) / 2))
 	figure "updates a second, without and with a standby; its cost, % (goal 15)" \
 		"$without, $with; $(percent $((without - with)) $without)"
+	figure ". CPU ms meanwhile: the database, its node, the standby's node" "$own, $home, $standby"
+	figure ". those nodes, % of the database's" "$(percent "$home" "$own"), $(percent "$standby" "$own")"
 	snapshot_cli set pg snapshot=10s keep=3 failover=snapshot >/dev/null 2>&1
 	until_ok 3600 database_standby_is '.standby_snapshot | length > 0'
 	sleep $((20 + RANDOM % 10))
