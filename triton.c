@@ -45,7 +45,7 @@ static int needs_linux(int argc, char **argv)
 	return 1;
 }
 
-#define NODE_APPLET(name, run, summary, ...) { name, needs_linux, summary, "triton " name NEEDS_LINUX ".\n", NULL, false }
+#define NODE_APPLET(name, run, summary, ...) { name, needs_linux, summary, "usage: triton " name "\n\nThis command" NEEDS_LINUX ".\n", NULL, false }
 #define ROLE_OR_TOOL(role, tool)             (tool)
 #else
 static int ssh_command(int argc, char **argv);
