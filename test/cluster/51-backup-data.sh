@@ -25,14 +25,16 @@ cloudapi.CloudApi(*sys.argv[1:5]).provision(
     {"name": sys.argv[5], "image": "bb:1", "metadata.user-script": sys.argv[6]}, 0.1)' \
 		127.0.0.1:8443 "$A/bob" "$A/bob/key.pem" "/bob/keys/$(key_id "$A/bob/line")" "$2" "$3"
 }
-restic_after() { # COMMAND: bin/restic runs it before it reads new data
+# bin/restic runs the command after the first megabyte of new data, and before it reads the rest.
+restic_after() { # COMMAND
 	mkdir -p bin
 	{
 		echo '#!/bin/bash'
 		declare -p C NS SIGNED_AT SIGNATURE
 		declare -f on anonymous manta
-		echo "case \" \$* \" in *' data.tar '*) { $1; } >&2 ;; esac"
-		echo "exec $(command -v restic) \"\$@\""
+		echo "case \" \$* \" in *' data.tar '*) ;; *) exec $(command -v restic) \"\$@\" ;; esac"
+		echo "head -c 1000000 >$PWD/first.tar; { $1; } >&2 </dev/null"
+		echo "exec $(command -v restic) \"\$@\" < <(cat $PWD/first.tar -)"
 	} >bin/restic
 	chmod +x bin/restic
 }
@@ -72,7 +74,8 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	put a
 	admin volume snapshot data first --account bob
 	admin volume snapshot data second --account bob
-	# Once the state is read, the object is deleted, and collection has time to take its files.
+	# Once the state is read, the object is deleted, and collection has time to take its files. The
+	# volumes' few bytes can start restic before that, so it waits for those of the object "a".
 	restic_after "manta /ann/stor/big -f -X DELETE; sleep 3"
 	is "$(PATH=$PWD/bin:$PATH backup --data dest --json | jq -c '[.objects > 0, .volumes, .instances]')" '[true,3,1]'
 	has "$(outcome /ann/stor/big)" 404
