@@ -39,6 +39,15 @@ bool link_has_ipv4(const struct addr_infos *addrs, int link)
 	return false;
 }
 
+static bool link_has_subnet(const struct addr_infos *addrs, int link, struct cidr subnet)
+{
+	for (size_t i = 0; i < addrs->n; i++)
+		if (addrs->v[i].index == link && addrs->v[i].cidr.bits == subnet.bits &&
+		    cidr_has(subnet, addrs->v[i].cidr.ip))
+			return true;
+	return false;
+}
+
 /* A new one stays down until its guard is in place. */
 static int ensure_vlan(struct netlink *nl, int parent, uint16_t id, struct err *e)
 {
@@ -114,6 +123,11 @@ int lan_find(const struct overlay *o, const struct pool *p, const struct addr_in
 	for (int f = 0; f < 2; f++)
 		if (link_with_address(addrs, out->range[f].gateway))
 			out->range[f].gateway = (struct ip){ 0 };
+	/* Every packet of the node pays for routing rules. A gateway needs them even if it is that
+	 * of the default route, which can change at any time. */
+	out->routed = !out->range[0].gateway.family &&
+	              link_has_subnet(addrs, index, out->range[0].subnet) &&
+	              link_in_subnet(addrs, out->range[0].subnet) == index;
 	return 0;
 }
 
@@ -320,7 +334,7 @@ int lans_set(struct overlay *o, const struct lan *v, size_t n, bool changed, str
 		rc |= set_sysctls(&v[i], e);
 		if (!v[i].link.up)
 			link_set_up(&nl, v[i].link.index);
-		for (size_t f = 0; f < 2 && v[i].range[f].size; f++)
+		for (size_t f = v[i].routed; f < 2 && v[i].range[f].size; f++)
 			add_source_routes(&nl, &v[i], &v[i].range[f]);
 	}
 	return netlink_commit(&nl, e) | rc;

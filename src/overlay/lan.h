@@ -12,7 +12,8 @@ struct lan {
 	struct pool_range range[2]; /* without a gateway where the node itself is that */
 	struct link_info link;
 	bool local;
-	bool bare; /* the node has no address on the link, which then carries only the pool */
+	bool bare;   /* the node has no address on the link, which then carries only the pool */
+	bool routed; /* the main table sends the pool's IPv4 packets as its own table would */
 };
 
 int link_with_address(const struct addr_infos *addrs, struct ip ip); /* its index, or 0 */
