@@ -4,6 +4,7 @@
 #include "node/life.h"
 #include "node/linger.h"
 #include "node/net/sync.h"
+#include "node/net/transit.h"
 #include "node/net/door.h"
 #include "node/net/door_dns.h"
 
@@ -304,6 +305,8 @@ static void take_event(struct local *l, const struct runtime_event *ev)
 	l->unheard = l->unheard && ev->kind != EVENT_STARTED;
 	switch (ev->kind) {
 	case EVENT_STARTED:
+		if (l->phase == STARTING)
+			transit_started(l);
 		l->phase = RUNNING;
 		l->gen = ev->gen;
 		l->pid = ev->pid;

@@ -14,6 +14,7 @@
 #include "node/handover.h"
 #include "node/interrupted.h"
 #include "node/net/sync.h"
+#include "node/net/transit.h"
 #include "node/start_steps.h"
 #include "node/life.h"
 #include "node/net/net.h"
@@ -233,6 +234,7 @@ void start_begin(struct local *l, struct view_txn *t)
 		start_failed(l, e.code, 128, str_of(e.msg));
 		return;
 	}
+	transit_before_start(l, t);
 	if (l->rec.ports.n) {
 		l->n->ports_dirty = true;
 		life_ports(l->n);

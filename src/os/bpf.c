@@ -112,6 +112,7 @@ int bpf_map_new(enum bpf_map_type type, const char *name, size_t key_bytes, size
 	attr.key_size = (uint32_t)key_bytes;
 	attr.value_size = (uint32_t)value_bytes;
 	attr.max_entries = entries;
+	attr.map_flags = type == BPF_MAP_TYPE_HASH ? BPF_F_NO_PREALLOC : 0;
 	snprintf(attr.map_name, sizeof attr.map_name, "%s", name);
 	fd = (int)syscall(SYS_bpf, BPF_MAP_CREATE, &attr, sizeof attr);
 	return fd < 0 ? err_sys(e, "create the BPF map %s", name) : fd;
@@ -141,7 +142,7 @@ int bpf_map_get(int map, const void *key, void *value, struct err *e)
 	return 0;
 }
 
-static int map_delete(int map, const void *key, struct err *e)
+int bpf_map_delete(int map, const void *key, struct err *e)
 {
 	union bpf_attr attr = { 0 };
 
@@ -152,15 +153,22 @@ static int map_delete(int map, const void *key, struct err *e)
 	return 0;
 }
 
-int bpf_map_clear(int map, struct err *e)
+bool bpf_map_next(int map, const void *key, void *next)
 {
 	union bpf_attr attr = { 0 };
-	char first[64];
 
 	attr.map_fd = (uint32_t)map;
-	attr.next_key = (uintptr_t)first;
-	while (syscall(SYS_bpf, BPF_MAP_GET_NEXT_KEY, &attr, sizeof attr) == 0)
-		if (map_delete(map, first, e))
+	attr.key = (uintptr_t)key;
+	attr.next_key = (uintptr_t)next;
+	return syscall(SYS_bpf, BPF_MAP_GET_NEXT_KEY, &attr, sizeof attr) == 0;
+}
+
+int bpf_map_clear(int map, struct err *e)
+{
+	char first[64];
+
+	while (bpf_map_next(map, NULL, first))
+		if (bpf_map_delete(map, first, e))
 			return -1;
 	return errno == ENOENT ? 0 : err_sys(e, "read a BPF map");
 }
@@ -185,4 +193,9 @@ int bpf_map_reopen(uint32_t id, const char *name)
 	attr.map_id = id;
 	map = (int)syscall(SYS_bpf, BPF_MAP_GET_FD_BY_ID, &attr, sizeof attr);
 	return map >= 0 && strcmp(map_info(map).name, name) == 0 ? fd_take(&map) : -1;
+}
+
+uint32_t bpf_map_id(int map)
+{
+	return map_info(map).id;
 }

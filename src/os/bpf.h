@@ -6,10 +6,11 @@
 #include "base/err.h"
 
 #include <linux/bpf.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define BPF_PROGRAM_MAX 384
+#define BPF_PROGRAM_MAX 1024
 
 enum bpf_reg { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, FP };
 
@@ -43,10 +44,13 @@ int bpf_map_new(enum bpf_map_type type, const char *name, size_t key_bytes, size
 
 int bpf_map_set(int map, const void *key, const void *value, struct err *e);
 int bpf_map_get(int map, const void *key, void *value, struct err *e);
-int bpf_map_clear(int map, struct err *e); /* keys have at most 64 bytes */
+int bpf_map_delete(int map, const void *key, struct err *e); /* absent is success */
+bool bpf_map_next(int map, const void *key, void *next);     /* key NULL: the first */
+int bpf_map_clear(int map, struct err *e);                   /* keys have at most 64 bytes */
 
 /* A map lives as long as a program uses it, and a later process finds it by its number. Returns a
  * descriptor, or -1 if the map is gone or has another name. */
 int bpf_map_reopen(uint32_t id, const char *name);
+uint32_t bpf_map_id(int map);
 
 #endif

@@ -9,6 +9,7 @@
 #include "overlay/fast_path.h"
 #include "overlay/outgoing.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -54,6 +55,7 @@ static void net_release(struct net *n)
 	fd_close(&n->netns);
 	published_release(&n->published);
 	net_own_release(&n->own);
+	transit_release(n);
 	net_balance_free(n);
 	nft_elems_release(&n->remote[0]);
 	nft_elems_release(&n->remote[1]);
@@ -63,6 +65,7 @@ static void net_release(struct net *n)
 
 static void net_forget(struct overlay *o, struct net *n)
 {
+	transit_withdraw(o, n);
 	net_release(n);
 	*n = o->net[--o->nnet];
 	n->want.id = str_of(n->id);
@@ -260,7 +263,7 @@ static int begin(struct overlay *o, const struct overlay_config *c, struct err *
 	if (o->dir < 0)
 		return err_sys(e, "open %s", path);
 	o->netns = netns_self(e);
-	if (o->netns < 0 || find_networks(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e))
+	if (o->netns < 0 || find_networks(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e) || transit_take_over(o, e))
 		return -1;
 	fast_path_take_over(o);
 	for (size_t i = 0; i < o->nnet; i++)
@@ -277,7 +280,7 @@ struct overlay *overlay_open(const struct overlay_config *c, struct err *e)
 
 	if (!o)
 		abort();
-	o->dir = o->netns = -1;
+	o->dir = o->netns = o->transit_map = -1;
 	if (begin(o, c, e)) {
 		overlay_close(o);
 		return err_wrap_null(e, "networks");
@@ -301,6 +304,7 @@ void overlay_close(struct overlay *o)
 	nft_elems_release(&o->peers);
 	nft_elems_release(&o->stores[0]);
 	nft_elems_release(&o->stores[1]);
+	fd_close(&o->transit_map);
 	fd_close(&o->dir);
 	fd_close(&o->netns);
 	arena_release(&o->ports_arena);
@@ -358,6 +362,8 @@ int overlay_network_ensure(struct overlay *o, const struct overlay_network *want
 	n = net_get(o, want->id);
 	if (n && n->ensured && same(&n->want, want))
 		return 0;
+	if (n && (want->offline || want->internal) && transit_reset(o, n, e))
+		return -1;
 	if (n)
 		n->published.seen = 0;                    /* its tables are replaced */
 	else if (!(n = make(o, want->id, e)))
@@ -500,7 +506,7 @@ int overlay_remove_all(struct overlay *o, struct err *e)
 	while (o->nnet)
 		if (overlay_network_remove(o, str_of(o->net[0].id), e))
 			return -1;
-	if (fast_path_remove(o, e) || overlay_outgoing_set(o, &(struct overlay_outgoing){ 0 }, true, e))
+	if (fast_path_remove(o, e) || transit_remove(o, e) || overlay_outgoing_set(o, &(struct overlay_outgoing){ 0 }, true, e))
 		return -1;
 	if (unlinkat(o->dir, FORWARD_MARK, 0) && errno != ENOENT)
 		return err_sys(e, "remove netns/" FORWARD_MARK);

@@ -9,6 +9,7 @@
 #include "os/tunable.h"
 #include "overlay/lan.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -205,6 +206,11 @@ uint16_t fast_path_sender(struct str network, struct mac source)
 	return flow_sender(zone_of(network), source);
 }
 
+bool fast_path_counts_direct_packets(void)
+{
+	return machine_kernel() >= COUNTS_DIRECT_PACKETS;
+}
+
 /* VXLAN is no veth, so it has an egress program that never skips its queue. */
 static int install_vxlan(const struct flow_cache *cache, struct netlink *nl, uint32_t zone,
                          int ingress, struct err *e)
@@ -220,15 +226,17 @@ static int install_vxlan(const struct flow_cache *cache, struct netlink *nl, uin
 static int install_network(struct overlay *o, const struct net *n, struct err *e)
 {
 	struct flow_cache *cache = &o->cache;
-	struct flow_ingress in = { .zone = zone_of(n->want.id), .label = true };
+	struct static_nat_zone nat;
+	struct flow_ingress in = { .zone = zone_of(n->want.id), .label = true, .nat = &nat };
 	struct flow_egress out = { .zone = in.zone, .bridged = true, .direct = FLOW_ALL_LINKS };
 	__attribute__((cleanup(unload))) struct tc_programs p = { 0 };
 	auto_netlink nl = NETLINK_INIT;
 
-	if (machine_kernel() < COUNTS_DIRECT_PACKETS)
+	if (!fast_path_counts_direct_packets())
 		out.direct = OVERLAY_UPLINK_INDEX;
-	if (flow_cache_open(cache, e) || load(cache, in, out, &p, e) ||
-	    relax_conntrack(n->netns, e) || netlink_open(&nl, n->netns, e))
+	if (flow_cache_open(cache, e) || transit_zone(o, n, &nat, e) ||
+	    load(cache, in, out, &p, e) || relax_conntrack(n->netns, e) ||
+	    netlink_open(&nl, n->netns, e))
 		return -1;
 	tc_hooks_add(&nl, OVERLAY_UPLINK_INDEX);
 	tc_hook_set(&nl, TC_INGRESS, p.ingress);

@@ -27,6 +27,9 @@ void fast_path_repair(struct overlay *o);
 int fast_path_remove(struct overlay *o, struct err *e);
 void fast_path_close(struct overlay *o); /* the cache goes on working */
 
+/* Whether a container's link counts the packets that skip its queue. The bill needs that. */
+bool fast_path_counts_direct_packets(void);
+
 uint16_t fast_path_sender(struct str network, struct mac source); /* flow_sender() */
 
 #endif

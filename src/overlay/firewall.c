@@ -5,6 +5,7 @@
 #include "os/net/bridge_filter.h"
 #include "overlay/balance.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 #include <netinet/icmp6.h>
@@ -217,6 +218,7 @@ int overlay_firewall_set(struct overlay *o, struct str network, const struct fw_
 
 	if (!net)
 		return err_set(e, ENOENT, "network %.*s is not on this node", STR_ARG(network));
+	transit_guard(o, net, f->table[0].in.guarded);
 	if (nft_again(&net->nft, net->netns, e))
 		return -1;
 	for (size_t i = 0; i < 2; i++) {

@@ -29,7 +29,7 @@ static uint32_t whose(const struct flows *f, struct ip ip)
 		return (uint32_t)owner;
 	if (ip.family == 6 && cidr_has(plan_uplinks6(f->o->pool), ip))
 		ip = ip_of_v4((uint32_t)ip.b[12] << 24 | (uint32_t)ip.b[13] << 16 | (uint32_t)ip.b[14] << 8 | ip.b[15]);
-	return ip.family == 4 && cidr_has(f->o->pool, ip) ? f->account[(ip_v4(ip) - ip_v4(cidr_network(f->o->pool).ip)) / 2] : 0;
+	return ip.family == 4 && cidr_has(f->o->pool, ip) ? f->account[plan_slot_of(f->o->pool, ip)] : 0;
 }
 
 static bool one(void *ctx, const struct conntrack_flow *c)

@@ -4,6 +4,7 @@
 #include "overlay/fast_path.h"
 #include "overlay/port_list.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -111,6 +112,8 @@ static int node_table_ports(struct overlay *o, const struct plan_ports *all, boo
 			for (const struct plan_port *p = l.v; p < l.v + l.n && (!f || n->v6); p++) {
 				struct nft_tuple key = rules_port(p->p.proto, p->p.host_ip, p->p.host_port), to = rules_target(uplink, p->uplink_port);
 
+				if (transit_serves(n, &p->p))
+					to = rules_target(plan_transit(o->pool, n->uplink_net), p->p.host_port);
 				if (p->p.ip.family == families[f].ip)
 					nft_elems_add(p->p.host_ip.family ? &on_ip : &any, &key, &to);
 			}
@@ -133,6 +136,7 @@ static int node_ports(struct overlay *o, const struct plan_ports *all, struct er
 		if (l.n) {                            /* net_ports() has just made its digest */
 			h = overlay_digest(overlay_digest(h, n->want.id.p, n->want.id.n), &n->published.seen, sizeof n->published.seen);
 			h = overlay_digest(overlay_digest(h, &n->slot, sizeof n->slot), &n->v6, sizeof n->v6);
+			h = overlay_digest(h, &n->transit.changes, sizeof n->transit.changes);
 		}
 		for (const struct plan_port *p = l.v; p < l.v + l.n; p++)
 			if (p->p.proto == IPPROTO_UDP && (p->p.ip.family != 6 || n->v6))
@@ -297,6 +301,17 @@ static int sweep_senders(struct net *n, const char *set, struct err *e)
 	return nft_commit(&n->nft, e);
 }
 
+static int sweep_transit(struct overlay *o, struct net *n, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct nft_pairs senders;
+
+	if (!n->transit.ports.n)
+		return 0;
+	nft_table_use(&n->nft, NFT_BRIDGE, OVERLAY_NET_TABLE);
+	return nft_list(&n->nft, &a, RULES_SENDERS, &senders, e) ? -1 : transit_sweep(o, n, &senders, e);
+}
+
 static int tables_repair(struct net *n, struct err *e)
 {
 	int all = 1;
@@ -342,6 +357,7 @@ int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 	lost = !o->published.seen;
 	for (i = 0; i < most && o->next < o->nnet; i++) {
 		struct net *n = &o->net[o->next++];
+		uint64_t transit_changes = n->transit.changes;
 
 		n->remotes.unchecked = true;
 		if (n->ensured && tables_repair(n, e))
@@ -349,8 +365,9 @@ int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 		lost = lost || !n->published.seen;
 		if (n->ensured && net_build(o, n, e))
 			return err_wrap(e, "network %.12s", n->id);
-		if (n->ensured && (sweep_senders(n, RULES_SENDERS, e) || (n->v6 && sweep_senders(n, RULES_SENDERS6, e))))
+		if (n->ensured && (sweep_senders(n, RULES_SENDERS, e) || (n->v6 && sweep_senders(n, RULES_SENDERS6, e)) || sweep_transit(o, n, e)))
 			return err_wrap(e, "network %.12s", n->id);
+		lost = lost || n->transit.changes != transit_changes;
 	}
 	if (o->next < o->nnet && !lost)
 		return (int)o->nnet;

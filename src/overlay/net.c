@@ -3,6 +3,7 @@
 #include "overlay/fast_path.h"
 #include "overlay/relay.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -48,7 +49,7 @@ static int uplink(struct overlay *o, struct net *n, struct netlink *inside, bool
 		there = false;
 	}
 	if (n->slot < 0 || !there) {
-		if (link_list(&outside, &a, &links, e) || free_slot(o, &links, n, e))
+		if (transit_reset(o, n, e) || link_list(&outside, &a, &links, e) || free_slot(o, &links, n, e))
 			return -1;
 	}
 	plan_uplink_name(o->instance, (uint32_t)n->slot, name);
@@ -203,6 +204,8 @@ static int replace_tables(struct net *n, struct err *e)
 	for (i = 0; i < count; i++) {
 		rules_network(t, families[i].nft, &n->want);
 		kept_put(t, ip[i], SETS);
+		if (families[i].ip == 4)
+			transit_put(n);
 	}
 	rules_network_bridge(t, n->want.gateway, n->v6);
 	relay_bridge_rules(t, &n->want);

@@ -2,6 +2,7 @@
 
 #include "base/map_values.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 
@@ -26,6 +27,16 @@ void net_own_release(struct net_own *own)
 		for (size_t s = 0; s < SETS; s++)
 			nft_elems_release(&own->sets[f][s]);
 	nft_elems_release(&own->routes);
+}
+
+bool net_own_remaps_to(const struct net *n, struct ip own, uint16_t port)
+{
+	const struct nft_tuple target = rules_target(own, port), *to;
+
+	for (size_t at = 0; (to = map_next_value(&n->own.sets[0][REMAP].by_key, &at));)
+		if (nft_tuple_eq(to, &target))
+			return true;
+	return false;
 }
 
 static void add_elements(struct nft_elems sets[SETS], const struct overlay_own *own)
@@ -129,7 +140,8 @@ static int update(struct overlay *o, struct net *n, const struct part *want, boo
 	if ((want->n || n->own.routes.by_key.n) &&
 	    (update_sets(n, want, known, e) || update_routes(o, n, want, known, e)))
 		return -1;
-	if (want->digest != n->own.digest && flow_cache_flush(&o->cache, e))
+	if (transit_follow_own(o, n, e) ||
+	    (want->digest != n->own.digest && flow_cache_flush(&o->cache, e)))
 		return -1;
 	n->own.known = true;
 	n->own.digest = want->digest;

@@ -9,6 +9,7 @@
 
 #define SPARE_FIRST 61000                             /* uplink ports for the rare second meaning of a number */
 #define SPARE_LAST  65535
+#define POOL_RESERVED 256                             /* its last addresses: the door's source, and those of `triton check` */
 #define LEAST_MTU   1280                              /* RFC 8200 section 5 */
 
 const char *plan_table(const char *instance, char out[OVERLAY_TABLE_MAX])
@@ -67,11 +68,29 @@ int plan_mtu(int peer_link_mtu)
 	return peer_link_mtu - VXLAN_BYTES < LEAST_MTU ? LEAST_MTU : peer_link_mtu - VXLAN_BYTES;
 }
 
+/* Uplinks have the lower half of the pool's addresses. */
+static uint32_t half_of(struct cidr pool)
+{
+	return (uint32_t)1 << (31 - pool.bits);
+}
+
+struct ip plan_transit(struct cidr pool, struct ip uplink)
+{
+	struct ip transit = ip_plus(uplink, half_of(pool));
+
+	return cidr_has(pool, ip_plus(transit, POOL_RESERVED)) ? transit : (struct ip){ 0 };
+}
+
+uint32_t plan_slot_of(struct cidr pool, struct ip ip)
+{
+	return (ip_v4(ip) - ip_v4(cidr_network(pool).ip)) % half_of(pool) / 2;
+}
+
 bool plan_uplink_addrs(struct cidr pool, uint32_t slot, struct ip *node, struct ip *net)
 {
 	struct cidr pair;
 
-	if (!cidr_split(pool, 31, slot, &pair))
+	if (slot >= half_of(pool) / 2 || !cidr_split(pool, 31, slot, &pair))
 		return false;
 	*node = pair.ip;
 	*net = ip_of_v4(ip_v4(pair.ip) + 1);

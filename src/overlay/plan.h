@@ -71,6 +71,9 @@ bool plan_is_uplink(const char *link);                /* of any instance */
 int  plan_mtu(int peer_link_mtu);                     /* of containers whose packets cross that link in VXLAN */
 /* Addresses of uplink `slot`: a /31 (RFC 3021) of the pool; the node's end is the even one. False: pool exhausted. */
 bool plan_uplink_addrs(struct cidr pool, uint32_t slot, struct ip *node, struct ip *net);
+/* The transit address (overlay/transit.h) of the network that has this uplink address: the same place in the upper half of the pool. Family 0: it has none. */
+struct ip plan_transit(struct cidr pool, struct ip uplink);
+uint32_t plan_slot_of(struct cidr pool, struct ip ip);  /* of an uplink's address or a transit address */
 struct ip plan_uplink6(struct ip v4);                 /* the IPv6 address of that end of the uplink; a /127 (RFC 6164) */
 struct cidr plan_uplinks6(struct cidr pool);          /* all of them */
 

@@ -5,8 +5,10 @@
 #include "overlay/firewall.h"
 #include "overlay/leaf.h"
 #include "overlay/relay.h"
+#include "overlay/transit.h"
 
 #include <netinet/in.h>
+#include <stdlib.h>
 
 #define ETHER_IPV4 0x0800
 #define ETHER_ARP  0x0806
@@ -224,6 +226,12 @@ static void node_forward(struct nft *n, const struct rules_node *r)
 	nft_rule(n, "forward");
 	nft_ct_established(n);
 	nft_verdict(n, NFT_ACCEPT);
+	if (r->family == NFT_IPV4) {                      /* no other conntrack may have seen it (overlay/transit.h) */
+		nft_rule(n, "forward");
+		nft_ct_invalid(n);
+		nft_iif(n, NFT_IS, r->uplinks);
+		nft_verdict(n, NFT_DROP);
+	}
 	if (r->vxlan_port) {                              /* behind NAT it would look like the node's own */
 		nft_rule(n, "forward");
 		nft_iif(n, NFT_IS, r->uplinks);
@@ -452,6 +460,12 @@ static void network_forward(struct nft *n, const struct side *s, const struct ov
 	nft_oif(n, NFT_IS, OVERLAY_BRIDGE);
 	nft_ct_dnat(n);
 	nft_verdict(n, NFT_ACCEPT);
+	nft_rule(n, "forward");                           /* a port of the transit address that is gone */
+	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
+	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
+	nft_ct_new(n);
+	nft_l4proto(n, IPPROTO_TCP);
+	nft_reject_tcp(n);
 }
 
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net)
@@ -468,8 +482,11 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_NET_PORTS, false);
 	nft_chain(n, "postrouting", NFT_NAT, NFT_POSTROUTING, SRCNAT, NFT_ACCEPT);
-	if (f == NFT_IPV4)
+	if (f == NFT_IPV4) {
 		door_source_network_rules(n, net);
+		transit_dnat_rules(n);
+		transit_snat_rules(n, net->subnet);
+	}
 	own_nat(n, s);
 	nft_rule(n, "postrouting");
 	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
@@ -480,6 +497,8 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 		nft_daddr_in(n, NFT_IS, RULES_REMOTE);
 		nft_snat(n, self);
 	}
+	if (f == NFT_IPV4)
+		transit_port_rules(n, net->subnet);
 	network_input(n, s, net);
 	network_forward(n, s, net);
 	if (net->vni)
@@ -670,4 +689,21 @@ void rules_sender(struct nft_tuple *key, const char *link, struct mac mac, struc
 	nft_add_ifname(key, link);
 	nft_add_mac(key, mac);
 	nft_add_ip(key, ip);
+}
+
+int rules_sender_read(const struct nft_tuple *key, struct ip *ip)
+{
+	char name[16] = "";
+
+	memcpy(name, key->b, sizeof name - 1);
+	*ip = (struct ip){ .family = 4 };
+	memcpy(ip->b, key->b + key->n - 4, 4);
+	return (int)strtoul(name + 1, NULL, 16);      /* attach.c */
+}
+
+void rules_target_read(const uint8_t *data, struct ip *ip, uint16_t *port)
+{
+	*ip = (struct ip){ .family = 4 };
+	memcpy(ip->b, data, 4);
+	*port = (uint16_t)(data[4] << 8 | data[5]);
 }

@@ -25,6 +25,9 @@
 #define RULES_OWN_OPEN  "own_open"                    /* proto . own address . port */
 #define RULES_OWN_ALL   "own_all"                     /* own addresses with every port open */
 #define RULES_OWN_REMAP "own_remap"                   /* the same -> own address . the container's port */
+#define RULES_TRANSIT     "transit"                   /* the network's transit address (overlay/transit.h) */
+#define RULES_TRANSIT_IN  "transit_in"                /* proto . that address . port -> container address . port */
+#define RULES_TRANSIT_OUT "transit_out"               /* proto . container address . port -> that address . port */
 #define RULES_SENDERS   "senders"                     /* bridge: port . MAC . address of each container here */
 #define RULES_SENDERS6  "senders6"                    /* bridge: port . MAC . each of its IPv6 addresses */
 
@@ -49,5 +52,8 @@ struct nft_tuple rules_port(uint8_t proto, struct ip on, uint16_t port); /* key 
 struct nft_tuple rules_target(struct ip ip, uint16_t port);              /* their data */
 struct nft_tuple rules_address(struct ip ip);                            /* of RULES_REMOTE and RULES_PEERS */
 void rules_sender(struct nft_tuple *key, const char *link, struct mac mac, struct ip ip);
+/* Their reverse, for IPv4. The first returns the index of the sender's link. */
+int  rules_sender_read(const struct nft_tuple *key, struct ip *ip);
+void rules_target_read(const uint8_t *data, struct ip *ip, uint16_t *port);
 
 #endif

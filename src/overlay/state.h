@@ -5,6 +5,7 @@
 #include "os/net/flow_cache.h"
 #include "os/net/netlink.h"
 #include "os/net/nft.h"
+#include "os/net/static_nat.h"
 #include "os/net/tc.h"
 #include "overlay/apply.h"
 #include "overlay/remote_index.h"
@@ -30,6 +31,13 @@ struct net_own {
 };
 void net_own_release(struct net_own *own);
 
+/* The ports that cross one network without state (transit.c). */
+struct net_transit {
+	struct map ports;
+	struct map exempt;                            /* the own addresses that the BPF map has */
+	uint64_t changes;                             /* of where the node must send published ports */
+};
+
 struct net {
 	char        id[128];
 	int         netns;                            /* descriptor */
@@ -46,6 +54,7 @@ struct net {
 	struct overlay_network want;                  /* want.id points to id */
 	struct published published;
 	struct net_own own;
+	struct net_transit transit;
 	struct net_balance *balance;                  /* balance.c; NULL: not looked at yet */
 	uint64_t    remotes_seen;                     /* digest of what it was told of other nodes; 0: not known, or lost */
 	struct nft_elems remote[2];                   /* the addresses of that in its tables */
@@ -67,6 +76,7 @@ struct overlay {
 	int         netns;                            /* the node's */
 	struct nft  nft;                              /* in there */
 	struct flow_cache cache;
+	int         transit_map;                      /* os/net/static_nat.h; -1: none yet */
 	bool        cache_node;                       /* overlay_config's */
 	struct tc_programs on_lan, on_uplink;         /* of the node's namespace (fast_path.c); 0: not loaded */
 	bool        cache_failed;                     /* and the log says so */
@@ -98,6 +108,8 @@ int net_open(const struct overlay *o, struct str id, struct err *e); /* its name
 struct net *net_get(struct overlay *o, struct str id);        /* NULL when not here */
 
 int net_container_mtu(const struct overlay *o, const struct net *n, bool tunnel); /* `n` may be NULL */
+
+bool net_own_remaps_to(const struct net *n, struct ip own, uint16_t port); /* another port of that address leads there. own.c */
 
 bool net_is_remote(const struct net *n, struct ip ip);        /* that of a container on another node */
 

@@ -6,6 +6,7 @@
 #include "os/net/netns.h"
 #include "overlay/balance.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -32,6 +33,8 @@ static bool stale_in_network(void *ctx, const struct conntrack_flow *f)
 	const struct net *n = ctx;
 	int of_service = net_balance_is_stale(n, f);
 
+	if (transit_strands(n, f))
+		return true;
 	if (of_service >= 0)
 		return of_service;
 	if (ip_eq(f->dst, n->want.gateway) || ip_eq(f->dst, n->want.gateway6)) /* host-gateway: the node's table decides */

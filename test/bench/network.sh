@@ -10,6 +10,10 @@ NETWORK_SECONDS=${NETWORK_SECONDS:-2} # of a round; the first packets of a conne
 declare -A NETWORK_AT=([bare]=198.51.100.1 [own]=192.0.2.100 [port]=192.0.2.1
 	[port-untuned]=198.18.0.1 [port-uncached]=198.18.0.11 [dockerd]=203.0.113.1
 	[host]=192.0.2.12 [host-untuned]=198.18.0.12)
+# A network's stateless path serves each published number once.
+declare -A NETWORK_PORT=([port-untuned]=7002)
+network_port() { echo $((${NETWORK_PORT[$1]:-7000} + ${2:-0})); } # CASE [1: that of Redis]
+network_url() { echo "http://${NETWORK_AT[$1]}:$(network_port "$1")/$2"; } # CASE PAGE
 
 network_pid() { "$1" inspect -f '{{.State.Pid}}' "$2"; }    # ours|peer CONTAINER
 
@@ -24,7 +28,8 @@ network_serve() { # NETNS CASE
 }
 
 network_container() { # ours|peer NAME ADDRESS FLAG...
-	"$1" run -d --name "$2" -p "$3:7000-7001:7000-7001" "${@:4}" busybox sleep 3000 >/dev/null &&
+	"$1" run -d --name "$2" -p "$3:$(network_port "$2")-$(network_port "$2" 1):7000-7001" \
+		"${@:4}" busybox sleep 3000 >/dev/null &&
 		network_serve "/proc/$(network_pid "$1" "$2")/ns/net" "$2"
 }
 
@@ -118,14 +123,14 @@ network_wrk() { # URL CONNECTIONS COMMAND...
 		awk '/requests in/ { count = $1 } /^Requests.sec/ { print $2, count }'
 }
 
-network_nginx() { network_wrk "http://${NETWORK_AT[$1]}:7000/page" 16 outside; }
+network_nginx() { network_wrk "$(network_url "$1" page)" 16 outside; }
 network_host() { network_nginx "$1"; }
-network_connections() { network_wrk "http://${NETWORK_AT[$1]}:7000/once" 16 outside; }
-network_stream() { network_wrk "http://${NETWORK_AT[$1]}:7000/stream" 1 outside; }
+network_connections() { network_wrk "$(network_url "$1" once)" 16 outside; }
+network_stream() { network_wrk "$(network_url "$1" stream)" 1 outside; }
 network_redis() {
 	local count=$((20000 * NETWORK_SECONDS))
-	outside taskset -c "$CLIENT_CPU" redis-benchmark -h "${NETWORK_AT[$1]}" -p 7001 -t get \
-		-c 16 -n "$count" --csv | awk -F '"' -v n="$count" '$2 == "GET" { print $4, n }'
+	outside taskset -c "$CLIENT_CPU" redis-benchmark -h "${NETWORK_AT[$1]}" -p "$(network_port "$1" 1)" \
+		-t get -c 16 -n "$count" --csv | awk -F '"' -v n="$count" '$2 == "GET" { print $4, n }'
 }
 network_neighbour() {
 	network_wrk "http://${NETWORK_AT[inner-$1]}:7000/page" 16 nsenter -n -t "${NETWORK_AT[to-$1]}"

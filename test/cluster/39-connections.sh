@@ -25,4 +25,5 @@ test_a_burst_that_fills_the_backlog_is_served() {
 	link set '*' '*' delay=10
 	is "$(on 6 python3 test/cluster/lib/burst.py http://10.77.0.1:8080/)" "600 served"
 	until_is 10 0 tracked_as_open
+	until_is 10 0 eval "on 1 grep -c ' ESTABLISHED src=10.77.0.6 ' /proc/net/nf_conntrack || true"
 }

@@ -8,6 +8,7 @@
 #include "node/net/net.h"
 #include "node/net/remotes.h"
 #include "node/net/sync.h"
+#include "node/net/transit.h"
 #include "node/report.h"
 #include "os/fd.h"
 #include "os/ns.h"
@@ -124,6 +125,7 @@ static int connect_begin(struct local *l, struct view_txn *t, struct connecting 
 		return err_set(e, ESRCH, "the container has just ended");
 	if (netns < 0 || net_prepare(l->n, t, &l->rec, e) || firewall_prepare(l->n, t, &l->rec, e))
 		return -1;
+	transit_before_connect(l);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
 		return err_sys(e, "socketpair");
 	p->watch.fd = pair[0];

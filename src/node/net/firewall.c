@@ -34,8 +34,7 @@ static bool has_guarded(struct view_txn *t, struct str account)
 	return view_first(t, prefix, prefix, &(struct pair){ 0 }, NULL) != 0;
 }
 
-/* An error counts as yes. */
-static bool is_guarded(struct view_txn *t, struct str account, struct str id)
+bool firewall_guards(struct view_txn *t, struct str account, struct str id)
 {
 	auto_arena a = ARENA_INIT;
 	struct str val;
@@ -98,7 +97,7 @@ static int read_account(struct node_role *n, struct view_txn *t, struct arena *a
 	while (RECORDS_NEXT(&all, &ct)) {
 		if (ct.task.id.n && read_task_ports(t, a, account, &services, &ct, e))
 			return -1;
-		fw_compiler_add(c, &ct, is_guarded(t, account, ct.id), str_eq(ct.node, n->id));
+		fw_compiler_add(c, &ct, firewall_guards(t, account, ct.id), str_eq(ct.node, n->id));
 	}
 	return all.failed ? -1 : 0;
 }
@@ -166,7 +165,7 @@ static void stop_unprotected(struct node_role *n, struct view_txn *t, struct str
 	struct local *l;
 
 	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
-		if (l->phase != RUNNING || l->stop_sent || !is_guarded(t, account, l->id))
+		if (l->phase != RUNNING || l->stop_sent || !firewall_guards(t, account, l->id))
 			continue;
 		log_warn("stopping a container whose firewall cannot work", L("id", l->id));
 		stop_begin(l, stop_all_grace(l));
@@ -284,7 +283,7 @@ int firewall_prepare(struct node_role *n, struct view_txn *t, const struct conta
 		return 0;
 	if (!is_current(n, t, tenant, c))
 		update(n, t, c->account, tenant);
-	if (!tenant->error.code || !is_guarded(t, c->account, c->id))
+	if (!tenant->error.code || !firewall_guards(t, c->account, c->id))
 		return 0;
 	return err_set(e, EIO, "firewall: %s", tenant->error.msg);
 }

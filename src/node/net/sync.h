@@ -57,6 +57,9 @@ void firewall_sync(struct node_role *n, struct view_txn *t);
 /* True: the account has used its share, and the scan comes again. */
 bool firewall_later(struct node_role *n, struct view_txn *t, struct str account);
 
+/* Whether the container is guarded. An error counts as yes. */
+bool firewall_guards(struct view_txn *t, struct str account, struct str id);
+
 /* False: firewall_prepare() has nothing to do for any container of the account. */
 bool firewall_is_in_use(struct view_txn *t, struct str account);
 

@@ -73,7 +73,6 @@ static void one(void *ctx, struct nlmsghdr *h)
 	struct conntrack_flow f = { 0 };
 	struct sweep *s = ctx;
 	struct nl_msg *m;
-	struct ip ignored_ip;
 	uint8_t proto;
 
 	if (s->failed || nlmsg_parse(h, sizeof(struct nfgenmsg), tb, CTA_MAX, NULL))
@@ -82,8 +81,10 @@ static void one(void *ctx, struct nlmsghdr *h)
 	if (!proto)
 		return;
 	f.udp = proto == UDP;
+	f.tcp = proto == IPPROTO_TCP;
+	f.assured = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_ASSURED;
 	f.closed = is_closed(tb[CTA_PROTOINFO]);
-	tuple(tb[CTA_TUPLE_REPLY], &f.answerer, &ignored_ip, &f.answerer_port, &f.nat_port);
+	tuple(tb[CTA_TUPLE_REPLY], &f.answerer, &f.nat_ip, &f.answerer_port, &f.nat_port);
 	f.redirected = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_DST_NAT;
 	f.masqueraded = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_SRC_NAT;
 	if (!s->match(s->ctx, &f))

@@ -11,8 +11,10 @@ struct conntrack_flow {
 	uint16_t  sport, dport;
 	struct ip answerer;                           /* who sends the answers: where it was redirected to */
 	uint16_t  answerer_port;
+	struct ip nat_ip;                             /* where the answers go: src, unless that was translated */
 	uint16_t  nat_port;                           /* where the answers go: sport, unless that was translated */
-	bool      redirected, masqueraded, udp;
+	bool      redirected, masqueraded, udp, tcp;
+	bool      assured;                            /* TCP: the handshake is complete */
 	bool      closed;                             /* TCP in TIME_WAIT or CLOSE */
 };
 

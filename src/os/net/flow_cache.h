@@ -18,7 +18,7 @@
 /* The maps, which all namespaces share. All zeros: none yet. */
 struct flow_cache {
 	bool open;
-	int flows, pending, generation;
+	int flows, pending, generation, slots;
 	uint16_t flushes;
 };
 
@@ -33,6 +33,7 @@ struct flow_ingress {
 	uint32_t zone;
 	bool label; /* with flow_sender(zone, ...) */
 	int mtu; /* larger packets take the ordinary way; 0: the links that they go to check it */
+	const struct static_nat_zone *nat; /* which comes first; NULL: none */
 };
 
 #define FLOW_ALL_LINKS (-1)

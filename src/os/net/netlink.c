@@ -686,6 +686,21 @@ int fdb_list(struct netlink *nl, struct arena *a, struct fdb_infos *out, struct 
 	return 0;
 }
 
+int fdb_find_port(struct netlink *nl, int bridge, struct mac mac, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct listing l = { .a = &a, .size = sizeof(struct fdb_info) };
+	struct ndmsg h = { .ndm_family = AF_BRIDGE };
+	struct nl_msg *m = netlink_request(nl, RTM_GETNEIGH, 0, &h, sizeof h, "find a forwarding entry");
+	struct err mine = { 0 };
+
+	nla_put(m, NDA_LLADDR, sizeof mac.b, mac.b);
+	nla_put_u32(m, NDA_MASTER, (uint32_t)bridge);
+	if (netlink_ask(nl, fdb_one, &l, &mine) && mine.code != ENOENT)
+		return err_set(e, mine.code, "%s", mine.msg);
+	return l.n ? ((const struct fdb_info *)(void *)l.v)->index : 0;
+}
+
 static void neigh_one(void *ctx, struct nlmsghdr *h)
 {
 	struct nlattr *tb[NDA_LLADDR + 1] = { 0 };

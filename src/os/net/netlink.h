@@ -161,6 +161,7 @@ int addr_wait(struct netlink *nl, int index, struct ip ip, int timeout_ms, struc
 struct fdb_info { int index; struct mac mac; struct ip node; bool permanent; }; /* node family 0: an entry of the bridge */
 struct fdb_infos { struct fdb_info *v; size_t n; };
 int fdb_list(struct netlink *nl, struct arena *a, struct fdb_infos *out, struct err *e);
+int fdb_find_port(struct netlink *nl, int bridge, struct mac mac, struct err *e); /* its index, 0 absent, -1 */
 
 struct neigh_info { int index; struct ip ip; struct mac mac; bool permanent; };
 struct neigh_infos { struct neigh_info *v; size_t n; };

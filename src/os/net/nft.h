@@ -100,6 +100,7 @@ void nft_ct_established(struct nft *n);                          /* established 
 void nft_ct_new(struct nft *n);
 void nft_ct_invalid(struct nft *n);
 void nft_ct_dnat(struct nft *n);                                 /* the connection was redirected by a published port */
+void nft_ct_not_dnat(struct nft *n);
 void nft_ct_daddr_in(struct nft *n, const char *set);            /* the IPv4 destination before any NAT */
 void nft_ether_type(struct nft *n, uint16_t type);
 void nft_ether_multicast(struct nft *n, enum nft_cmp c);         /* the destination; broadcast too */
@@ -153,6 +154,8 @@ void nft_reject_tcp(struct nft *n);                              /* a reset; aft
 void nft_masquerade(struct nft *n);
 void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these; after nft_l4proto */
 void nft_snat(struct nft *n, struct ip to);
+void nft_snat_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these, and keeps the address; after nft_l4proto */
+void nft_snat_map(struct nft *n, const char *map);               /* IPv4: from the source's (PROTO, IP, PORT) to (IP, PORT). Not in the map: go on */
 void nft_dnat(struct nft *n, struct ip to);                      /* keeps the port */
 void nft_counter(struct nft *n);
 void nft_notrack(struct nft *n);                      /* in a chain before conntrack's priority, -200 */

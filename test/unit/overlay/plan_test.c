@@ -34,8 +34,15 @@ TEST(addresses_of_uplinks)
 	REQUIRE(plan_uplink_addrs(pool, 1, &a, &b));
 	CHECK_STR(ip_format(a, text), "198.19.0.2");
 	CHECK_STR(ip_format(b, text), "198.19.0.3");
-	CHECK(plan_uplink_addrs(pool, 32767, &a, &b));
-	CHECK(!plan_uplink_addrs(pool, 32768, &a, &b));
+	for (uint32_t slot = 0; slot < 16384; slot++) {
+		struct ip transit;
+
+		REQUIRE(plan_uplink_addrs(pool, slot, &a, &b));
+		transit = plan_transit(pool, b);
+		REQUIRE(plan_slot_of(pool, a) == slot && plan_slot_of(pool, b) == slot);
+		REQUIRE(slot < 16256 ? transit.b[2] >= 128 && transit.b[2] < 255 && plan_slot_of(pool, transit) == slot : !transit.family);
+	}
+	CHECK(!plan_uplink_addrs(pool, 16384, &a, &b));
 }
 
 static struct overlay_port port(const char *net, const char *host_ip, uint16_t host_port, const char *ip, uint16_t target)

@@ -1,0 +1,40 @@
+/* What of nft.h translates a source by a map, or only its port. IPv4. */
+#include "os/net/nft_encode.h"
+
+#include <linux/netfilter/nf_conntrack_common.h>
+
+void nft_ct_not_dnat(struct nft *n)
+{
+	ct(n, NFTA_CT_DREG, NFT_CT_STATUS);
+	mask(n, &(uint32_t){ IPS_DST_NAT }, sizeof(uint32_t));
+	cmp(n, NFT_IS, &(uint32_t){ 0 }, sizeof(uint32_t));
+}
+
+static void snat_begin(struct nft *n)
+{
+	expr(n, "nat");
+	be32(n, NFTA_NAT_TYPE, NFT_NAT_SNAT);
+	be32(n, NFTA_NAT_FAMILY, n->family);
+}
+
+void nft_snat_map(struct nft *n, const char *map)
+{
+	meta(n, NFT_META_L4PROTO, SLOT(0));
+	source(n, 1);
+	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 2, SLOT(2));
+	lookup(n, NFT_IS, map, true);
+	snat_begin(n);
+	be32(n, NFTA_NAT_REG_ADDR_MIN, SLOT(0));
+	be32(n, NFTA_NAT_REG_PROTO_MIN, SLOT(1));
+	expr_end(n);
+}
+
+void nft_snat_ports(struct nft *n, uint16_t first, uint16_t last)
+{
+	immediate(n, SLOT(0), &(uint16_t){ htons(first) }, sizeof first);
+	immediate(n, SLOT(1), &(uint16_t){ htons(last) }, sizeof last);
+	snat_begin(n);
+	be32(n, NFTA_NAT_REG_PROTO_MIN, SLOT(0));
+	be32(n, NFTA_NAT_REG_PROTO_MAX, SLOT(1));
+	expr_end(n);
+}
