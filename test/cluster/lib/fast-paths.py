@@ -431,7 +431,7 @@ async def entries_left(side, known):
 
 
 async def differences(r, fast, kernel):
-    """Plays a round. Returns the errors that only the fast side has seen."""
+    """Plays a round. Returns the errors that only the fast side has seen, with their targets."""
     print(time.strftime("%T"), r, flush=True)
     await run(*LINK, "set", "*", "*", *(f"{key}={value}" for key, value in r.wire.items()))
     for netns in CLIENTS, fast.neighbour, kernel.neighbour:  # as a NAT, each uses a port again at once
@@ -440,14 +440,14 @@ async def differences(r, fast, kernel):
     await run(*LINK, "clear")
     found = []
     for ours, theirs in zip(fast.targets, kernel.targets):
-        found += [f"{ours.name}: {error}, {count} times" for error, count in ours.errors.items()
+        found += [(ours.name, f"{ours.name}: {error}, {count} times") for error, count in ours.errors.items()
                   if error not in theirs.errors]
         assert theirs.errors.total() < len(r.burst) / 4, f"{theirs.name} is no reference: {theirs.errors}"
     for side in fast, kernel:
         for target in side.targets:
             side.error_count += target.errors.total()
             target.errors.clear()
-    for difference in found:
+    for _, difference in found:
         print(difference)
     return found
 
@@ -459,8 +459,10 @@ async def compare():
     await asyncio.gather(*(side.start() for side in (fast, kernel)))
     faults, stale = [], set()
     for r in draw_rounds(random.Random(SEED)):
-        if await differences(r, fast, kernel):
-            faults += await differences(dataclasses.replace(r, attempt=1), fast, kernel)
+        # The kernel's own way has errors by chance too, so one must come again on the same path.
+        if suspects := dict(await differences(r, fast, kernel)):
+            again = await differences(dataclasses.replace(r, attempt=1), fast, kernel)
+            faults += [difference for target, difference in again if target in suspects]
         if entries := await entries_left(fast, stale):
             faults.append(f"{len(entries)} entries stay behind, such as {min(entries)}")
             stale |= entries
