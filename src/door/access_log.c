@@ -7,7 +7,6 @@
  * door_log_call. The answer is the lines that match, oldest first. */
 #include "door/agent.h"
 
-#include "base/clock.h"
 #include "codec/rec.h"
 #include "door/haproxy.h"
 #include "door/listen.h"
@@ -20,12 +19,17 @@
 
 #define READER_ID  3 /* the owner of HAProxy's socket "log" */
 #define CONNECT_MS 100
-#define BATCH_MS   2 /* lines gather meanwhile, so that a busy door does not wake this for each */
 #define READ_BYTES (256 << 10)
+
+/* Lines gather during a pause, so that a busy door does not wake this process for each. What the
+ * socket does not take meanwhile stays in the ring, and then comes in full buffers of HAProxy. */
+#define PAUSE_MS      50
+#define BACKLOG_BYTES (16 << 10)
 
 struct access_log {
 	int ring; /* -1: not connected */
 	bool followed_before;
+	bool paused; /* since the last read */
 	struct buf unfinished;
 	struct log_store store;
 };
@@ -41,7 +45,7 @@ static void ring_connect(struct access_log *l)
 	l->unfinished.n = 0;
 }
 
-/* Returns whether it has read all that there is for now. */
+/* Returns whether HAProxy had little to send. */
 static bool ring_read(struct access_log *l)
 {
 	ssize_t got =
@@ -54,12 +58,10 @@ static bool ring_read(struct access_log *l)
 		return true;
 	}
 	l->unfinished.n += (size_t)got;
-	for (rest = buf_as_str(&l->unfinished); str_find(rest, '\n') >= 0;) {
-		str_cut(rest, '\n', &line, &rest);
+	for (rest = buf_as_str(&l->unfinished); str_cut(rest, '\n', &line, &rest);)
 		log_store_add(&l->store, line);
-	}
-	buf_consume(&l->unfinished, l->unfinished.n - rest.n);
-	return got < READ_BYTES / 4;
+	buf_consume(&l->unfinished, l->unfinished.n - line.n);
+	return got < BACKLOG_BYTES;
 }
 
 static void answer(const struct access_log *l, int listener)
@@ -78,6 +80,7 @@ static void answer(const struct access_log *l, int listener)
 	write(client, found.p, found.n);
 }
 
+/* The read after a pause shows no backlog, since a few hundred short writes fill the socket. */
 static void step(struct access_log *l, int listener)
 {
 	struct pollfd p[] = { { l->ring, POLLIN, 0 }, { listener, POLLIN, 0 } };
@@ -89,8 +92,9 @@ static void step(struct access_log *l, int listener)
 	caught_up = l->ring < 0 || ring_read(l);
 	if (p[1].revents)
 		answer(l, listener);
-	else if (caught_up)
-		clock_sleep_ms(BATCH_MS);
+	l->paused = caught_up && !l->paused;
+	if (l->paused)
+		poll(&p[1], 1, PAUSE_MS);
 }
 
 pid_t access_log_start(struct err *e)

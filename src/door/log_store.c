@@ -4,6 +4,26 @@
 #include "base/map_values.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
+
+#define BLOCK_BYTES 8000
+
+/* Whole lines. Old ones go without a copy of the rest. */
+struct block {
+	struct block *next;
+	size_t start, end, size;
+	char text[];
+};
+
+struct account_log {
+	struct block *oldest, *newest;
+	size_t bytes;
+};
+
+static struct str block_lines(const struct block *b)
+{
+	return str_make(b->text + b->start, b->end - b->start);
+}
 
 static struct str column(struct str line, int index)
 {
@@ -14,74 +34,101 @@ static struct str column(struct str line, int index)
 	return text;
 }
 
-static void account_drop(struct log_store *s, struct str account)
+/* Drops at least `bytes` of its oldest lines, and with the last of them the account. */
+static void account_trim(struct log_store *s, struct str account, size_t bytes)
 {
-	struct buf *lines = map_del(&s->accounts, account);
+	struct account_log *log = map_get(&s->accounts, account);
 
-	s->bytes -= lines->n;
-	buf_release(lines);
-	free(lines);
+	while (bytes && log->oldest) {
+		struct block *b = log->oldest;
+		struct str lines = block_lines(b);
+		size_t cut = MIN(bytes, lines.n) - 1;
+
+		cut += (size_t)str_find(str_drop(lines, cut), '\n') + 1;
+		bytes -= MIN(bytes, cut);
+		log->bytes -= cut;
+		s->bytes -= cut;
+		b->start += cut;
+		if (b->start == b->end) {
+			log->oldest = b->next;
+			free(b);
+		}
+	}
+	if (!log->oldest)
+		free(map_del(&s->accounts, account));
 }
 
 void log_store_release(struct log_store *s)
 {
 	for (struct map_entry it = { 0 }; map_next_entry(&s->accounts, &it);)
-		account_drop(s, it.key);
+		account_trim(s, it.key, SIZE_MAX);
 	map_release(&s->accounts);
 }
 
-/* An eighth goes at once, and the rest is copied, so that its memory goes too. */
+/* An eighth goes at once, so that the accounts are not searched for each line. */
 static void largest_trim(struct log_store *s)
 {
-	struct buf kept = BUF_INIT(SIZE_MAX), *lines = NULL;
-	struct str account = STR_NONE, rest, cut_off;
+	struct str account = STR_NONE;
+	size_t most = 0;
 
-	for (struct map_entry it = { 0 }; map_next_entry(&s->accounts, &it);)
-		if (!lines || ((struct buf *)it.val)->n > lines->n) {
+	for (struct map_entry it = { 0 }; map_next_entry(&s->accounts, &it);) {
+		const struct account_log *log = it.val;
+
+		if (log->bytes > most) {
 			account = it.key;
-			lines = it.val;
+			most = log->bytes;
 		}
-	if (!lines)
-		return;
-	str_cut(str_drop(buf_as_str(lines), lines->n / 8), '\n', &cut_off, &rest);
-	if (!rest.n) {
-		account_drop(s, account);
-		return;
 	}
-	buf_str(&kept, rest);
-	s->bytes -= lines->n - kept.n;
-	buf_release(lines);
-	*lines = kept;
+	account_trim(s, account, most / 8 + 1);
+}
+
+/* A quiet account's blocks are small. */
+static struct block *block_with_room(struct account_log *log, size_t bytes)
+{
+	size_t size = MAX(bytes, MIN(log->bytes, BLOCK_BYTES));
+	struct block *b = log->newest;
+
+	if (b && b->size - b->end >= bytes)
+		return b;
+	b = or_die(malloc(sizeof *b + size));
+	*b = (struct block){ .size = size };
+	*(log->newest ? &log->newest->next : &log->oldest) = b;
+	return log->newest = b;
 }
 
 void log_store_add(struct log_store *s, struct str line)
 {
 	struct str account = column(line, 1);
-	struct buf *lines = map_get(&s->accounts, account);
+	struct account_log *log = map_get(&s->accounts, account);
+	struct block *b;
 
 	if (!door_log_line_is_request(line))
 		return;
-	if (!lines) {
-		lines = or_die(malloc(sizeof *lines));
-		*lines = BUF_INIT(SIZE_MAX);
-		map_put(&s->accounts, account, lines);
+	if (!log) {
+		log = or_die(calloc(1, sizeof *log));
+		map_put(&s->accounts, account, log);
 	}
-	buf_str(lines, line);
-	buf_char(lines, '\n');
+	b = block_with_room(log, line.n + 1);
+	memcpy(b->text + b->end, line.p, line.n);
+	b->end += line.n;
+	b->text[b->end++] = '\n';
+	log->bytes += line.n + 1;
 	s->bytes += line.n + 1;
 	while (s->bytes > LOG_STORE_MAX)
 		largest_trim(s);
 }
 
-static void lines_find(struct arena *a, const struct buf *lines, struct str host, struct strs *out)
+static void lines_find(struct arena *a, const struct account_log *log, struct str host,
+                       struct strs *out)
 {
-	struct str rest = buf_as_str(lines), line, name, path;
+	struct str line, name, path;
 
-	while (str_cut(rest, '\n', &line, &rest)) {
-		str_cut(column(line, 2), '/', &name, &path);
-		if (!host.n || str_eq(name, host))
-			strs_add(a, out, line);
-	}
+	for (const struct block *b = log->oldest; b; b = b->next)
+		for (struct str rest = block_lines(b); str_cut(rest, '\n', &line, &rest);) {
+			str_cut(column(line, 2), '/', &name, &path);
+			if (!host.n || str_eq(name, host))
+				strs_add(a, out, line);
+		}
 }
 
 struct str log_store_find(const struct log_store *s, struct arena *a,

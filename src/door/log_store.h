@@ -9,7 +9,7 @@
 #define LOG_STORE_MAX (8 << 20) /* bytes of lines */
 
 struct log_store {
-	struct map accounts; /* login -> struct buf */
+	struct map accounts; /* login -> its lines */
 	size_t bytes;
 };
 

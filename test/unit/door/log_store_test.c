@@ -31,6 +31,27 @@ TEST(a_busy_account_erases_only_its_own_lines)
 	log_store_release(&log);
 }
 
+TEST(an_account_keeps_its_newest_lines_whole_and_in_order)
+{
+	auto_buf all = BUF_INIT(SIZE_MAX);
+	struct log_store log = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct str found;
+
+	for (int i = 0; all.n < 2 * LOG_STORE_MAX; i++) {
+		struct str line =
+			line_of(&a, i, "ann", 1 + (int)(test_rand() % (i % 9 ? 900 : 20000)));
+
+		log_store_add(&log, line);
+		buf_printf(&all, "%.*s\n", STR_ARG(line));
+		REQUIRE(log.bytes == all.n || all.p[all.n - log.bytes - 1] == '\n');
+	}
+	found = log_store_find(&log, &a, &(struct door_log_call){ .account = STR("ann") });
+	CHECK(found.n > DOOR_LOG_MAX / 2 && str_ends(buf_as_str(&all), found));
+	log_store_release(&log);
+	CHECK_INT(log.bytes, 0);
+}
+
 TEST(a_failed_handshake_is_no_request)
 {
 	struct log_store log = { 0 };
