@@ -1,16 +1,44 @@
 # shellcheck shell=bash
 # Part of test/bench/nodes: HTTPS requests through the door to nginx in a container on the same node,
-# beside a bare HAProxy of the same version on that node, with a bare nginx.
-# DOOR_ONLY_RATE=1 leaves out the other figures.
+# beside a bare HAProxy of the same version, Caddy and Traefik on that node, with a bare nginx.
+# DOOR_ONLY_RATE=1 leaves out the other figures, and DOOR_SLEEPERS=0 the run with more routes.
 # shellcheck disable=SC1091
 . test/cluster/lib/door.sh
 
 DOOR_SLEEPERS=${DOOR_SLEEPERS:-1000}
+CADDY=$ROOT/build/cache/caddy/bin/caddy
+TRAEFIK=$ROOT/build/cache/traefik/bin/traefik
 
-door_beside_bare() {
-	(resolving bench.test 10.77.0.1 python3 test/bench/slices.py "${DOOR_ROUNDS:-100}" door=https://bench.test/ \
-		bare=https://bench.test:7444/ "bare without a log=https://bench.test:7443/" \
-		"bare over a veth pair=https://bench.test:7445/")
+door_job() { # NAMESPACE COMMAND...: runs until the part ends
+	nsenter --net="/run/netns/$NS-$1" "${@:2}" &
+	DOOR_JOBS+=($!)
+}
+
+door_rival() { # NAME PORT PID-OF-ITS-NGINX PID
+	DOOR_RIVALS+=("$1=https://bench.test:$2/=$3=$4")
+	until_ok 20 on 9 curl -kf --connect-to ::10.77.0.1: "https://bench.test:$2/"
+}
+
+door_pids() { # on node 1, with commas: the agent, HAProxy and the log's reader
+	local agent
+	agent=$(docker_at 1 ps -q --filter label=com.triton.door | while read -r id; do docker_at 1 inspect "$id"; done |
+		jq '.[] | select(.Node.Name == "n1").State.Pid')
+	echo "$agent,$(pgrep -d, -P "$agent")"
+}
+
+door_is_idle() {
+	local agent before
+	agent=/proc/$(door_pids | cut -d, -f1)/schedstat
+	before=$(<"$agent")
+	sleep 2
+	[ "$(<"$agent")" = "$before" ]
+}
+
+door_beside_rivals() { # TITLE
+	local door
+	door="the door=https://bench.test/=$(docker_at 1 inspect -f '{{.State.Pid}}' nginx)=$(door_pids)"
+	echo "$1"
+	(resolving bench.test 10.77.0.1 python3 test/bench/slices.py "${DOOR_ROUNDS:-60}" "$door" "${DOOR_RIVALS[@]}")
 }
 
 # A second nginx is in a namespace of its own, as any container's is.
@@ -27,28 +55,80 @@ door_bare_prepare() {
 	mkdir "$root"
 	tar -xOf "$(door_image)" layer.tar | tar -x -C "$root"
 	self_signed "$root/bare" bench.test && cat "$root"/bare.{crt,key} >"$root/bare.pem"
-	cat >"$root/bare.cfg" <<-END
-		defaults
+	mkdir -p "$root/dev" && mknod "$root/dev/null" c 1 3
+}
+
+door_bare_start() { # NAME PORT ADDRESS-OF-NGINX ITS-PID LOG
+	cat >"$C/bare/$2.cfg" <<-END
+		listen bare
 		  mode http
 		  option forwardfor
 		  timeout connect 1s
 		  timeout client 1m
 		  timeout server 1m
-		listen quiet
-		  bind :7443 ssl crt /bare.pem alpn h2,http/1.1
-		  server nginx 127.0.0.1:7000
-		listen logging
-		  bind :7444 ssl crt /bare.pem alpn h2,http/1.1
-		  log stdout format raw local0
-		  option httplog
-		  server nginx 127.0.0.1:7000
-		listen veth
-		  bind :7445 ssl crt /bare.pem alpn h2,http/1.1
-		  log stdout format raw local0
-		  option httplog
-		  server nginx 192.168.97.2:7000
+		  bind :$2 ssl crt /bare.pem alpn h2,http/1.1
+		  server nginx $3:7000
+		  ${5:+log $5 format raw local0}
+		  ${5:+option httplog}
 	END
-	mkdir -p "$root/dev" && mknod "$root/dev/null" c 1 3
+	door_job 1 chroot "$C/bare" /usr/sbin/haproxy -db -f "/$2.cfg" >"$C/logs/$2"
+	door_rival "$1" "$2" "$4" $!
+}
+
+door_has() { # NAME PROGRAM
+	[ -x "$2" ] && return
+	figure "$1" "skipped: packaging/deps bench needs micromamba to install it"
+	return 1
+}
+
+# Caddy and Traefik have their defaults, but for the log and for all that would contact anybody.
+door_caddy_start() { # PID-OF-NGINX
+	cat >"$C/bare/Caddyfile" <<-END
+		{
+			admin off
+			auto_https off
+			ocsp_stapling off
+			persist_config off
+		}
+		https://bench.test:7446 {
+			tls $C/bare/bare.crt $C/bare/bare.key
+			log {
+				output stdout
+			}
+			reverse_proxy 127.0.0.1:7000
+		}
+	END
+	door_job 1 env -i "HOME=$C/bare" "$CADDY" run --config "$C/bare/Caddyfile" >"$C/logs/7446" 2>"$C/caddy.err"
+	door_rival "Caddy $("$CADDY" version | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1)" 7446 "$1" $!
+}
+
+door_traefik_start() { # PID-OF-NGINX
+	cat >"$C/bare/routes.yaml" <<-END
+		tls: {certificates: [{certFile: $C/bare/bare.crt, keyFile: $C/bare/bare.key}]}
+		http:
+		  routers: {nginx: {rule: 'Host("bench.test")', service: nginx, tls: {}}}
+		  services: {nginx: {loadBalancer: {servers: [{url: "http://127.0.0.1:7000"}]}}}
+	END
+	door_job 1 env -i "HOME=$C/bare" "$TRAEFIK" --global.checkNewVersion=false --global.sendAnonymousUsage=false \
+		--entryPoints.https.address=:7447 "--providers.file.filename=$C/bare/routes.yaml" \
+		"--accessLog.filePath=$C/logs/7447" >"$C/traefik.err" 2>&1
+	door_rival "Traefik $("$TRAEFIK" version | awk '$1 == "Version:" { print $2 }')" 7447 "$1" $!
+}
+
+# Their logs go to memory, as the door's does.
+door_rivals_start() {
+	local nginx
+	mkdir "$C/logs" && mount -t tmpfs logs "$C/logs"
+	door_bare_prepare
+	door_veth_prepare
+	door_job 1 chroot "$C/nginx" "${NGINX[@]}" 2>/dev/null # both remove one pid file
+	nginx=$!
+	door_bare_start "bare HAProxy" 7444 127.0.0.1 $nginx stdout
+	door_bare_start ". without a log" 7443 127.0.0.1 $nginx ""
+	door_job nginx chroot "$C/nginx" "${NGINX[@]}" 2>/dev/null
+	door_bare_start ". over a veth pair" 7445 192.168.97.2 $! stdout
+	if door_has Caddy "$CADDY"; then door_caddy_start $nginx; fi
+	if door_has Traefik "$TRAEFIK"; then door_traefik_start $nginx; fi
 }
 
 door_other_figures() {
@@ -123,12 +203,10 @@ door_idle_cpu() { # of all processes of node 1, also the door's, in percent of a
 }
 
 part_door() {
-	local pids=()
+	local DOOR_JOBS=() DOOR_RIVALS=()
 	door_needs
 	[ -e "/run/netns/$NS-9" ] || place_create 9
 	pebble_start 10.77.0.1
-	door_bare_prepare
-	door_veth_prepare
 	{
 		nginx_tar | docker_at 1 import - nginx:1
 		"$TRITON" system add "$(door_image)" --run-dir "$RUN/1"
@@ -142,22 +220,19 @@ part_door() {
 				printf "#!/bin/sh\nbusybox head -c \$CONTENT_LENGTH >/dev/null\necho\n" >cgi-bin/sink
 				busybox chmod +x cgi-bin/sink; exec httpd -f'
 	} >/dev/null 2>"$C/door.err" || cat "$C/door.err"
-	nsenter --net="/run/netns/$NS-1" chroot "$C/nginx" "${NGINX[@]}" 2>/dev/null & # both remove one pid file
-	pids+=($!)
-	nsenter --net="/run/netns/$NS-nginx" chroot "$C/nginx" "${NGINX[@]}" 2>/dev/null &
-	pids+=($!)
-	nsenter --net="/run/netns/$NS-1" chroot "$C/bare" /usr/sbin/haproxy -db -f /bare.cfg >"$C/bare/log" &
-	pids+=($!)
+	door_rivals_start
 	until_ok 20 on 9 curl -kf --connect-to ::10.77.0.1: https://bench.test/
-	figure "HTTPS requests through the door (goal: 0.85 of bare)" "$(door_beside_bare)"
-	if [ "${DOOR_ONLY_RATE:-}" ]; then
+	door_beside_rivals "HTTPS requests (goals: 0.86 of a bare HAProxy, 1.7 times Caddy and Traefik)"
+	if [ ! "${DOOR_ONLY_RATE:-}" ]; then
+		door_other_figures
+	elif ((DOOR_SLEEPERS)); then
 		door_sleepers "$DOOR_SLEEPERS"
 		sleep 10 # for the nodes to take them in
-	else
-		door_other_figures
+		until_ok 120 door_is_idle
 	fi
-	figure ". with $DOOR_SLEEPERS more routes" "$(door_beside_bare)"
-	kill "${pids[@]}"
+	((!DOOR_SLEEPERS)) || door_beside_rivals "The same with $DOOR_SLEEPERS more routes at the door"
+	kill "${DOOR_JOBS[@]}"
+	umount -l "$C/logs"
 	ip netns del "$NS-nginx"
 	laptop_jobs_end
 	docker_at 1 rm -f nginx sink >/dev/null

@@ -1,66 +1,85 @@
-"""Compares the request rates of HTTP servers. Usage: slices.py ROUNDS NAME=URL...
+"""Compares what HTTP proxies cost. Usage: slices.py ROUNDS NAME=URL=SERVER=PROXY...
 
-Each server has a wrk with 32 connections. They take turns of 50 ms, so that a slow second of the
-machine affects all alike. Prints the first server's median rate and its median ratio to each other.
+SERVER is the pid of the server behind the proxy, and PROXY lists the proxy's pids, with commas.
+Each proxy has a wrk with 32 connections. They take turns of 50 ms, so that a slow second of the
+machine affects all alike. A request's CPU time is that of wrk, the server and the proxy together,
+since the kernel charges a packet's whole path to its sender. The ratios are of the first proxy.
 """
 import random
 import signal
 import subprocess
 import sys
 import time
-from statistics import median
 
 SLICE_S = 0.05
 
 
-def requests_sent(wrk):
-    """wrk writes each request with one system call."""
-    with open(f"/proc/{wrk.pid}/io") as io:
-        return int(dict(line.split(":") for line in io)["syscw"])
+def cpu_s(*pids):
+    """Counts all threads. The clock's id is what clock_getcpuclockid(3) gives."""
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
-def start(url):
-    wrk = subprocess.Popen(["wrk", "-t1", "-c32", "-d1h", "--timeout", "1m", url],
-                           stdout=subprocess.PIPE, text=True)
-    time.sleep(0.3)  # for the handshakes
-    wrk.send_signal(signal.SIGSTOP)
-    return wrk
+class Load:
+    def __init__(self, argument):
+        self.name, url, server, proxy = argument.split("=")
+        self.server, self.proxy = int(server), [int(pid) for pid in proxy.split(",")]
+        self.wrk = subprocess.Popen(["wrk", "-t1", "-c32", "-d1h", "--timeout", "1m", url],
+                                    stdout=subprocess.PIPE, text=True)
+        time.sleep(0.5)  # for the handshakes
+        self.wrk.send_signal(signal.SIGSTOP)
+        time.sleep(SLICE_S)
+        self.requests = self.wall_s = self.ends_s = 0
+        self.proxy_began_s = cpu_s(*self.proxy)
+
+    def sent(self):
+        """wrk writes each request with one system call."""
+        with open(f"/proc/{self.wrk.pid}/io") as io:
+            return int(dict(line.split(":") for line in io)["syscw"])
+
+    def take_turn(self):
+        sent, ends_s, began = self.sent(), cpu_s(self.wrk.pid, self.server), time.monotonic()
+        self.wrk.send_signal(signal.SIGCONT)
+        time.sleep(SLICE_S)
+        self.wrk.send_signal(signal.SIGSTOP)
+        self.wall_s += time.monotonic() - began
+        time.sleep(0.005)  # for the requests that are under way
+        self.requests += self.sent() - sent
+        self.ends_s += cpu_s(self.wrk.pid, self.server) - ends_s
+
+    def figures(self):
+        """Returns requests a second, and microseconds for each: in all, and in the proxy.
+
+        The proxy's work between its turns counts too, such as collecting garbage or statistics.
+        """
+        proxy_s, each = cpu_s(*self.proxy) - self.proxy_began_s, 1e6 / self.requests
+        return self.requests / self.wall_s, (self.ends_s + proxy_s) * each, proxy_s * each
+
+    def finish(self):
+        """Returns wrk's report. It ends only when the signal has reached its main thread."""
+        self.wrk.send_signal(signal.SIGCONT)
+        while self.wrk.poll() is None:
+            self.wrk.send_signal(signal.SIGINT)
+            time.sleep(0.05)
+        return self.wrk.stdout.read()
 
 
-def rate_in_slice(wrk):
-    before, began = requests_sent(wrk), time.monotonic()
-    wrk.send_signal(signal.SIGCONT)
-    time.sleep(SLICE_S)
-    wrk.send_signal(signal.SIGSTOP)
-    rate = (requests_sent(wrk) - before) / (time.monotonic() - began)
-    time.sleep(0.003)  # for the requests that are under way
-    return max(rate, 1)
-
-
-def finish(wrk):
-    """Returns wrk's report. It ends only when the signal has reached its main thread."""
-    wrk.send_signal(signal.SIGCONT)
-    while wrk.poll() is None:
-        wrk.send_signal(signal.SIGINT)
-        time.sleep(0.05)
-    return wrk.stdout.read()
-
-
-def main(rounds, *servers):
-    loads = {name: start(url) for name, url in (server.split("=", 1) for server in servers)}
-    rates = {name: [] for name in loads}
+def main(rounds, *arguments):
+    loads = []
     try:
+        loads.extend(Load(argument) for argument in arguments)
         for _ in range(int(rounds)):
-            for name in random.sample(list(loads), len(loads)):
-                rates[name].append(rate_in_slice(loads[name]))
+            for load in random.sample(loads, len(loads)):
+                load.take_turn()
+        rows = [(load.name, *load.figures()) for load in loads]
     finally:
-        reports = "".join(finish(wrk) for wrk in loads.values())
+        reports = "".join(load.finish() for load in loads)
     if "Non-2xx" in reports or "Socket errors" in reports:
         sys.exit(reports)
-    ours, *others = rates
-    ratios = [f"{median(a / b for a, b in zip(rates[ours], rates[name])):.2f} of {name}"
-              for name in others]
-    print(f"{median(rates[ours]):.0f} a second:", ", ".join(ratios))
+    first, first_rate, first_us, _ = rows[0]
+    print(f"{'':32}requests/s  CPU us each  of the proxy  {first}: per CPU time, per second")
+    for name, rate, us, proxy_us in rows:
+        print(f"  {name:30}{rate:10.0f}{us:13.1f}{proxy_us:14.1f}"
+              f"{us / first_us:{len(first) + 16}.2f}{first_rate / rate:12.2f}")
 
 
 main(*sys.argv[1:])
