@@ -67,6 +67,16 @@ test_a_dead_server_leaves_the_answers_of_a_real_resolver() {
 	refused "port 53 is already allocated" deploy run -d -p 53:53/udp busybox true
 	is "$(triton_install --json $N1 $N2 $N3 | jq -c '.done + .dns_records')" '[]'
 	site_deploy
+
+	# A record below a name would take that name away from the wildcard, as the door's own do.
+	server 1 triton account add staging
+	server 1 triton account domain add staging staging.shop.example.test
+	server 1 triton account domain add staging lab.dc1.example.test
+	triton_install --dns --json $N1 $N2 $N3 | jq -r '.dns_records[]' | resolver_start
+	for name in shop x.shop staging.shop pr.staging.shop dc1 lab.dc1; do
+		is "$(resolved $name.example.test)" "198.51.100.1 198.51.100.2 198.51.100.3" $name
+	done
+	server 1 triton account domain remove staging lab.dc1.example.test
 	until_is 20 hello shop
 
 	began=$(now_ms)
@@ -85,8 +95,15 @@ test_a_dead_server_leaves_the_answers_of_a_real_resolver() {
 	server 2 systemctl stop late.socket
 	until_is 20 "2 3" doors_at 2
 
+	out=$(triton_install --remove n1 --yes --json $N2 $N3)
+	is "$(jq -r '.dns_records_to_delete[]' <<<"$out" | xargs)" \
+		"$DOOR. NS ns-198-51-100-1.dc1.example.test. ns-198-51-100-1.dc1.example.test. A 198.51.100.1 example.test. A 198.51.100.1"
+	jq -r '.dns_records[]' <<<"$out" | resolver_start
+	until_is 20 "198.51.100.2 198.51.100.3" resolved shop.example.test
+
 	out=$(triton_install --no-dns --yes --json $N2 $N3)
-	has "$(jq -r '.dns_records_to_delete[]' <<<"$out")" "CNAME $DOOR." "NS ns-198-51-100-1."
+	has "$(jq -r '.dns_records_to_delete[]' <<<"$out")" "CNAME $DOOR." "NS ns-198-51-100-2."
 	has "$(jq -r '.dns_records[]' <<<"$out")" "*.example.test. A 198.51.100.2"
+	[[ $(jq '.dns_records + .dns_records_to_delete' <<<"$out") != *staging* ]] || fail "$out"
 	until_is 5 '' server 3 ss -Hlntu 'sport = :53'
 }

@@ -462,6 +462,7 @@ static int door_enable(struct install *i, const struct step *step, struct err *e
 
 static int domain_add(struct install *i, const struct step *step, struct err *e)
 {
+	i->has_new_domain = true;
 	return manager_call(i, NULL, e, "account", "domain", "add", step->login->name,
 	                    i->flags.domain);
 }
@@ -469,6 +470,7 @@ static int domain_add(struct install *i, const struct step *step, struct err *e)
 static int domain_share(struct install *i, const struct step *step, struct err *e)
 {
 	(void)step;
+	i->has_new_domain = true;
 	return manager_call(i, NULL, e, "door", "enable", "--domain", i->flags.domain);
 }
 

@@ -31,7 +31,7 @@ int dns_check_flags(struct install *i, struct err *e)
 
 /* --- the name --- */
 
-static struct strs domains_known(struct install *i)
+struct strs domains_known(struct install *i)
 {
 	struct strs all = { 0 };
 

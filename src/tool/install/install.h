@@ -129,6 +129,7 @@ struct install {
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
 	bool has_new_nodes, has_new_addresses;
+	bool has_new_domain;          /* that of --domain, which has no DNS records yet */
 	struct strs former_addresses; /* public ones, of managers that stay */
 	bool has_loaded_images;       /* those for the door and for backups */
 	bool lacks_images;            /* that no backup could bring back */
@@ -307,6 +308,7 @@ int plan_tenants(struct install *i, struct err *e);
 /* --- dns.c --- */
 
 int dns_check_flags(struct install *i, struct err *e);
+struct strs domains_known(struct install *i); /* that of --domain first; one may come twice */
 void checks_dns(struct install *i); /* sets dns.name, once it is known who is to be a worker */
 bool host_gets_dns(const struct install *i, const struct host *h); /* in this run */
 void plan_dns(struct install *i);                                  /* after the door's steps */

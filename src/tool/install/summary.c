@@ -1,7 +1,9 @@
 /* What `triton install` says at its end: how to go on, and what production still needs. */
 #include "tool/install/install.h"
 
+#include "base/domain.h"
 #include "base/ip.h"
+#include "base/scan.h"
 #include "model/alert.h"
 #include "model/architecture.h"
 #include "tool/admin.h"
@@ -45,32 +47,48 @@ static const struct field summary_fields[] = {
 	FIELD_END,
 };
 
-/* When the doors have changed, the records of all domains must follow. */
-static struct strs domains_of(struct install *i)
+enum record_list { TO_MAKE, TO_DELETE };
+
+static struct strs domains_all(struct install *i, enum record_list list)
 {
-	const struct pairs *known = &i->dc.domains.domains;
+	struct strs known = domains_known(i), all = { 0 };
+
+	for (size_t k = 0; k < known.n; k++)
+		if (!strs_has(&all, known.v[k]) && !(list == TO_DELETE && i->has_new_domain &&
+		                                     str_is(known.v[k], i->flags.domain)))
+			strs_add(i->a, &all, known.v[k]);
+	return all;
+}
+
+static bool is_below_any(struct str name, struct strs domains)
+{
+	for (size_t k = 0; k < domains.n; k++)
+		if (name.n > domains.v[k].n && host_in_domain(name, domains.v[k]))
+			return true;
+	return false;
+}
+
+/* When the doors have changed, the records of all domains must follow. A domain below another gets
+ * none: the other's wildcard covers it, and would no longer cover the names between the two if it
+ * had any (RFC 4592, section 2.2). */
+static struct strs domains_of(struct install *i, enum record_list list)
+{
 	bool doors_change = i->has_new_nodes || i->leavers.n || i->has_new_addresses ||
 	                    i->flags.dns || i->flags.no_dns;
-	struct strs all = { 0 };
+	struct strs all = domains_all(i, list), chosen = { 0 };
 
-	if (i->flags.domain)
-		strs_add(i->a, &all, str_of(i->flags.domain));
-	if (doors_change && i->dc.door.enabled && i->dc.door.domain.n &&
-	    !strs_has(&all, i->dc.door.domain))
-		strs_add(i->a, &all, i->dc.door.domain);
-	for (size_t k = 0; doors_change && i->dc.door.enabled && k < known->n; k++)
-		if (!strs_has(&all, known->v[k].key))
-			strs_add(i->a, &all, known->v[k].key);
-	return all;
+	for (size_t k = 0; k < all.n; k++)
+		if (!is_below_any(all.v[k], all) && ((doors_change && i->dc.door.enabled) ||
+		                                     str_eq(all.v[k], str_of(i->flags.domain))))
+			strs_add(i->a, &chosen, all.v[k]);
+	return chosen;
 }
 
 enum record_owners { FOR_DOMAIN = 1, FOR_WILDCARD = 2 };
 
-static void records_add(struct install *i, struct strs *records, unsigned owners, const char *type,
-                        struct str value)
+static void records_add(struct install *i, struct strs *records, struct strs domains,
+                        unsigned owners, const char *type, struct str value)
 {
-	struct strs domains = domains_of(i);
-
 	for (size_t k = 0; k < domains.n; k++) {
 		struct str record = arena_printf(i->a, "%.*s. %s %.*s", STR_ARG(domains.v[k]), type,
 		                                 STR_ARG(value));
@@ -88,26 +106,50 @@ static unsigned address_owners(struct str door_name)
 	return door_name.n ? FOR_DOMAIN : FOR_DOMAIN | FOR_WILDCARD;
 }
 
-static void cnames_add(struct install *i, struct strs *records, struct str door_name)
+static bool has_sites_in(struct install *i, struct str domain)
 {
-	if (door_name.n)
-		records_add(i, records, FOR_WILDCARD, "CNAME",
-		            arena_printf(i->a, "%.*s.", STR_ARG(door_name)));
+	struct strs names = domains_known(i);
+
+	for (size_t k = 0; k < i->dc.door.routes.n; k++)
+		strs_add(i->a, &names, i->dc.door.routes.v[k].name);
+	for (size_t k = 0; k < names.n; k++)
+		if (host_in_domain(str_head(names.v[k], str_cspan(names.v[k], "/")), domain))
+			return true;
+	return false;
+}
+
+/* The door's name hides the names above it from the domain's wildcard, so those that have sites get
+ * records of their own. */
+static void cnames_add(struct install *i, struct strs *records, struct strs domains,
+                       struct str door_name)
+{
+	struct str target = arena_printf(i->a, "%.*s.", STR_ARG(door_name)), label;
+	struct strs hidden = { 0 };
+
+	if (!door_name.n)
+		return;
+	for (struct str above = door_name;
+	     str_cut(above, '.', &label, &above) && is_below_any(above, domains);)
+		if (has_sites_in(i, above))
+			strs_add(i->a, &hidden, above);
+	records_add(i, records, domains, FOR_WILDCARD, "CNAME", target);
+	records_add(i, records, hidden, FOR_DOMAIN | FOR_WILDCARD, "CNAME", target);
 }
 
 /* The records that lead through the door's name, and those that they replace. */
 static void named_records_find(struct install *i, struct summary *s, struct strs doors)
 {
 	struct str name = dns_name_now(i), former = i->dns.former.dns_name;
+	struct strs domains = domains_of(i, TO_MAKE), old_domains = domains_of(i, TO_DELETE);
 
-	if (domains_of(i).n || i->flags.dns)
+	if (domains.n || i->flags.dns)
 		s->records = dns_delegation(i);
-	cnames_add(i, &s->records, name);
+	cnames_add(i, &s->records, domains, name);
 	s->old_records = dns_former_delegation(i);
 	if (i->dns.has_changed)
-		cnames_add(i, &s->old_records, former);
+		cnames_add(i, &s->old_records, old_domains, former);
 	for (size_t k = 0; name.n && !former.n && i->dns.former.enabled && k < doors.n; k++)
-		records_add(i, &s->old_records, FOR_WILDCARD, "A", doors.v[k]);
+		records_add(i, &s->old_records, old_domains, FOR_WILDCARD, "A", doors.v[k]);
 	if (!name.n || !i->flags.dns)
 		return;
 	strs_add(i->a, &s->remarks,
@@ -122,6 +164,7 @@ static void named_records_find(struct install *i, struct summary *s, struct strs
 static void records_find(struct install *i, struct summary *s)
 {
 	unsigned had_addresses = address_owners(i->dns.former.dns_name);
+	struct strs domains = domains_of(i, TO_MAKE), old_domains = domains_of(i, TO_DELETE);
 	struct strs doors = { 0 };
 
 	if (i->dc.door.address.n)
@@ -132,7 +175,8 @@ static void records_find(struct install *i, struct summary *s)
 				strs_add(i->a, &doors, host_public_ip(i, h));
 	named_records_find(i, s, doors);
 	for (size_t k = 0; k < doors.n; k++) {
-		records_add(i, &s->records, address_owners(dns_name_now(i)), "A", doors.v[k]);
+		records_add(i, &s->records, domains, address_owners(dns_name_now(i)), "A",
+		            doors.v[k]);
 		if (s->records.n && !address_is_public_ipv4(doors.v[k]))
 			strs_add(i->a, &s->missing,
 			         arena_printf(
@@ -143,10 +187,11 @@ static void records_find(struct install *i, struct summary *s)
 	}
 	EACH_LEAVER (l, i)
 		if (l->address.n && !i->dc.door.address.n && !strs_has(&doors, l->address))
-			records_add(i, &s->old_records, had_addresses, "A", l->address);
+			records_add(i, &s->old_records, old_domains, had_addresses, "A",
+			            l->address);
 	for (size_t k = 0; k < i->former_addresses.n && !i->dc.door.address.n; k++)
 		if (!strs_has(&doors, i->former_addresses.v[k]))
-			records_add(i, &s->old_records, had_addresses, "A",
+			records_add(i, &s->old_records, old_domains, had_addresses, "A",
 			            i->former_addresses.v[k]);
 }
 
