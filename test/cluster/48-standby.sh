@@ -124,6 +124,8 @@ test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 	is "$(cat "$(files 3 damaged)/file")" right
 	has "$(listed whole '.copies + .copies_error')" "no standby"
 	has "$(lost_writes whole)" "when node n2 was lost. If that node returns, it has them"
+	# Of some packs, n2 had the only copy away from their new home.
+	until_is 30 0 eval "laptop volume list --json | jq 'map(select(.at_risk == \"everything\")) | length'"
 
 	laptop volume snapshot whole three
 	is "$(laptop volume snapshots whole --json | jq '.[-1].added < 1048576')" true "of 12 MiB"

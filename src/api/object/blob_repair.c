@@ -124,6 +124,23 @@ static int repair_blob(struct api *api, struct str id, struct err *e)
 	return v.surplus.n ? drop_copy(o, &s, id, &b, v.surplus, e) : 0;
 }
 
+int blob_repair_apart(struct api *api, struct str id, struct str node, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct objects o = { .api = api, .a = &a };
+	struct storage_view s;
+	struct verdict v;
+	struct blob b;
+
+	if (storage_view_get(o, &s, e) || blob_get(o, id, &b, e))
+		return -1;
+	v = placement_judge(&s.holders, &b.copies);
+	if (v.health != BLOB_DEGRADED || v.readable != 1 || v.needs_copy ||
+	    !strs_has(&b.copies.holders, node))
+		return 0;
+	return add_copy(o, &s, id, &b, e) ?: 1;
+}
+
 /* Moves p->after to the group's next blob. At the end it starts over and returns false. */
 static bool advance(struct api *api, struct str group, struct progress *p)
 {

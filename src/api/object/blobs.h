@@ -105,6 +105,9 @@ int blob_backup_restore(struct objects o, struct str id, struct source from, str
 
 void *blob_repair_run(void *api), *blob_scrub_run(void *api); /* threads that never end */
 void *lifecycle_run(void *api);                               /* the same (lifecycle.c) */
+/* If a lost node has left only the copy on `node` in reach, makes another without the usual wait.
+ * Returns 1 if it has, 0, or -1. */
+int blob_repair_apart(struct api *api, struct str id, struct str node, struct err *e);
 /* Gives the writer's one holder a recorded copy of `size` bytes, at `rate` per second at most. */
 int blob_copy(struct blob_writer *to, struct source from, const struct blob_label *label,
               int64_t size, int64_t rate, struct err *e);
