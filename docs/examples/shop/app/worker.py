@@ -9,6 +9,9 @@ while True:
     with transaction() as db:
         db.execute("SELECT id FROM orders WHERE checksum IS NULL FOR UPDATE SKIP LOCKED")
         for (order,) in db.fetchall():
-            checksum = hashlib.sha256(Path(f"/uploads/{order}").read_bytes()).hexdigest()
+            picture = Path(f"/uploads/{order}")
+            if not picture.exists():  # after a failover, the files may be older than the rows
+                continue
+            checksum = hashlib.sha256(picture.read_bytes()).hexdigest()
             db.execute("UPDATE orders SET checksum = %s WHERE id = %s", [checksum, order])
     time.sleep(1)
