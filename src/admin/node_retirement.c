@@ -4,6 +4,7 @@
 #include "api/object/blobs.h"
 #include "api/sizes.h"
 #include "base/agreed_time.h"
+#include "model/project.h"
 #include "model/removed_volume.h"
 #include "model/share.h"
 #include "store/forecast.h"
@@ -122,20 +123,44 @@ int retirement_check_room(const struct removal_plan *p, struct node_removed *out
 
 /* --- last copies --- */
 
-static int kept_writes_list(const struct removal_plan *p, struct view_txn *t, struct strs *out,
-                            struct err *e)
+static void lost_writes_add(struct arena *a, const struct removed_volume *it,
+                            struct lost_writes_fates *all)
+{
+	struct str project = it->label.n ? volume_project(&it->volume) : STR("");
+	struct lost_writes_fate *f = all->v;
+
+	while (f < all->v + all->n &&
+	       !(it->label.n && str_eq(f->label, it->label) && str_eq(f->project, project) &&
+	         str_eq(f->account, it->volume.account)))
+		f++;
+	if (f == all->v + all->n) {
+		ARENA_APPEND(a, all,
+		             (struct lost_writes_fate){ arena_str(a, it->volume.account),
+		                                        arena_str(a, project),
+		                                        .label = arena_str(a, it->label) });
+		f = &all->v[all->n - 1];
+	}
+	strs_add(a, &f->volumes, arena_str(a, it->volume.name));
+}
+
+static int kept_writes_list(const struct removal_plan *p, struct view_txn *t,
+                            struct node_removed *out, struct err *e)
 {
 	auto_records all = view_records(t, STR(KEY_REMOVED "/"), removed_volume_fields, e);
 	struct arena *a = &p->r->arena;
 	struct removed_volume it;
 
-	while (RECORDS_NEXT(&all, &it))
-		if (str_eq(it.node, p->node.id) && str_is(it.reason, REASON_LOST) &&
-		    it.set_aside.ns)
-			strs_add(a, out,
+	while (RECORDS_NEXT(&all, &it)) {
+		if (!str_eq(it.node, p->node.id) || !str_is(it.reason, REASON_LOST))
+			continue;
+		if (it.label.n || (it.unsaved && !it.set_aside.ns && !it.container.n))
+			lost_writes_add(a, &it, &out->lost_writes);
+		else if (it.set_aside.ns)
+			strs_add(a, &out->kept_writes,
 			         arena_printf(a, "%.*s/%.*s (%.*s)", STR_ARG(it.volume.account),
 			                      STR_ARG(it.volume.name),
 			                      STR_ARG(str_head(it.id, REMOVED_ID_SHOWN))));
+	}
 	return all.failed ? -1 : 0;
 }
 
@@ -184,7 +209,7 @@ int retirement_list_last_copies(const struct removal_plan *p, struct node_remove
 	auto_view t = { 0 };
 
 	return api_view(p->r, &t, e)
-	       ?: kept_writes_list(p, &t, &out->kept_writes, e)
+	       ?: kept_writes_list(p, &t, out, e)
 	       ?: lost_images_list(p, &t, &out->lost_images, e);
 }
 

@@ -9,7 +9,7 @@
  * count its files, so it blocks. */
 int retirement_check_room(const struct removal_plan *p, struct node_removed *out, struct err *e);
 
-/* Fills in out->kept_writes and out->lost_images. */
+/* Fills in out->kept_writes, out->lost_writes and out->lost_images. */
 int retirement_list_last_copies(const struct removal_plan *p, struct node_removed *out,
                                 struct err *e);
 

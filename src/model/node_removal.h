@@ -32,6 +32,16 @@ struct volume_fate {
 };
 DEFINE_LIST(volume_fates, struct volume_fate);
 
+/* The files that a failover has left on the node, with the writes that it has lost. */
+struct lost_writes_fate {
+	struct str account;
+	struct str project, label; /* empty for a volume that has failed over by itself */
+	struct strs volumes;
+};
+DEFINE_LIST(lost_writes_fates, struct lost_writes_fate);
+/* What would be deleted, as a noun phrase. */
+struct str lost_writes_describe(struct arena *a, const struct lost_writes_fate *f);
+
 struct node_removed {
 	bool votes; /* still: the others need it for the change that takes it out */
 	struct volume_fates saved, deleted;
@@ -41,6 +51,7 @@ struct node_removed {
 	int64_t removed_volumes;        /* that can no longer be undeleted */
 	/* Only of a plan. */
 	struct strs kept_writes; /* those of them with the only copy of writes from a failover */
+	struct lost_writes_fates lost_writes; /* likewise, but of projects, or on a lost node */
 	struct strs lost_images; /* ACCOUNT/NAME of those that no node which is up has */
 	struct str no_room;      /* why the others cannot take all that a live node has */
 	/* With ?progress=1, lines with only `progress` may come first. After one of those, a

@@ -131,6 +131,9 @@ static void plan_print(struct arena *a, const struct node_removed *plan, FILE *t
 		        "Removed volume %.*s would be deleted. It has the only copy of writes from "
 		        "a failover.\n",
 		        STR_ARG(table_clean(a, plan->kept_writes.v[i])));
+	for (size_t i = 0; i < plan->lost_writes.n; i++)
+		fprintf(to, "The only copy of %s would be deleted.\n",
+		        table_clean(a, lost_writes_describe(a, &plan->lost_writes.v[i])).p);
 	if (plan->no_room.n)
 		fprintf(to, "The other nodes lack room: %.*s.\n",
 		        STR_ARG(table_clean(a, plan->no_room)));
@@ -164,7 +167,8 @@ static int confirm(struct admin *c, const char *node, struct err *e)
 
 	if (c->json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !isatty(STDERR_FILENO) ||
 	    plan_get(c, node, &plan, &ignored) || plan.refusal.n ||
-	    !(plan.saved.n + plan.deleted.n + plan.kept_writes.n + plan.lost_images.n))
+	    !(plan.saved.n + plan.deleted.n + plan.kept_writes.n + plan.lost_writes.n +
+	      plan.lost_images.n))
 		return 0;
 	plan_print(&c->arena, &plan, stderr);
 	if (tty_confirm(arena_printf(&c->arena, "Is node %s gone for good?", node).p, &ignored) ==

@@ -87,10 +87,19 @@ static int remove_as_announced(struct install *i, const struct leaver *l, struct
 static void removed_volumes_announce(struct install *i, const struct leaver *l,
                                      const struct node_removed *p)
 {
-	if (p->removed_volumes)
+	int64_t others = p->removed_volumes;
+
+	for (size_t k = 0; k < p->lost_writes.n; k++) {
+		others -= (int64_t)p->lost_writes.v[k].volumes.n;
+		install_announce(i,
+		                 "%s are gone for good, since only %.*s has them; to keep them, "
+		                 "first %srun the command that `triton status` shows",
+		                 lost_writes_describe(i->a, &p->lost_writes.v[k]).p,
+		                 STR_ARG(l->name), leaver_is_dead(l) ? "bring it back and " : "");
+	}
+	if (others > 0)
 		install_announce(i, "%lld removed volume%s on %.*s can no longer be undeleted",
-		                 (long long)p->removed_volumes, p->removed_volumes == 1 ? "" : "s",
-		                 STR_ARG(l->name));
+		                 (long long)others, others == 1 ? "" : "s", STR_ARG(l->name));
 	for (size_t k = 0; k < p->kept_writes.n; k++)
 		install_announce(i,
 		                 "removed volume %.*s has the only copy of writes from a failover; "
