@@ -62,13 +62,17 @@ int failover_set(struct run *r, bool on, struct err *e)
 	                                                                                       : -1;
 }
 
-/* Returns the first volume whose standby has no snapshot yet, or NULL. */
-static const struct json *volume_awaited(const struct json *shown)
+/* Returns the first volume whose standby has no snapshot since that time, or NULL. A standby begins
+ * with whichever is the newest, and that may be minutes old. */
+static const struct json *volume_awaited(const struct json *shown, int64_t since_ns)
 {
-	JSON_EACH (v, json_at(shown, "volumes"))
-		if (json_has(v, "fails_over") && !json_is(v, "state", "empty") &&
-		    !json_has(v, "standby_behind"))
+	JSON_EACH (v, json_at(shown, "volumes")) {
+		int64_t ns = 0;
+
+		clock_parse(str_of(json_text(v, "standby_time")), &ns);
+		if (json_has(v, "fails_over") && !json_is(v, "state", "empty") && ns <= since_ns)
 			return v;
+	}
 	return NULL;
 }
 
@@ -77,7 +81,8 @@ static int standbys_await(struct run *r, struct err *e)
 {
 	for (int64_t well_ms = clock_mono_ms();;) {
 		auto_arena a = ARENA_INIT;
-		const struct json *shown = project_read(r, &a, e), *v = volume_awaited(shown);
+		const struct json *shown = project_read(r, &a, e);
+		const struct json *v = volume_awaited(shown, r->op.began.ns);
 
 		if (!v)
 			return shown ? 0 : -1;

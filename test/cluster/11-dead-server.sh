@@ -62,7 +62,7 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 
 	has "$(owner project failover on --dry-run)" "shop_db, triton-binds.shop" "are lost" "disk limit"
 	is "$(shown .failover)" false
-	has "$(owner project failover on --yes)" "Failover is on for shop; its standby is on n"
+	has "$(owner project failover on --yes)" "Failover is on for shop; its standby is on n" " second"
 	is "$(shown '[.volumes[] | .node + .standby] | unique | length')" 1 "homes and standbys"
 	home=$(shown '.volumes[0].node')
 
@@ -85,6 +85,8 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	is "$(wc -l <<<"$rescue")" 1 "commands in the alerts: $(alerts)"
 	# shellcheck disable=SC2086
 	refused "node $home, which is lost" owner $rescue --yes
+	has "$(server $((${home#n} % 3 + 1)) triton node remove "$home" --dry-run)" \
+		"the writes that project deploy/shop has lost in its failover (${rescue##* })"
 	server_boot "${home#n}" && link_up "${home#n}"
 	until_is 60 true shown '.lost_writes[0].reachable'
 	# shellcheck disable=SC2086
@@ -93,4 +95,8 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	is "$(owner project list --json | jq -r '.[] | "\(.name) \(.health) \(.failover)"' | xargs)" \
 		"rescue running false shop running true"
 	is "$(orders_since "$died" | orders_lacking shop)" '' "orders after the server's return"
+
+	server $((${home#n} % 3 + 1)) triton node demote "$home"
+	until_ok 30 eval 'owner project show | grep "Failover on, but a failover needs 3 managers"'
+	until_ok 30 eval 'owner status | grep "shop.*its failover is on, but.*failover shop off"'
 }

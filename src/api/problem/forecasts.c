@@ -2,6 +2,7 @@
  * own commands are asked (store/forecast.h). */
 #include "api/problem/list.h"
 
+#include "api/object/blobs.h"
 #include "api/transfer/restores.h"
 #include "codec/rec.h"
 #include "model/drbd_volume.h"
@@ -9,6 +10,7 @@
 #include "model/shutdown.h"
 #include "model/volume_standby.h"
 #include "store/forecast.h"
+#include "store/project/failover.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -223,6 +225,31 @@ static int homes_try(struct trial *trial, struct arena *a, const struct failover
 	return 0;
 }
 
+/* The switch was refused with fewer managers, but they can be removed later. */
+static int switches_check(struct problem_search *s, struct str account, struct err *e)
+{
+	auto_records all = view_keys(s->t, key_prefix(s->a, KEY_PROJECT, account), e);
+	struct problem p = { .account = account, .kind = STR("project") };
+	struct project_record project;
+	struct err why;
+
+	while (view_keys_next(&all)) {
+		struct object_tree state = object_tree_of(s->t, &all.a);
+
+		s->work++;
+		if (project_get(state, account, all.name, &project, &why) <= 0 || !project.failover)
+			continue;
+		if (failover_check_managers(state, &why) == 0)
+			break;
+		p.name = project.name;
+		problem_reportf(s, p,
+		                "its failover is on, but %s. To do without, run `triton "
+		                "project failover %.*s off`",
+		                why.msg, STR_ARG(p.name));
+	}
+	return all.failed ? -1 : 0;
+}
+
 static int failovers_check(const struct outlook *o, struct str account, struct err *e)
 {
 	struct problem untried = { .account = account,
@@ -231,7 +258,7 @@ static int failovers_check(const struct outlook *o, struct str account, struct e
 	struct failover_forecasts all;
 	struct err why;
 
-	if (promises_read(o->s, account, &all, e))
+	if (switches_check(o->s, account, e) || promises_read(o->s, account, &all, e))
 		return -1;
 	if (homes_try(o->trial, o->s->a, &all, &why))
 		problem_reportf(o->s, untried, "not all of their failovers were tried: %s",

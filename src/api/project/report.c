@@ -53,6 +53,7 @@ static const struct field volume_report_fields[] = {
 	FIELD(0, project_volume_report, failover_obstacle, "failover_obstacle", FIELD_OMIT_EMPTY),
 	FIELD(0, project_volume_report, standby, "standby", FIELD_OMIT_EMPTY),
 	FIELD(0, project_volume_report, standby_behind, "standby_behind", FIELD_OMIT_EMPTY),
+	FIELD(0, project_volume_report, standby_time, "standby_time", FIELD_OMIT_EMPTY),
 	FIELD(0, project_volume_report, standby_error, "standby_error", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -25,7 +25,8 @@ struct project_volume_report {
 	struct str failover_obstacle;   /* why it would hold up a failover */
 	int64_t quota;
 	struct str standby, standby_error;
-	struct str standby_behind; /* the age of its data, once it has any */
+	struct str standby_behind;      /* the age of its data, once it has any */
+	struct field_time standby_time; /* of that data */
 };
 
 /* What a failover has left on the old home. */

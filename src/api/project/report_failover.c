@@ -58,6 +58,7 @@ static int standby_add(struct object_tree state, const struct volume *v,
 		if (str_eq(s->name, name) || (!copy.time_ns && s == all.v))
 			copy.time_ns =
 				s->began.ns; /* the oldest stands in for one that has expired */
+	out->standby_time.ns = copy.time_ns;
 	if (copy.time_ns)
 		out->standby_behind = volume_copy_loss(state.a, &copy, agreed_now_ns());
 	if (copy.time_ns < *oldest_ns)

@@ -167,7 +167,9 @@ int project_show(struct project_call *c, struct err *e)
 	deploy_say(d, "Release  %s%s%s", json_has(p, "release") ? json_text(p, "release") : "none",
 	           json_has(p, "commit") ? ", commit " : "", commit_of(d->a, p).p);
 	deploy_say(d, "At risk  %s, if a server is lost", json_text(p, "at_risk"));
-	if (json_at(p, "failover"))
+	if (json_has(p, "failover") && json_has(p, "failover_refusal"))
+		deploy_say(d, "Failover on, but %s", json_text(p, "failover_refusal"));
+	else if (json_at(p, "failover"))
 		deploy_say(d, "Failover %s%s%s", json_has(p, "failover") ? "on" : "off",
 		           json_has(p, "standby") ? "; its standby is " : "",
 		           json_text(p, "standby"));

@@ -25,7 +25,8 @@ import { ServiceLog } from './service-log.js';
  * @typedef {{number: number, kind: string, phase: string, author: string, began: string,
  *   ended?: string, activity: string, error: string, steps: Step[]}} Operation
  * @typedef {Summary & {services: Member[], volumes: Data[], snapshots: Snapshot[],
- *   releases: Release[], shared_paths: string[], operation?: Operation, standby?: string}} Project
+ *   releases: Release[], shared_paths: string[], operation?: Operation, standby?: string,
+ *   failover_refusal?: string}} Project
  */
 
 /** @type {Values} */
@@ -161,7 +162,8 @@ function Detail({ name, service }) {
     tiles(['Release', p.release || muted('none'), commitOf(p)],
       ['Deployed', p.deployed ? time(p.deployed) : muted('unknown'), p.author && `by ${p.author}`],
       ['At risk', p.at_risk, 'if a server is lost'],
-      ['Failover', p.failover ? 'on' : muted('off'), p.standby && `its standby is ${p.standby}`],
+      ['Failover', p.failover ? 'on' : muted('off'), p.failover && p.failover_refusal
+        ? `but ${p.failover_refusal}` : p.standby && `its standby is ${p.standby}`],
       ['Data', count(p.volumes.length, 'volume'), count(p.snapshots.length, 'snapshot')]),
     p.operation && p.operation.phase !== 'done' && operationCard(p.name, p.operation),
     p.hosts.length > 0 && h(ProjectTraffic, { hosts: p.hosts }),
