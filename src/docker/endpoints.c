@@ -85,7 +85,7 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/plugins/privileges",        sys_no_plugins,   0, "" },
 	{ POST,   "/plugins/pull",              sys_no_plugins,   0, "" },
 	{ POST,   "/plugins/create",            sys_no_plugins,   0, "" },
-	{ GET,    "/plugins/{name...}/json",    sys_no_plugin,    0, "" },
+	{ GET,    "/plugins/{name...}/json",    sys_no_plugin,    0, "", ANY_USER }, /* `docker inspect` tries it */
 	{ DELETE, "/plugins/{name...}",         sys_no_plugin,    0, "" },
 	{ POST,   "/plugins/{name...}/enable",  sys_no_plugin,    0, "" },
 	{ POST,   "/plugins/{name...}/disable", sys_no_plugin,    0, "" },

@@ -244,7 +244,7 @@ static const char *verb_meant(const char *word)
 {
 	static const char *const verbs[] = { "schedule", "list", "verify" };
 
-	if (str_lists(STR("status show now"), ' ', str_of(word)))
+	if (str_lists(STR("show now"), ' ', str_of(word)))
 		return "schedule";
 	for (size_t i = 0; i < sizeof verbs / sizeof *verbs && !strpbrk(word, "/.-_0123456789"); i++) {
 		bool has_other_letters = word[strspn(word, verbs[i])];
@@ -273,6 +273,9 @@ int tool_backup(int argc, char **argv)
 	                   (words == 2 && (strcmp(argv[1], "verify") == 0 || strcmp(argv[1], "list") == 0))))
 		return CLIENT_BUILD ? admin_finish(&c.admin, "backup", err_set(&e, ENOTSUP, "a backup with data" NEEDS_LINUX), &e)
 		                    : backup_data_command(&c, words, argv + 1);
+	if (words == 1 && strcmp(argv[1], "status") == 0)
+		words = err_set(&e, EINVAL, "`triton status` shows the last backup, and `triton backup schedule` the schedule. "
+		                "To write the state to a file of this name, give ./status");
 	if (words == 1 && (verb = verb_meant(argv[1])))
 		words = err_set(&e, EINVAL, "did you mean `triton backup %s%s`? To write the state to a file of this name, give ./%s", verb,
 		                strcmp(verb, "schedule") ? " DEST --key FILE" : "", argv[1]);

@@ -102,6 +102,7 @@ test_a_remote_backup_restores() {
 	(
 		cd "$TMP" || exit
 		for name in shedule Schedule list lsit verfy status; do refused "give ./$name" remote backup $name; done
+		refused "triton status" remote backup status
 		for name in ./shedule last list.1; do remote backup $name; done
 		on_terminal() { echo "$1" | script -qec "'$TRITON' ${*:2} --as boss" /dev/null; }
 		refused 'a new file named "info"?' on_terminal n backup info

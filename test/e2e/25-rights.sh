@@ -199,6 +199,7 @@ test_a_services_host_name_and_the_default_network_count_too() {
 	rights_begin '"CAN list*, get*, *machine and createservice everything"'
 	docker "${create[@]}" --name web --hostname 'db{{.Task.Slot}}' busybox
 	docker "${create[@]}" --name cache1 --network bridge --hostname store busybox
+	refused "o such object: nonesuch" ci inspect nonesuch
 	refused "service web answers to web" ci create --name web busybox
 	refused "service web answers to db" ci create --name db2 busybox
 	refused "service cache1 answers to store" ci create --hostname store.bridge busybox

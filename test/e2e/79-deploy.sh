@@ -490,7 +490,7 @@ test_named_services_are_deployed_alone() {
 
 	echo 2 >site/page && V=2
 	refused "changes web; name that service too" deploy db --host part.example.test=web
-	deploy db
+	has "$(deploy db)" "Deployed db, cache of part"
 	is "$(in_service db 'echo $V') $(in_service web 'echo $V $(cat /site/page)')" "2 1 1"
 	is "$(planned)" "cache unchanged, db unchanged, web update"
 }

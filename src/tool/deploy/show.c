@@ -464,6 +464,9 @@ struct strs show_addresses(struct deploy *d)
 				strs_add(d->a, &all, port_address(d, service, port));
 	if (all.n)
 		deploy_say(d, "%s is at %s", d->project.name, words_join(d->a, all));
+	else if (d->subset.named.n) /* the others may have its addresses */
+		deploy_say(d, "Deployed %s of %s", words_join(d->a, d->project.only),
+		           d->project.name);
 	else
 		deploy_say(
 			d,
