@@ -7,6 +7,7 @@
 #include "api/ports.h"
 #include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
+#include "api/project/folder_binds.h"
 #include "api/service/compose_run.h"
 #include "base/size.h"
 #include "base/version.h"
@@ -200,6 +201,7 @@ static struct str author_to_record(struct req *r, const struct create_request *q
 int api_container_plan(struct req *r, struct str name, struct str platform, struct create_request *q, struct container_create *out, struct err *e)
 {
 	struct compose_tool tool = { 0 };
+	struct folder_binds in_folders = { 0 };
 	auto_view t = { 0 };
 	struct container_create in = { .name = name };
 	struct image image = { 0 };
@@ -240,6 +242,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
+	    (q->is_from_docker && !imported && folder_binds_find(r, &t, &in.c, &in_folders, e)) ||
 	    bind_volumes_resolve(r, &t, &in.c.mounts, e) || compose_run_mounts(r, &t, &in.c, &tool, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, q->never_runs, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
@@ -255,7 +258,8 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		return -1;
 	if (labels_require_known(&in.c.config.labels, LABEL_HTTP, e) || door_route_check(r, &in.c, &q->warnings, e))
 		return -1;
-	if (compose_tool_binds(r, &tool, &in.c, e) || binds_prepare(r, &in.c, q, e))
+	if (compose_tool_binds(r, &tool, &in.c, e) || folder_binds_apply(r, &in_folders, &in.c, &q->warnings, e) ||
+	    binds_prepare(r, &in.c, q, e))
 		return not_the_image(e);
 	for (size_t i = 0; i < in.c.ports.n; i++)
 		if (str_find(in.c.ports.v[i].host_ip, ':') >= 0 && records_need(r, RECORDS_IPV6, "a port on an IPv6 address", e))

@@ -27,6 +27,7 @@ struct create_request {
 	struct instance_create *instance;             /* from CloudAPI: it is also started; else NULL */
 	bool        node_paths;                       /* binds are paths of the node, not of the account's tree: for operators */
 	const struct account *account;                /* for its grants; NULL has none */
+	bool        is_from_docker;                   /* `docker run` or the like, whose binds are paths of a laptop */
 	bool        nesting;                          /* see uses_nesting() */
 	bool        privileges_withheld;              /* its user may not nest, so --privileged gives nothing */
 	bool        has_run;                          /* as part of a release, so the files of its binds may be on a lost node */

@@ -18,8 +18,10 @@ int container_create(struct req *r, struct err *e)
 	struct container out = { 0 };
 	struct str body;
 
-	if (req_body(r, REQ_JSON_MAX, &body, e) || create_decode(&r->arena, body, &q, e) ||
-	    api_container_create(r, req_query(r, "name"), req_query(r, "platform"), &q, &out, e) || compose_run_authorize(r, &out, e))
+	if (req_body(r, REQ_JSON_MAX, &body, e) || create_decode(&r->arena, body, &q, e))
+		return -1;
+	q.is_from_docker = true;
+	if (api_container_create(r, req_query(r, "name"), req_query(r, "platform"), &q, &out, e) || compose_run_authorize(r, &out, e))
 		return -1;
 	done.id = out.id;
 	done.warnings = q.warnings;

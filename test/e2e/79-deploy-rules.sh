@@ -217,7 +217,19 @@ test_compose_run_gets_the_deployed_files() {
 	is "$(in_service once_web 'cat /data/row')" new
 	refused "triton service run once_web" docker compose run --rm -T -v "$PWD/other:/data" web true
 
+	# So does a plain container, unless the path could mean other files too.
+	backup() { docker run --rm -v "$PWD/data:/d" busybox tar -c -C /d . | tar -xO; }
+	is "$(backup)" new
+	is "$(docker run --rm --mount "type=bind,src=$PWD/data/row,dst=/f,ro" busybox cat /f)" new
+	has "$(docker run --rm -v "$PWD:/all" busybox true 2>&1)" "lacks the data of project once*/deploy/once/files/data"
+	echo stale >data/row && "$TRITON" sync data && rm data/row
+	refused "bind /deploy/once/files/data for the project's" docker run -v "$PWD/data:/d" busybox true
+	"$TRITON" bind remove "$PWD/data"
+	cp -r "$PWD" ../once-in-ci
+	(cd ../once-in-ci && echo more >static/more && deploy -p once --no-snapshot && is "$(backup)" new)
+
 	docker stack rm once
+	is "$(backup)" new
 	docker create --name once-web-1 --label=com.docker.compose.{project=once,service=web,oneoff=False} busybox true
 	refused "the project's data is in the volume triton-binds.once" deploy
 	docker rm once-web-1

@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 
 #define STALL_SECONDS 600
@@ -248,6 +249,30 @@ int tree_mode_read(struct tree_session *s, struct str path, uint32_t *mode, stru
 	stall_limit(route.part->fd);
 	*mode = m.mode;
 	return rc;
+}
+
+/* The first file ends the listing, and with it the session. */
+static int file_note(void *found, const struct sync_message *entry, struct err *e)
+{
+	*(bool *)found = !S_ISDIR(entry->mode);
+	return *(bool *)found ? err_set(e, EEXIST, "the directory has a file") : 0;
+}
+
+int tree_has_files(struct req *r, struct str path, struct err *e)
+{
+	struct sync_message list = { .kind = SYNC_LIST };
+	auto_tree_session s = { .r = r };
+	struct tree_route route;
+	bool found = false;
+	uint32_t mode;
+
+	if (tree_mode_read(&s, path, &mode, e) || tree_route(&s, path, false, &route, e))
+		return -1;
+	if (!S_ISDIR(mode) || !route.part)
+		return mode != 0;
+	list.path = route.below;
+	stream_set_timeout(route.part->fd, NODE_TIMEOUT_MS / 1000);
+	return sync_ask(&route.part->stream, &list, file_note, &found, e) && !found ? -1 : found;
 }
 
 void tree_session_end(struct tree_session *s)

@@ -58,6 +58,8 @@ int tree_route(struct tree_session *s, struct str path, bool create, struct tree
 int tree_flush(struct tree_session *s, struct err *e);
 int tree_mode_read(struct tree_session *s, struct str path, uint32_t *mode,
                    struct err *e); /* 0: absent */
+/* Whether anything but directories is at or below the path. 1, 0, -1. */
+int tree_has_files(struct req *r, struct str path, struct err *e);
 
 /* EINVAL for an operator, who has no tree. */
 int tree_check_account(struct req *r, struct err *e);

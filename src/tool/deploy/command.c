@@ -123,6 +123,7 @@ static const struct json *release_of_folder(struct deploy *d, struct err *e)
 
 	if (model_fit(d, e) || subset_choose(d, e) || files_survey(d, e) || images_look(d, e))
 		return NULL;
+	inputs_add_data(d);
 	copy_model_fit(&d->project, &d->findings);
 	release = release_make(&d->project, &d->dc.stack, &d->findings);
 	lost_volumes_refuse(d, release);

@@ -178,6 +178,7 @@ int compose_variable(struct deploy *d, const char *name, const char **value, str
 int inputs_recall(struct deploy *d, struct err *e);
 /* Fills d->inputs, and refuses a folder that lacks variables or services. */
 int inputs_check(struct deploy *d, struct err *e);
+void inputs_add_data(struct deploy *d);                      /* once the sources are known */
 int inputs_check_line_ends(struct deploy *d, struct err *e); /* of .env or --env-file */
 bool env_file_has_cr_lines(struct str text);
 bool inputs_have_new_flags(const struct deploy *d);

@@ -6,8 +6,10 @@
  *     later-host                 those of services that a deploy has left out (subset.c)
  *     variables                  the names that its env files have defined, never their values
  *     folder                     a number that tells this very directory from any copy of it
+ *     data                       for each writable bind of the latest folders, its path in the tree
+ *                                (api/project/folder_binds.h)
  *
- * Whoever may deploy has written them, so no path in them may lead out of the folder. */
+ * Whoever may deploy has written them, so no path that is read may lead out of the folder. */
 #include "tool/deploy/deploy.h"
 
 #include "base/scan.h"
@@ -29,6 +31,7 @@
 #define OUTSIDE      ""
 #define NO_FILE      "/dev/null"
 #define ENV_FILE_MAX (1 << 20)
+#define DATA_MAX     (8 << 10) /* bytes of paths in `data` */
 
 /* --- the folder --- */
 
@@ -508,6 +511,33 @@ int inputs_check(struct deploy *d, struct err *e)
 	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack))
 		emptied_note(d, spec);
 	return services_check(d, e);
+}
+
+static void data_path_add(struct deploy *d, struct json *all, const char *here, const char *there,
+                          size_t *bytes)
+{
+	size_t size = strlen(here) + strlen(there);
+
+	if (json_member(all, here) || strcmp(here, there) == 0 || *bytes + size > DATA_MAX)
+		return;
+	*bytes += size;
+	json_set(d->a, all, here, json_string(d->a, there));
+}
+
+/* Those of earlier deploys follow, so that one from CI does not displace the laptop's. */
+void inputs_add_data(struct deploy *d)
+{
+	struct json *all = json_set(d->a, d->inputs, "data", json_make(d->a, "{}"));
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < d->project.sources.n; i++) {
+		const struct source_file *s = &d->project.sources.v[i];
+
+		if (s->kind == SOURCE_LIVE && s->name)
+			data_path_add(d, all, s->key.p, s->name, &bytes);
+	}
+	JSON_EACH (it, json_at(last_inputs(d), "data"))
+		data_path_add(d, all, it->name, it->text, &bytes);
 }
 
 bool inputs_have_new_flags(const struct deploy *d)
