@@ -217,13 +217,15 @@ test_compose_run_gets_the_deployed_files() {
 	is "$(in_service once_web 'cat /data/row')" new
 	refused "triton service run once_web" docker compose run --rm -T -v "$PWD/other:/data" web true
 
-	# So does a plain container, unless the path could mean other files too.
-	backup() { docker run --rm -v "$PWD/data:/d" busybox tar -c -C /d . | tar -xO; }
+	# So does a plain container, unless it could write there, or the path could mean other files too.
+	backup() { docker run --rm -v "$PWD/data:/d:ro" busybox tar -c -C /d . | tar -xO; }
 	is "$(backup)" new
 	is "$(docker run --rm --mount "type=bind,src=$PWD/data/row,dst=/f,ro" busybox cat /f)" new
 	has "$(docker run --rm -v "$PWD:/all" busybox true 2>&1)" "lacks the data of project once*/deploy/once/files/data"
+	has "$(docker run --rm -v "$PWD/data:/d" busybox rm -f /d/row 2>&1)" "for that, bind /deploy/once/files/data"
+	is "$(backup)" new
 	echo stale >data/row && "$TRITON" sync data && rm data/row
-	refused "bind /deploy/once/files/data for the project's" docker run -v "$PWD/data:/d" busybox true
+	has "$(backup 2>&1)" stale "for that, bind /deploy/once/files/data"
 	"$TRITON" bind remove "$PWD/data"
 	cp -r "$PWD" ../once-in-ci
 	(cd ../once-in-ci && echo more >static/more && deploy -p once --no-snapshot && is "$(backup)" new)

@@ -63,8 +63,7 @@ static void bind_match(struct arena *a, struct object_tree state, const struct p
 	    !is_in_project(state, p, data->val))
 		return;
 	if (b->project.n && !b->is_above) {
-		if (!str_eq(b->project, p->name))
-			b->rival = arena_str(a, p->name);
+		b->is_ambiguous |= !str_eq(b->project, p->name);
 		return;
 	}
 	b->is_above = !is_within;
@@ -85,9 +84,9 @@ static int candidates_list(struct object_tree state, struct str account, const s
 		if (tree_place_find(state, account, m->source, &place, e))
 			return -1;
 		if (str_is(place.volume, BIND_TREE))
-			ARENA_APPEND(
-				state.a, out,
-				(struct folder_bind){ m->source, .destination = m->destination });
+			ARENA_APPEND(state.a, out,
+			             (struct folder_bind){ m->source, .destination = m->destination,
+			                                   .is_writable = m->rw });
 	}
 	return 0;
 }
@@ -118,47 +117,38 @@ int folder_binds_find(struct req *r, struct view_txn *t, const struct container 
 	return all.failed ? -1 : 0;
 }
 
-/* Files that a sync or a container has put at the path itself may be another application's. */
-static int ambiguity_check(struct req *r, const struct folder_bind *b, struct err *e)
+/* Returns 1 if the bind means the project's data, 0 if it keeps its meaning, or -1. Files that a
+ * sync or a container has put at the path itself may be another application's. */
+static int means_project(struct req *r, const struct folder_bind *b, struct err *e)
 {
-	struct str source = str_head(b->source, PATH_SHOWN), path = str_head(b->path, PATH_SHOWN);
 	int has_files;
 
-	if (b->rival.n)
-		return err_set(e, EINVAL,
-		               "%.*s stands for data of both projects %.*s and %.*s; bind the "
-		               "project's own path, such as %.*s",
-		               STR_ARG(source), STR_ARG(b->project), STR_ARG(b->rival),
-		               STR_ARG(path));
-	if ((has_files = tree_has_files(r, b->source, e)) <= 0)
-		return has_files;
-	return err_set(e, EINVAL,
-	               "%.*s stands for data of project %.*s, and for other files in the account's "
-	               "tree; bind %.*s for the project's, or delete the others with `triton bind "
-	               "remove`",
-	               STR_ARG(source), STR_ARG(b->project), STR_ARG(path));
+	if (b->is_above || b->is_ambiguous || b->is_writable)
+		return 0;
+	has_files = tree_has_files(r, b->source, e);
+	return has_files < 0 ? -1 : !has_files;
 }
 
 int folder_binds_apply(struct req *r, const struct folder_binds *all, struct container *c,
                        struct strs *warnings, struct err *e)
 {
 	for (const struct folder_bind *b = all->v; b < all->v + all->n; b++) {
+		int means;
+
 		if (!b->project.n)
 			continue;
-		if (bind_tree_authorize(r, "bindfiles", e) ||
-		    (!b->is_above && ambiguity_check(r, b, e)))
+		if (bind_tree_authorize(r, "bindfiles", e) || (means = means_project(r, b, e)) < 0)
 			return -1;
-		if (b->is_above) {
+		if (!means)
 			strs_add(&r->arena, warnings,
 			         arena_printf(
 					 &r->arena,
-					 "%.*s lacks the data of project %.*s, which is at %.*s",
+					 "%.*s lacks the data of project %.*s; for that, bind %.*s",
 					 STR_ARG(str_head(b->source, PATH_SHOWN)),
 					 STR_ARG(b->project),
 					 STR_ARG(str_head(b->path, PATH_SHOWN))));
-			continue;
-		}
-		for (struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++)
+		for (struct mount_point *m = c->mounts.v; means && m < c->mounts.v + c->mounts.n;
+		     m++)
 			if (str_eq(m->destination, b->destination) && str_eq(m->source, b->source))
 				m->source = m->subpath = b->path;
 	}

@@ -1,5 +1,7 @@
-/* In the folder of a deployed project, `docker run -v ./data:/data` means the project's data, as it
- * does with Docker. A deploy leaves the laptop's paths in its inputs (tool/deploy/inputs.c). */
+/* In the folder of a deployed project, `docker run -v ./data:/data:ro` means the project's data, as
+ * it does with Docker. A writable bind never does: a script that has written to the account's tree
+ * must not come to write to live data. A deploy leaves the laptop's paths in its inputs
+ * (tool/deploy/inputs.c). */
 #ifndef API_PROJECT_FOLDER_BINDS_H
 #define API_PROJECT_FOLDER_BINDS_H
 
@@ -8,7 +10,8 @@
 struct folder_bind {
 	struct str source, destination; /* of the mount */
 	struct str project, path;       /* whose data it means, and that as a path of the tree */
-	struct str rival;               /* another project that was deployed with the same source */
+	bool is_ambiguous;              /* another project was deployed with the same source */
+	bool is_writable;
 	bool is_above; /* the source only contains such a path, so it keeps its meaning */
 };
 DEFINE_LIST(folder_binds, struct folder_bind);
@@ -16,8 +19,7 @@ DEFINE_LIST(folder_binds, struct folder_bind);
 /* Finds the container's binds that concern a project. Compose's own containers have none. */
 int folder_binds_find(struct req *r, struct view_txn *t, const struct container *c,
                       struct folder_binds *out, struct err *e);
-/* Points them at the project's data. EINVAL if one could also mean other files. Blocks, so no view
- * may be open. */
+/* Points them at the project's data. Any other gets a warning. Blocks, so no view may be open. */
 int folder_binds_apply(struct req *r, const struct folder_binds *all, struct container *c,
                        struct strs *warnings, struct err *e);
 
