@@ -1,4 +1,4 @@
-# What make-fixtures records of a released binary and test/cluster/17-release.sh compares.
+# What make-fixtures records of a released binary and test/cluster/236-release.sh compares.
 
 . "$ROOT/test/compat/since-cdd0c31.sh"
 . "$ROOT/test/compat/since-bca0cb5.sh"

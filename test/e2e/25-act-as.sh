@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# An operator acts as an account, and removes one. test/cluster/70-suspension.sh has suspensions.
+# An operator acts as an account, and removes one. test/cluster/808-suspension.sh has suspensions.
 
 on_node() { "$TRITON" "$@" --run-dir "$RUN"; }
 acting() { (eval "$("$TRITON" env sh -a "$1" --act-as "$2")" && "${@:3}"); } # OPERATOR LOGIN COMMAND...

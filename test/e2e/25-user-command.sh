@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# `triton user`. The page on CI is followed in test/cluster/28-jobs.sh.
+# `triton user`. The page on CI is followed in test/cluster/332-jobs.sh.
 . test/e2e/lib/user.sh
 . test/e2e/lib/deploy.sh
 

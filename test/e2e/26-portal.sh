@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The portal's links, sessions, files and certificate. test/cluster/92-portal.sh uses a browser.
+# The portal's links, sessions, files and certificate. test/cluster/912-portal.sh uses a browser.
 
 web() { curl -s --noproxy '*' --cacert "$DATA/ca/cert.pem" "${@:2}" "https://$CLOUD_ADDR$1"; }
 status_with() { web "$2" -H "X-Auth-Token: $1" -o /dev/null -w '%{http_code}' "${@:3}"; } # TOKEN PATH

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# `triton fwrule` on one node. What rules mean is tested in test/cluster/38-firewall.sh.
+# `triton fwrule` on one node. What rules mean is tested in test/cluster/440-firewall.sh.
 
 GUARD=(-l com.triton.firewall=on)
 fwrule() { "$TRITON" fwrule "$@" --as me; }

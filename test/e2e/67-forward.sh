@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# triton forward. test/cluster/75-nesting.sh has other nodes and services.
+# triton forward. test/cluster/832-nesting.sh has other nodes and services.
 
 forward() { # [LOCAL:]NAME:PORT [OPTION...]: sets $FORWARD and $PORT
 	: >"$TMP/forward"

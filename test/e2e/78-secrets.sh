@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# docker secret and docker config. Other nodes and restores are in test/cluster/20-services.sh and
-# test/cluster/50-restore.sh.
+# docker secret and docker config. Other nodes and restores are in test/cluster/300-services.sh and
+# test/cluster/648-restore.sh.
 . test/e2e/lib/user.sh
 
 PASSWORD=correct-horse-battery-staple

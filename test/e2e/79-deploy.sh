@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2016,SC2164
-# `triton deploy`, and `triton service exec` and `logs`. The story is test/cluster/39-deploy.sh.
+# `triton deploy`, and `triton service exec` and `logs`. The story is test/cluster/500-deploy.sh.
 . test/e2e/lib/deploy.sh
 
 versions() { docker service ls -q | xargs docker service inspect -f '{{.Spec.Name}} {{.Version.Index}}' | sort; }

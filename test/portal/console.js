@@ -1,4 +1,4 @@
-// The serial console of the VM of test/cluster/87-vms.sh. SCREENSHOT=FILE saves the page.
+// The serial console of the VM of test/cluster/900-vms.sh. SCREENSHOT=FILE saves the page.
 const { linkFor, withBrowser } = require('./browser.js');
 
 withBrowser({}, async (tab) => {

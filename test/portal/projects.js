@@ -1,4 +1,4 @@
-// The projects of test/cluster/39-deploy-sites.sh, of which `preview` has just had a request.
+// The projects of test/cluster/512-deploy-sites.sh, of which `preview` has just had a request.
 const { linkFor, withBrowser } = require('./browser.js');
 
 async function graphHasRequest(tab) {

@@ -1,4 +1,4 @@
-// The requests and figures of a route, after the load of test/cluster/33-routes.sh.
+// The requests and figures of a route, after the load of test/cluster/420-routes.sh.
 const { linkFor, withBrowser } = require('./browser.js');
 
 withBrowser({}, async (tab) => {

@@ -1,4 +1,4 @@
-// An account's routes, with the containers of test/cluster/30-door.sh. SCREENSHOT=FILE saves the page.
+// An account's routes, with the containers of test/cluster/400-door.sh. SCREENSHOT=FILE saves the page.
 const assert = require('node:assert');
 const { linkFor, withBrowser } = require('./browser.js');
 

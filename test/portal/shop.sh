@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC1091,SC2154
 # nodes 0
 # For `make screenshots`: photographs the page of docs/examples/shop, with customers, as docs/portal.png.
-. test/cluster/39-deploy.sh
+. test/cluster/500-deploy.sh
 
 shop_commit() { git -C "$SHOP" add -A && git -C "$SHOP" -c user.name=test -c user.email=test@example.test commit -qm change; }
 

@@ -1,4 +1,4 @@
-"""The three nodes, their door and the receiver of alerts, as 39-project-lives.sh has set them up.
+"""The three nodes, their door and the receiver of alerts, as 536-project-lives.sh has set them up.
 
 $CLUSTER has the nodes' files, and $RUN their sockets.
 """

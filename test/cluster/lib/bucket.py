@@ -1,4 +1,4 @@
-"""An external store that misbehaves, and limits on open transfers; run by 97-s3-bucket.sh.
+"""An external store that misbehaves, and limits on open transfers; run by 932-s3-bucket.sh.
 Arguments: the command that runs triton as an operator."""
 import base64
 import hashlib

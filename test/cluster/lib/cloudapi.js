@@ -1,4 +1,4 @@
-// Drives npm's triton and smartdc, unmodified; see 91-cloudapi.sh. Loading triton takes a second,
+// Drives npm's triton and smartdc, unmodified; see 908-cloudapi.sh. Loading triton takes a second,
 // so its command lines all run in this process.
 // Usage: node cloudapi.js CERTIFICATES-OF-ANOTHER-ACCOUNT BUSYBOX.TAR RUN-DIR
 'use strict';

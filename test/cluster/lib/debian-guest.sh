@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A real guest, for test/long/debian-guest.
 # nodes 1
-. test/cluster/87-vms.sh
+. test/cluster/900-vms.sh
 
 guest_ssh() {
 	vm_cloud ssh box -i "$A/ann/key.pem" -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null \

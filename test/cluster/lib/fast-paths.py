@@ -1,6 +1,6 @@
 """Usage: fast-paths.py RUN-DIR NETNS-PREFIX SEED ROUNDS TRITON LINK-COMMAND...
 
-Compares a node's fast paths with the kernel's own way. test/cluster/39-fast-paths.sh prepares two
+Compares a node's fast paths with the kernel's own way. test/cluster/452-fast-paths.sh prepares two
 sides of two nodes each, and only the first side has BPF. Each side gets a published port, a pool
 address, a service and a site behind the door. A round draws the wire's faults, the connections and
 an event, and plays them on both sides at once.

@@ -1,4 +1,4 @@
-// `triton instance migration` of the npm client; see 40-volumes.sh. Instance "anchor" is on n3.
+// `triton instance migration` of the npm client; see 600-volumes.sh. Instance "anchor" is on n3.
 'use strict';
 const assert = require('assert').strict;
 const { execFileSync } = require('child_process');

@@ -1,4 +1,4 @@
-"""boto3 against an empty account; run by 96-s3.sh."""
+"""boto3 against an empty account; run by 928-s3.sh."""
 import os
 import random
 import urllib.error

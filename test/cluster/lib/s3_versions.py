@@ -1,4 +1,4 @@
-"""Flat keys, versions, lifecycle rules and object lock through boto3; run by 96-s3.sh."""
+"""Flat keys, versions, lifecycle rules and object lock through boto3; run by 928-s3.sh."""
 import datetime
 import os
 import pathlib

@@ -1,4 +1,4 @@
-// Amazon's JavaScript SDK with its defaults, and uploads from a page in Chromium; run by 96-s3.sh.
+// Amazon's JavaScript SDK with its defaults, and uploads from a page in Chromium; run by 928-s3.sh.
 // The endpoint is a name, so the SDK puts the bucket into the host.
 const assert = require('node:assert/strict');
 const { execSync } = require('node:child_process');

@@ -1,4 +1,4 @@
-"""What web applications do with boto3; run by 96-s3.sh with the keys of other callers."""
+"""What web applications do with boto3; run by 928-s3.sh with the keys of other callers."""
 import base64
 import datetime
 import hashlib

@@ -3,7 +3,7 @@
 # test/long/shared runs this file; the first test makes the cluster.
 # nodes 0
 # shellcheck disable=SC1091
-. test/cluster/43-handover.sh
+. test/cluster/612-handover.sh
 # shellcheck disable=SC1091
 . test/cluster/lib/power.sh
 

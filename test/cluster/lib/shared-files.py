@@ -1,4 +1,4 @@
-"""What the containers of 42-shared.sh run. Usage: shared-files.py COMMAND ARGUMENT..."""
+"""What the containers of 608-shared.sh run. Usage: shared-files.py COMMAND ARGUMENT..."""
 import ctypes
 import errno
 import fcntl

@@ -3,7 +3,7 @@
 # test/long/shared runs this file.
 # nodes 0
 # shellcheck disable=SC1091
-. test/cluster/42-shared.sh
+. test/cluster/608-shared.sh
 
 is_lost() { t node list | grep -w "$1" | grep -qw lost; } # NAME
 

@@ -1,4 +1,4 @@
-// `triton volume` and `triton instance create -v` of the npm client; see 40-volumes.sh.
+// `triton volume` and `triton instance create -v` of the npm client; see 600-volumes.sh.
 'use strict';
 const assert = require('assert').strict;
 const { execFileSync } = require('child_process');

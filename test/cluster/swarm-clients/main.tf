@@ -1,4 +1,4 @@
-# Run by 24-swarm-clients.sh. conda-forge installs the provider under this name.
+# Run by 316-swarm-clients.sh. conda-forge installs the provider under this name.
 terraform {
   required_providers {
     docker = { source = "registry.terraform.io/hashicorp/docker" }

@@ -1,4 +1,4 @@
-# Run by 24-swarm-clients.sh, with the variables release and state.
+# Run by 316-swarm-clients.sh, with the variables release and state.
 - hosts: localhost
   gather_facts: false
   tasks:

@@ -135,7 +135,7 @@ audit_logs_are_merged() {
 	AT=2 refused "node n1 are missing" t audit
 }
 
-# 68-rotation.sh has the failures, the clients and the backups.
+# 748-rotation.sh has the failures, the clients and the backups.
 keys_are_rotated() {
 	local started ca=$C/2/data/ca/cert.pem i
 	started=$(ann_at_2 inspect -f '{{.State.StartedAt}}' stays)

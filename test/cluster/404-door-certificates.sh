@@ -2,7 +2,7 @@
 # nodes 2
 # The door's account at its CA, and how its certificates are ordered and replaced.
 # shellcheck disable=SC1091
-. test/cluster/30-door.sh
+. test/cluster/400-door.sh
 
 serial() { # NAME
 	on 9 openssl s_client -connect 10.77.0.1:443 -servername "$1" </dev/null 2>/dev/null |

@@ -2,7 +2,7 @@
 # nodes 2
 # The door while its backends, its node's roles or the door itself come and go.
 # shellcheck disable=SC1091
-. test/cluster/30-door.sh
+. test/cluster/400-door.sh
 
 ROOTS=$C/own.crt
 LABELS=(-l triton.http.port=8080 -l triton.http.certificate=tls)

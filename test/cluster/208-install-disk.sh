@@ -158,7 +158,7 @@ test_a_file_replaces_a_server_and_a_device_takes_a_restore() {
 	is "$(steps "$@")" '[]'
 }
 
-# --- for tenants; 12-host-others.sh has real quotas ---
+# --- for tenants; 108-host-others.sh has real quotas ---
 
 bad_tenant_flags_are_refused() {
 	local flags text

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # nodes 0
 # `triton datacenter rotate` with three managers and a worker: all that is sealed, clients, nodes
-# that are down or removed, crashes and backups. 66-workers.sh has the plain case.
+# that are down or removed, crashes and backups. 740-workers.sh has the plain case.
 # shellcheck disable=SC1091
 . test/cluster/lib/s3.sh
 # shellcheck disable=SC1091
