@@ -198,7 +198,7 @@ metrics_and_bills_are_set_up() {
 	until_ok 30 bill_has_a_total
 }
 
-guide_follow() { # SCRIPT OF SED FOR PAGE 4
+test_five_pages() {
 	skip_unless_shop_packages
 	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"
 	shop_images_publish
@@ -221,12 +221,8 @@ guide_follow() { # SCRIPT OF SED FOR PAGE 4
 	an_object_is_public
 	metrics_and_bills_are_set_up
 	plain_project_starts
-	page_follow docs/guide/4-when-a-server-fails.md "$1"
+	page_follow docs/guide/4-when-a-server-fails.md
 	page_follow docs/guide/5-work-with-others.md
 	workflow_runs
 	newest_server_uninstalls
 }
-
-# The restore takes a third of the time, so only `make test-long` types it.
-test_five_pages() { guide_follow '/^## If all servers are gone/,/^## If your laptop/d'; }
-test_the_same_with_the_restore() { guide_follow ''; }
