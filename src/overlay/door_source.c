@@ -3,19 +3,21 @@
 #include "model/door.h"
 #include "overlay/state.h"
 
+static const struct ip on_uplinks = { 4, { 198, 19, 255, 250 } };
+
 void door_source_node_rules(struct nft *n)
 {
 	nft_set(n, DOOR_SOURCE_SET, (enum nft_key[]){ NFT_KEY_IP, NFT_KEY_END }, NULL);
 	nft_rule(n, "postrouting");
 	nft_ct_daddr_in(n, DOOR_SOURCE_SET);
 	nft_ct_dnat(n);
-	nft_snat(n, door_source_on_uplinks);
+	nft_snat(n, on_uplinks);
 }
 
 static void translate(struct nft *n, enum nft_cmp remote, struct ip source)
 {
 	nft_rule(n, "postrouting");
-	nft_saddr(n, NFT_IS, host_prefix(door_source_on_uplinks));
+	nft_saddr(n, NFT_IS, host_prefix(on_uplinks));
 	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
 	nft_daddr_in(n, remote, RULES_REMOTE);
 	nft_snat(n, source);

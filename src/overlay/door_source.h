@@ -11,8 +11,6 @@
 
 struct nft;
 
-static const struct ip door_source_on_uplinks = { 4, { 198, 19, 255, 250 } };
-
 #define DOOR_SOURCE_SET "door" /* in the node's table: DOOR_BACKENDS_IP, while this is on */
 
 /* These queue into the IPv4 table in use, ahead of the other rules of its chain "postrouting". */
