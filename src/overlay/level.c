@@ -28,6 +28,7 @@ static uint64_t digest_port(uint64_t h, const struct plan_port *p)
 	h = overlay_digest(h, &p->p.host_port, sizeof p->p.host_port);
 	h = overlay_digest(h, &p->p.ip, sizeof p->p.ip);
 	h = overlay_digest(h, &p->p.port, sizeof p->p.port);
+	h = overlay_digest(h, &p->p.is_direct, sizeof p->p.is_direct);
 	return overlay_digest(h, &p->uplink_port, sizeof p->uplink_port);
 }
 

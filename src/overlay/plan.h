@@ -49,6 +49,7 @@ struct overlay_port {                                 /* one published port */
 	uint16_t   host_port;
 	struct ip  ip;                                /* of the container */
 	uint16_t   port;
+	bool       is_direct;                         /* a container that runs here publishes it itself, so it may use the transit address */
 };
 
 struct overlay_remote {                               /* a container of this network on another node */

@@ -9,7 +9,7 @@ static inline bool overlay_port_eq(const struct overlay_port *x, const struct ov
 {
 	return x->proto == y->proto && x->host_port == y->host_port && x->port == y->port &&
 	       ip_eq(x->ip, y->ip) && ip_eq(x->host_ip, y->host_ip) &&
-	       str_eq(x->network, y->network);
+	       x->is_direct == y->is_direct && str_eq(x->network, y->network);
 }
 
 static inline bool port_lists_eq(const struct overlay_port *x, size_t nx,

@@ -6,7 +6,6 @@
 #include "os/net/conntrack.h"
 #include "os/net/conntrack_add.h"
 #include "os/path.h"
-#include "overlay/door_source.h"
 #include "overlay/fast_path.h"
 #include "overlay/state.h"
 
@@ -49,7 +48,6 @@ static struct static_nat_zone zone_of(const struct overlay *o, const struct net 
 		                         .id = ip_v4(n->uplink_net),
 		                         .uplink = OVERLAY_UPLINK_INDEX,
 		                         .subnet = n->want.subnet,
-		                         .exempt = door_source_on_uplinks,
 		                         .inner_queue = !fast_path_counts_direct_packets() };
 }
 
@@ -151,8 +149,9 @@ static bool is_still_published(const struct plan_ports *planned, const struct st
                                struct ip but_on)
 {
 	for (const struct plan_port *p = planned->v; p < planned->v + planned->n; p++)
-		if (p->p.proto == IPPROTO_TCP && p->p.host_port == m->outer_port &&
-		    ip_eq(p->p.ip, m->inner) && !ip_eq(p->p.host_ip, but_on))
+		if (p->p.is_direct && p->p.proto == IPPROTO_TCP &&
+		    p->p.host_port == m->outer_port && ip_eq(p->p.ip, m->inner) &&
+		    !ip_eq(p->p.host_ip, but_on))
 			return true;
 	return false;
 }
@@ -292,10 +291,12 @@ int overlay_transit_enable(struct overlay *o, const struct overlay_transit *t, s
 	return 0;
 }
 
+/* The mapping of an ended container may have the address and port of its successor on another node.
+ */
 bool transit_serves(const struct net *n, const struct overlay_port *p)
 {
 	const struct static_nat *m =
-		p->proto == IPPROTO_TCP && n->transit.ports.n ? port_get(n, p->ip, p->port) : NULL;
+		p->is_direct && p->proto == IPPROTO_TCP ? port_get(n, p->ip, p->port) : NULL;
 
 	return m && is_published(m) && m->outer_port == p->host_port;
 }

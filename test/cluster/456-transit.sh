@@ -40,7 +40,7 @@ with socket.create_connection(sys.argv[1].split(":"), 20) as s:
 
 test_open_connections_outlive_an_upgrade_a_restart_and_guarding() {
 	local -A at=([port]=10.77.0.1:8080 [pool]=10.77.0.100:80)
-	local released name
+	local released name netns
 	released=$("$ROOT/test/compat/build-release" 156f5c1) || skip "it needs the git history"
 	cp "$released/triton" "$TRITON-released"
 	NODES=1 TRITON=$TRITON-released cluster_create
@@ -78,4 +78,18 @@ test_open_connections_outlive_an_upgrade_a_restart_and_guarding() {
 	docker_at 1 network disconnect moved moved
 	docker_at 1 network connect moved moved
 	until_is 10 after echoed 10.77.0.1:8081 after
+
+	# Compose keeps a container's address. Its old link outlives it for as long as this descriptor.
+	place_create 2
+	join 2
+	docker_at 1 network create --subnet 172.30.0.0/24 kept
+	for name in n1 n2 n1; do
+		docker_at 1 rm -f kept
+		docker_at 1 run -d --name kept --network kept --ip 172.30.0.50 -p 8082:80 -e constraint:node==$name \
+			-l triton.network.public=none bb:1 busybox nc -ll -p 80 -e busybox cat
+		exec {netns}<"/proc/$(docker_at 1 inspect -f '{{.State.Pid}}' kept)/ns/net"
+		until_is 20 $name echoed 10.77.0.1:8082 $name
+		until_is 20 $name echoed 10.77.0.2:8082 $name
+	done
+	exec {netns}<&-
 }

@@ -518,7 +518,8 @@ void life_ports(struct node_role *n)
 
 		for (size_t i = 0; on_air(l) && i < l->rec.ports.n; i++)
 			if (!went_to_another(&t, &a, l, &l->rec.ports.v[i]))
-				count += net_ports_of(&l->rec, &ports[count], i);
+				for (size_t k = net_ports_of(&l->rec, &ports[count], i); k > 0; k--)
+					ports[count++].is_direct = true;
 	}
 	if (n->far_n)
 		memcpy(ports + count, n->far_ports, n->far_n * sizeof *ports);

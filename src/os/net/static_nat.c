@@ -72,7 +72,6 @@ static void need_foreign_peer(struct bpf_program *p, const struct static_nat_zon
 	};
 
 	need_outside(p, at, z->subnet);
-	need_outside(p, at, (struct cidr){ z->exempt, 32 });
 	for (size_t i = 0; i < sizeof reserved / sizeof *reserved; i++)
 		need_outside(p, at, reserved[i]);
 }

@@ -13,13 +13,12 @@
 #include "base/err.h"
 #include "base/ip.h"
 
-/* A namespace. No mapping serves a peer that is in `subnet`, is link-local or is `exempt`. */
+/* A namespace. No mapping serves a peer that is in `subnet` or is link-local. */
 struct static_nat_zone {
 	int map;
 	uint32_t id; /* unique among those that share the map */
 	int uplink;
 	struct cidr subnet;
-	struct ip exempt;
 	bool inner_queue; /* packets for the inner links must pass their queues */
 };
 
@@ -41,7 +40,7 @@ int static_nat_open(uint32_t *id, struct err *e);
 int static_nat_add(const struct static_nat_zone *z, const struct static_nat *m, struct err *e);
 void static_nat_remove(const struct static_nat_zone *z, const struct static_nat *m);
 
-/* Makes one more peer exempt, or no longer. */
+/* Makes another peer exempt from all mappings, or no longer. */
 int static_nat_exempt(const struct static_nat_zone *z, struct ip peer, bool on, struct err *e);
 
 /* Shows each mapping, with enough of it for static_nat_remove(), and each exempt peer as the

@@ -358,6 +358,7 @@ ON_EACH_WAY(a_later_process_goes_on_and_can_guard)
 	struct overlay_port p = port("one", "", 8080, INNER, 80);
 	struct connection c = visit(w, HIGH);
 
+	p.is_direct = true;
 	restart();
 	greet(c);
 	ensure("one", "172.17.0.0/16");
@@ -426,13 +427,14 @@ TEST(one_number_on_two_addresses_leads_to_two_containers)
 
 TEST(one_client_port_reaches_two_numbers_of_one_port)
 {
-	const struct overlay_port both[] = { port("one", "", 8080, INNER, 80),
-		                             port("one", "", 8081, INNER, 80) };
+	struct overlay_port both[] = { port("one", "", 8080, INNER, 80),
+		                       port("one", "", 8081, INNER, 80) };
 	struct connection first, second;
 	struct way w;
 
 	setup();
 	w = way_make(PUBLISHED);
+	both[0].is_direct = both[1].is_direct = true;
 	REQUIRE_OK(overlay_ports_set(o, both, 2, &e), e);
 	first = visit(w, HIGH);
 	second = connect_from(outside, HIGH, NODE, 8081, w.listener);

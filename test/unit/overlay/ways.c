@@ -46,6 +46,7 @@ int way_start(const char *address, const char *own, uint16_t outside_port, uint1
 		       !(ports[at].host_port == p.host_port && ip_eq(ports[at].host_ip, p.host_ip)))
 			at++;
 		nports += at == nports;
+		p.is_direct = true;
 		ports[at] = p;
 		t.ports[0].host_ip = p.host_ip;
 	}
