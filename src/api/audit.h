@@ -1,4 +1,4 @@
-/* Which requests go into the audit log, and what it says about them (docs/access/audit.md). Only
+/* Which requests go into the audit log, and what it says about them (docs/access/security.md). Only
  * what is listed here is recorded: never a body, a header with credentials, or an error message,
  * which may quote the body. */
 #ifndef API_AUDIT_H

@@ -1,4 +1,4 @@
-/* A line of the audit log, and the queries that select lines (docs/access/audit.md). Pure. */
+/* A line of the audit log, and the queries that select lines (docs/access/security.md). Pure. */
 #ifndef AUDIT_LINE_H
 #define AUDIT_LINE_H
 

@@ -1,4 +1,4 @@
-/* Rotation of the CA and of the secrets key, which is derived from it (docs/access/rotation.md). A
+/* Rotation of the CA and of the secrets key, which is derived from it (docs/access/security.md). A
  * data center that has its first CA has none of these records. Plain data; nothing blocks.
  *
  *     authority/current         struct authority

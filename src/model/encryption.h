@@ -1,4 +1,4 @@
-/* Encryption between nodes (docs/access/encryption.md): the stages of switching it, and what nodes
+/* Encryption between nodes (docs/access/security.md): the stages of switching it, and what nodes
  * report. Pure.
  *
  * In the data center's record, `encrypt` is what an operator has asked for, and `encryption_stage`

@@ -1,4 +1,4 @@
-/* Compute jobs on objects (docs/data/jobs.md). A job has records only until it is archived under
+/* Compute jobs on objects (docs/data/manta.md). A job has records only until it is archived under
  * /LOGIN/jobs/ID. A task is an item in a queue, and the command that stores its result deletes that
  * item: a task may run twice, but it counts once. */
 #ifndef MODEL_JOB_H

@@ -1,4 +1,4 @@
-/* Managers and workers (docs/operating/workers.md). A worker holds neither the CA's key nor the
+/* Managers and workers (docs/operating/operating.md). A worker holds neither the CA's key nor the
  * secrets key, takes no part in the log, and may do only what store/worker.h allows.
  *
  * In a node's record, `worker` is what an operator has decided, and limits the node at once.

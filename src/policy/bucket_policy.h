@@ -1,4 +1,4 @@
-/* The policy of an S3 bucket: the part of Amazon's language that docs/data/s3-web.md lists.
+/* The policy of an S3 bucket: the part of Amazon's language that docs/data/s3.md lists.
  * Whatever else a document uses is rejected by name, since a skipped condition would let somebody
  * in. Pure.
  */

@@ -26,7 +26,7 @@ LIMIT = 900  # seconds for any one wait: emulation on a busy machine is slow
 OVMF = "/usr/share/OVMF/OVMF_%s_4M.ms.fd"  # Secure Boot is on, with Microsoft's keys
 TOOLS = ("qemu-system-x86_64 qemu-img sfdisk mkfs.vfat mcopy mksquashfs cpio depmod docker busybox"
          " ssh")
-# See test/vm/run, and docs/machines/vms.md for cx16.
+# See test/vm/run, and docs/machines/cloudapi.md for cx16.
 CPU = "max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off,cx16=off"
 SSH = ("ssh -F none -i .ssh/id_ed25519 -o BatchMode=yes -o StrictHostKeyChecking=accept-new"
        " -o UserKnownHostsFile=known_hosts -o LogLevel=error -l root")

@@ -66,7 +66,7 @@ test_postgresql() {
 		on 9 timeout -k 5 120 docker "$@"
 	}
 	postgres_import postgres:17
-	follow_page "$ROOT/docs/applications/postgresql.md"
+	follow_part "$ROOT/docs/data/volumes.md" '/^## Running PostgreSQL/,$p'
 	is "$(docker volume inspect -f '{{.Options.snapshot}}' shop_pgdata)" 15m
 	docker stack rm shop
 }

@@ -280,7 +280,7 @@ test_under_qemu_a_device_has_quotas_and_may_move_or_be_missing() {
 	machine_boot other root
 	machine systemctl is-system-running --wait || :
 	is "$(machine systemctl is-active triton multi-user.target | xargs)" "inactive active"
-	machine "$(sed -n '/^systemctl disable --now triton var/,/daemon-reload/p' "$ROOT/docs/setup/disks.md")"
+	machine "$(sed -n '/^systemctl disable --now triton var/,/daemon-reload/p' "$ROOT/docs/setup/install.md")"
 	rm -r "$LAPTOP/.triton"
 	refused "needs --yes" triton_install --data-disk file:2g $N1
 }
@@ -296,6 +296,6 @@ test_under_qemu_a_file_has_quotas_and_stays_whole() {
 	refused "not supported" machine fstrim /var/lib/triton
 	is "$(machine losetup -n -O DIO | xargs)" 1
 	(($(machine "stat -c '%b * %B' /var/lib/triton.xfs") >= 2 << 30))
-	machine "$(sed -n '/^fallocate/,/^xfs_growfs/ { s/200G/3G/; p }' "$ROOT/docs/setup/disks.md")"
+	machine "$(sed -n '/^fallocate/,/^xfs_growfs/ { s/200G/3G/; p }' "$ROOT/docs/setup/install.md")"
 	(($(machine "stat -f -c '%b * %S' /var/lib/triton") > 2 << 30))
 }

@@ -92,7 +92,7 @@ test_the_page_deploys_with_a_key_that_cannot_delete() {
 	HOSTS[ci]=ci HOSTS[laptop]=laptop VALUES['<FINGERPRINT>']=$(fingerprint)
 	docker() { at_home "$HOST" docker "$@"; }
 	triton() { at_home "$HOST" "$TRITON" "$@"; }
-	follow_page "$ROOT/docs/applications/ci.md"
+	follow_part "$ROOT/docs/applications/services.md" '/^## Deploying a stack file from CI/,$p'
 	HOST=ci
 	is "$(triton service run shop_web -- sh -c 'echo /data/*')" '/data/*' "the restore undid the migration"
 	triton volume snapshot shop_data kept

@@ -247,7 +247,7 @@ test_the_manual_page() {
 	curl() { on 9 curl --cacert "$C/issuer.crt" --connect-to ::10.77.0.3: "$@"; }
 	HOME=$C/page on 9 "$TRITON" setup -k "$A/ann/key.pem" \
 		"https://10.77.0.1:8443#$(grep -om1 'sha256:.*' "$C/1/serve.out")"
-	follow_page "$ROOT/docs/networking/serving.md"
+	follow_part "$ROOT/docs/networking/serving.md" '1,/^## Routes/p'
 }
 
 # The door's namespace gives up on a silent task after 13 s, but not on a silent client.

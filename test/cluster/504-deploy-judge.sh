@@ -31,5 +31,5 @@ test_many_drawn_projects_see_what_they_see_on_dockerd() { judge "${FIRST_SEED:-4
 
 test_the_manual_lists_the_intended_differences() {
 	diff <(sed 's/^[^ ]*/-/' test/cluster/lib/compose-differences) \
-		<(sed -n '/^## What differs/,$p' docs/applications/deployed-services.md | grep '^- ')
+		<(sed -n '/^##* What differs/,$p' docs/applications/deploy.md | grep '^- ')
 }

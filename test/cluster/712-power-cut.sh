@@ -66,7 +66,8 @@ test_volumes_outlive_a_power_cut_of_their_node() {
 	until_ok 30 grep "waiting: node n2 is lost" "$C/said"
 	has "$(as ann system df -v)" moving
 	has "$(as ann ps -as)" filler
-	(cd "$C" && follow_page "$ROOT/docs/data/volumes.md") # it saves the page's Compose file
+	# It saves the page's Compose file in the working directory.
+	(cd "$C" && follow_part "$ROOT/docs/data/volumes.md" '1,/^## Running PostgreSQL/p')
 	has "$(cat "$C/output")" "the anonymous volume at /scratch in container db starts empty"
 	until_is 10 "start start" starts db
 	as ann exec db cat /etc/secret | cmp - "$A/ca.pem"

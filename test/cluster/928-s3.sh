@@ -188,7 +188,8 @@ test_the_manuals_vault_frees_its_versions_after_30_days() {
 		TRITON=$(clock_of 1) serve_start 1
 	}
 	s3_begin
-	s3_aws_client env PATH="$AWS_BIN:$PATH" sh -ec "$(awk '/^```/ { n++; next } n == 1' "$ROOT/docs/data/s3-versions.md")"
+	s3_aws_client env PATH="$AWS_BIN:$PATH" sh -ec "$(sed -n '/^## Versions/,$p' "$ROOT/docs/data/s3.md" |
+		awk '/^```/ { n++; next } n == 1')"
 	random_file f 5000
 	is "$(s3_curl /vault/gone -T f) $(s3_curl /vault/gone -X DELETE) $(s3_curl /vault/k -T f)" "200 204 200"
 	is "$(s3_curl /vault/held -T f -H 'x-amz-object-lock-legal-hold: ON') $(s3_curl /vault/held -X DELETE)" "200 204"

@@ -81,7 +81,7 @@ test_buildx_gets_its_builder_container() {
 	docker rmi localhost/builder
 }
 
-# --- a job of GitHub Actions, run by act as docs/applications/ci-jobs.md shows it ---------------------------------
+# --- a job of GitHub Actions, run by act as docs/applications/build.md shows it ---------------------------------
 
 ACT=build/cache/act/bin/act
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2016,SC2164
-# A deployed service behaves as Compose's container does (docs/applications/deployed-services.md).
+# A deployed service behaves as Compose's container does (docs/applications/deploy.md).
 . test/e2e/lib/deploy.sh
 
 test_a_name_on_a_shared_network_means_the_own_projects_service() {

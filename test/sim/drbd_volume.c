@@ -382,7 +382,7 @@ static void restart_role(struct host *h)
 	h->seen = h->claimed = 0;
 }
 
-/* Not with a failed disk that nobody has reported: docs/data/two-copies.md names that gap. */
+/* Not with a failed disk that nobody has reported: docs/data/shared-volumes.md names that gap. */
 static void crash(struct host *h)
 {
 	if (!disk_failed(h))

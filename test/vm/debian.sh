@@ -36,7 +36,7 @@ machine_start() {
 			-cpu 'max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off')
 		flags='mitigations=off tsc=reliable init_on_alloc=0 norandmaps rcupdate.rcu_expedited=1'
 		flags+=' nowatchdog cryptomgr.notests transparent_hugepage=never'
-		[ "$RELEASE" = 12 ] || flags+=' clearcpuid=cx16' # see docs/machines/vms.md
+		[ "$RELEASE" = 12 ] || flags+=' clearcpuid=cx16' # see docs/machines/cloudapi.md
 		[ "$RELEASE" != 12 ] || cpus=1 # with -icount, Linux 6.1 does not get a second one started
 	fi
 	memory=$(awk '/^MemTotal:/ { half = int($2 / 2048); print (half > 6144 ? 6144 : half) }' /proc/meminfo)

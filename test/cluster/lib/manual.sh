@@ -67,3 +67,8 @@ follow_page() { # FILE
 	is "$count" "$(grep -E -c "$prompt" "$1")" "commands typed"
 	[ "$count" -gt 0 ]
 }
+
+follow_part() { # FILE SCRIPT: the lines that this script of sed prints
+	sed -n "$2" "$1" >"$C/part.md"
+	follow_page "$C/part.md"
+}
