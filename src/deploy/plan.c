@@ -51,7 +51,7 @@ static const struct part {
 	{ "Mode", "replicas" },
 	{ SPEC_HOSTS, "host names" },
 	{ SPEC_AFTER, "depends_on" },
-	{ SPEC_PREPARES, "what waits for it" },
+	{ SPEC_PREPARES, CHANGED_DEPENDENTS },
 	{ "Labels", "labels" },
 	{ "TaskTemplate", "settings" },
 	{ "UpdateConfig", "update policy" },

@@ -5,6 +5,9 @@
 
 #include "deploy/spec.h"
 
+/* Among the changes of a migration. */
+#define CHANGED_DEPENDENTS "what waits for it"
+
 struct step {
 	struct str name;
 	enum step_action action;
