@@ -131,6 +131,30 @@ test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 		"no longer see the data that it has in /more"
 }
 
+blobs_signal() { kill "-$1" "$(role_pid 1 blob)" "$(role_pid 2 blob)" "$(role_pid 3 blob)"; } # SIGNAL
+
+is_being_taken() { # VOLUME
+	on 1 curl -sf --cacert "$A/ca.pem" --cert "$A/ann/cert.pem" --key "$A/ann/key.pem" \
+		"https://10.77.0.1:2376/triton/v1/volumes/$1/snapshot" | jq -e .pending
+}
+
+# The project's own snapshot cannot end before the tree's has been asked for.
+tree_snapshot_beside_that_of() { # PROJECT LABEL
+	local own tree
+	blobs_signal STOP
+	by owner volume snapshot "triton-binds.$1" own &
+	own=$!
+	until_ok 20 is_being_taken "triton-binds.$1"
+	by owner volume snapshot triton-binds "$2" &
+	tree=$!
+	until_ok 20 is_being_taken triton-binds
+	sleep 0.5
+	blobs_signal CONT
+	wait $own
+	wait $tree
+	by owner volume remove-snapshot "triton-binds.$1@own"
+}
+
 test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	local address removal
 	app_begin blog
@@ -164,7 +188,7 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	is "$(outcome by ci deploy -p trial --from blog)" unchanged
 	refused "is not the copy" by ci deploy --yes -p blog --from trial
 
-	by owner volume snapshot triton-binds all
+	tree_snapshot_beside_that_of blog all
 	is "$(by owner volume snapshots | grep -oE 'triton-binds.(blog|trial)@all')" triton-binds.blog@all
 	by owner volume remove-snapshot triton-binds@all
 

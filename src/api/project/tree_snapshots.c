@@ -10,7 +10,9 @@
 
 #include <errno.h>
 
-#define TOGETHER_NS (10 * NS_PER_SECOND) /* within which one request begins its restores */
+#define TOGETHER_NS   (10 * NS_PER_SECOND) /* within which one request begins its restores */
+#define PART_WAIT_MS  25000
+#define PART_RETRY_MS 250
 
 /* Those that the caller may touch. */
 static int parts_and_copies_read(struct req *r, struct str volume, struct volumes *out,
@@ -68,15 +70,30 @@ int tree_snapshot_prepare(struct req *r, const struct volume *v, struct err *e)
 	                   NULL, e);
 }
 
+/* Waits while the part's project takes a snapshot or restores one. A client cannot, because the
+ * tree's status does not show that. */
+static int part_snapshot_begin(struct req *r, const struct volume *part, struct str name,
+                               int64_t until_ms, struct err *e)
+{
+	for (;;) {
+		if (api_volume_snapshot(r, part->name, name, &(struct snapshot_plan){ 0 }, e) == 0)
+			return 0;
+		if (e->code != EBUSY || api_node_is_lost(r, part->node) ||
+		    clock_mono_ms() >= until_ms)
+			return -1;
+		clock_sleep_ms(PART_RETRY_MS);
+	}
+}
+
 int tree_snapshot_spread(struct req *r, const struct snapshot_plan *plan, struct err *e)
 {
+	int64_t until_ms = clock_mono_ms() + PART_WAIT_MS;
 	struct volumes parts;
 
 	if (parts_read(r, plan->volume, &parts, e))
 		return -1;
 	for (size_t i = 0; i < parts.n; i++)
-		if (api_volume_snapshot(r, parts.v[i].name, plan->name,
-		                        &(struct snapshot_plan){ 0 }, e))
+		if (part_snapshot_begin(r, &parts.v[i], plan->name, until_ms, e))
 			return err_wrap(e, "the snapshot lacks %.*s", STR_ARG(parts.v[i].name));
 	return 0;
 }
