@@ -190,8 +190,12 @@ static pid_t launch(const struct door_plan *plan, const int listeners[DOOR_LISTE
 	if (pid < 0)
 		return -1;
 	while (api_command(&a, STR("show version"), &reply, e) || !reply.n) {
-		if (waitpid(pid, NULL, WNOHANG) == pid)
-			return err_set(e, EIO, "HAProxy did not start");
+		int status;
+
+		if (waitpid(pid, &status, WNOHANG) == pid)
+			return err_set(e, EIO, "HAProxy did not start: %s",
+			               WIFSIGNALED(status) ? strsignal(WTERMSIG(status))
+			                                   : "see its messages above");
 		clock_sleep_ms(10);
 	}
 	return pid;

@@ -230,6 +230,15 @@ bool project_name_is_valid(struct str name)
 	return str_is_name(name, 1, PROJECT_NAME_MAX);
 }
 
+struct str project_rescue_command(struct arena *a, struct str project, struct str label)
+{
+	struct str copy = arena_printf(a, "rescue-%.*s", STR_ARG(project));
+
+	return arena_printf(a, "triton deploy -p %.*s --from %.*s@%.*s",
+	                    STR_ARG(str_head(copy, PROJECT_NAME_MAX)), STR_ARG(project),
+	                    STR_ARG(label));
+}
+
 struct str project_key(struct arena *a, struct str account, struct str name)
 {
 	return key_make(a, KEY_PROJECT, account, name);

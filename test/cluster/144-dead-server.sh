@@ -81,7 +81,7 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	is "$(shown '[.volumes[].node] | unique | length')" 1 "homes"
 
 	until_ok 60 eval 'alerts | grep -q "went back to.*without the writes of the last"'
-	rescue=$(alerts | grep -o 'deploy -p rescue --from shop@[a-z.0-9-]*[0-9]' | sort -u)
+	rescue=$(alerts | grep -o 'deploy -p rescue-shop --from shop@[a-z.0-9-]*[0-9]' | sort -u)
 	is "$(wc -l <<<"$rescue")" 1 "commands in the alerts: $(alerts)"
 	# shellcheck disable=SC2086
 	refused "node $home, which is lost" owner $rescue --yes
@@ -91,9 +91,9 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	until_is 60 true shown '.lost_writes[0].reachable'
 	# shellcheck disable=SC2086
 	owner $rescue --yes
-	is "$(awk -v died="$died" '$1 < died' "$LAPTOP/orders" | orders_lacking rescue)" '' "orders in the copy"
+	is "$(awk -v died="$died" '$1 < died' "$LAPTOP/orders" | orders_lacking rescue-shop)" '' "orders in the copy"
 	is "$(owner project list --json | jq -r '.[] | "\(.name) \(.health) \(.failover)"' | xargs)" \
-		"rescue running false shop running true"
+		"rescue-shop running false shop running true"
 	is "$(orders_since "$died" | orders_lacking shop)" '' "orders after the server's return"
 
 	server $((${home#n} % 3 + 1)) triton node demote "$home"

@@ -104,8 +104,7 @@ int lost_writes_read(struct object_tree state, struct str account, struct str pr
 
 struct str lost_writes_command(struct arena *a, const struct removed_volume *it)
 {
-	return arena_printf(a, "triton deploy -p rescue --from %.*s@%.*s",
-	                    STR_ARG(volume_project(&it->volume)), STR_ARG(it->label));
+	return project_rescue_command(a, volume_project(&it->volume), it->label);
 }
 
 /* A node sets such files aside as soon as it is back, so those that it has not are of this outage.

@@ -174,10 +174,11 @@ int project_show(struct project_call *c, struct err *e)
 		           json_has(p, "standby") ? "; its standby is " : "",
 		           json_text(p, "standby"));
 	JSON_EACH (it, json_at(p, "lost_writes"))
-		deploy_say(d, "Lost     writes on %s%s: triton deploy -p rescue --from %s@%s",
-		           json_text(it, "node"),
+		deploy_say(d, "Lost     writes on %s%s: %s", json_text(it, "node"),
 		           json_has(it, "reachable") ? "" : ", once it is back",
-		           json_text(p, "name"), json_text(it, "label"));
+		           project_rescue_command(d->a, str_of(json_text(p, "name")),
+		                                  str_of(json_text(it, "label")))
+		                   .p);
 	if (json_has(p, "copy_of"))
 		deploy_say(d, "Copy of  %s, %s", json_text(p, "copy_of"),
 		           json_has(p, "online") ? "online" : "offline");

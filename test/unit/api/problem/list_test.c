@@ -42,3 +42,15 @@ TEST(an_operator_is_told_to_sync_a_missing_bind_as_its_account)
 	REQUIRE(s.found.n == 1);
 	CHECK(str_ends(s.found.v->text, STR("`triton sync PATH --as alice`")));
 }
+
+TEST(an_operator_acts_as_the_account_of_a_project)
+{
+	auto_arena a = ARENA_INIT;
+	struct problem_search s = { .a = &a, .lasting = &a };
+	struct str text = STR("`triton project wait shop`, `triton deploy --rollback -p shop`");
+
+	problem_report(&s, (struct problem){ .account = STR("ann"), .text = text });
+	REQUIRE(s.found.n == 1);
+	CHECK_STR(s.found.v->text, "`triton project wait shop --act-as ann`, "
+	                           "`triton deploy --rollback -p shop --act-as ann`");
+}
