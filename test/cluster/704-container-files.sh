@@ -84,6 +84,10 @@ test_a_full_disk_fails_a_start_and_never_leaves_a_read_only_root() {
 	until_ok 20 says "victim.*fails to start.*cannot get a writable root" laptop status
 	chattr -i "$C"/3/data/fs/containers/*/work
 	until_ok 30 ann exec victim sh -c 'echo again >/tmp/file'
+	chattr +i "$C"/3/data/fs/containers/*/work
+	refused "cannot get a writable root" ann restart -t 0 victim
+	chattr -i "$C"/3/data/fs/containers/*/work
+	until_ok 30 ann exec victim true
 	# A start deletes these, and would find their blocks free.
 	rm -rf "$C"/3/data/{fs/containers/*/work/work,containers/*/exit}
 	leave_free 3 1

@@ -81,10 +81,13 @@ static int running(struct command_env *c, struct container *ct, const struct nod
 	return !automatic && ct->restart_gen == r->gen && r->gen > 0 ? event_container(c, ct, "restart", NULL, e) : 0;
 }
 
-/* A restart that a full disk has prevented is repeated until there is room. A task's service sees to that. */
+/* A restart that a full disk has prevented is repeated until there is room: one by the restart policy, and any other of a container
+ * that has such a policy. A task's service sees to that. */
 static bool awaits_room(const struct container *ct, const struct node_report *r)
 {
-	return r->error_code == ENOSPC && ct->status == STATUS_RESTARTING && ct->want == WANT_RUNNING && !ct->task.id.n;
+	bool restarts = ct->status == STATUS_RESTARTING || (ct->started.ns && container_restarts(ct, r->exit_code));
+
+	return r->error_code == ENOSPC && restarts && ct->want == WANT_RUNNING && !ct->task.id.n;
 }
 
 static int start_failed(struct command_env *c, struct container *ct, const struct node_report *r, struct err *e)
