@@ -138,8 +138,8 @@ static int container_left_files(struct review *r, const struct container *ct, st
 }
 
 /* Whoever runs a single command with --rm sees it end. */
-static int container_ended(struct review *r, const struct change *change, struct loss l,
-                           struct err *e)
+static int container_ended(struct review *r, const struct change *change, bool is_deleted,
+                           struct loss l, struct err *e)
 {
 	const struct node_report *report = r->in;
 	struct container ct = { 0 };
@@ -148,13 +148,16 @@ static int container_ended(struct review *r, const struct change *change, struct
 		return 0;
 	if (change_before(r->all, change, container_fields, &ct, e) < 0)
 		return -1;
-	l.effect = STR(EFFECT_DELETED);
+	if (ct.want != WANT_RUNNING || container_runs_once(&ct))
+		return 0;
+	l.effect = str_of(is_deleted ? EFFECT_DELETED : EFFECT_STOPPED);
 	l.cause = STR(CAUSE_NODE_REBOOT);
-	if (ct.want == WANT_RUNNING && !container_runs_once(&ct))
-		add(r, l,
-		    "it ended when node %.*s went down, and --rm deleted it with its files and its "
-		    "anonymous volumes",
-		    STR_ARG(former_node(r, ct.node).name));
+	if (!is_deleted)
+		l.recovery = arena_printf(r->c->a, "docker start %.*s", STR_ARG(l.name));
+	add(r, l, "it ended when node %.*s went down, and %s",
+	    STR_ARG(former_node(r, ct.node).name),
+	    is_deleted ? "--rm deleted it with its files and its anonymous volumes"
+	               : "has no restart policy");
 	return 0;
 }
 
@@ -184,8 +187,8 @@ static int container_review(struct review *r, const struct change *change, struc
 	l.name = before.name;
 	if (exists && !str_eq(before.node, after.node) && r->cmd != CMD_MIGRATION_STEP)
 		return container_left_files(r, &before, l, e);
-	if (r->cmd == CMD_NODE_REPORT && after.want == WANT_REMOVED)
-		return container_ended(r, change, l, e);
+	if (r->cmd == CMD_NODE_REPORT && exists && after.want != WANT_RUNNING)
+		return container_ended(r, change, after.want == WANT_REMOVED, l, e);
 	if (!is_imposed(r, before.account))
 		return 0;
 	if (!exists || after.want == WANT_REMOVED) {

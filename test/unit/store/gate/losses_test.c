@@ -181,7 +181,7 @@ TEST(what_an_account_orders_is_no_loss_and_what_an_operator_orders_is)
 	close_datacenter();
 }
 
-TEST(a_container_that_a_reboot_ends_is_a_loss_if_that_deletes_it)
+TEST(a_container_that_a_reboot_ends_for_good_is_a_loss)
 {
 	open_datacenter(triton_records);
 	for (int i = 0; i < 4; i++) {
@@ -199,7 +199,8 @@ TEST(a_container_that_a_reboot_ends_is_a_loss_if_that_deletes_it)
 		                 .unseen = i == 3 }),
 		           f.e);
 	}
-	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 2);
+	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 3);
+	CHECK(str_contains(losses(), "container c0 stopped: it ended when node node2 went down"));
 	CHECK(str_contains(losses(), "container c2 deleted: it ended when node node2 went down"));
 	CHECK(str_contains(losses(), "container c3 deleted"));
 	close_datacenter();
