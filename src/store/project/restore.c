@@ -73,6 +73,11 @@ static int volume_switch(struct command_env *c, struct str volume, struct str ho
 
 	if (volume_name_check(volume, e) || restore_load(c, volume, &r, e) < 0)
 		return -1;
+	if (r.failover && !str_eq(r.holder, holder))
+		return err_set(e, EBUSY,
+		               "the node of %.*s was lost, and its failover has taken the place of "
+		               "this restore",
+		               STR_ARG(volume));
 	if (!str_eq(r.holder, holder) || !restore_is_running(&r) || !r.staged || r.switched)
 		return err_set(e, EBUSY, "the restore of %.*s is not ready%s%.*s", STR_ARG(volume),
 		               r.error.n ? ": " : "", STR_ARG(r.error));
