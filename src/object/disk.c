@@ -78,7 +78,8 @@ static enum disk_pressure pressure_of(int dir)
 	struct statvfs fs = { 0 };
 
 	fstatvfs(dir, &fs);
-	if (fs.f_bavail < fs.f_blocks / 10 && fs.f_bavail * fs.f_frsize < DISK_PLENTY)
+	if (disk_is_nearly_full((int64_t)(fs.f_blocks * fs.f_frsize),
+	                        (int64_t)(fs.f_bavail * fs.f_frsize)))
 		return PRESSURE_HIGH;
 	return fs.f_bavail < fs.f_blocks / 5 ? PRESSURE_LOW : PRESSURE_NONE;
 }

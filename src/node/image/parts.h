@@ -28,6 +28,7 @@ void repull_start(struct node_role *n);
 
 /* Begins a round if the disk is short of space, and the last round is over. */
 int64_t tidy_bytes_lacking(const struct node_role *n); /* 0: the disk has room */
+bool tidy_is_urgent(const struct node_role *n);        /* disk_is_nearly_full() */
 void tidy_sweep(struct node_role *n, struct view_txn *t);
 
 /* As images_sweep(), and at once. It keeps nothing for the images whose keys are in `elsewhere`, or

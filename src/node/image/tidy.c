@@ -38,6 +38,15 @@ int64_t tidy_bytes_lacking(const struct node_role *n)
 	return (int64_t)((fs.f_blocks / GOAL_PART - fs.f_bavail) * fs.f_frsize);
 }
 
+bool tidy_is_urgent(const struct node_role *n)
+{
+	struct statvfs fs;
+
+	return fstatvfs(n->rt.data, &fs) == 0 &&
+	       disk_is_nearly_full((int64_t)(fs.f_blocks * fs.f_frsize),
+	                           (int64_t)(fs.f_bavail * fs.f_frsize));
+}
+
 /* An image that is not recorded here may be about to be, so its files stay unless it has its two
  * copies. Without its configuration, this node has only layers that it shares with another. */
 static void files_delete(struct node_role *n)

@@ -404,7 +404,8 @@ static bool has_entries(struct node_role *n, const char *dir)
 static void ask_to_tidy(struct node_role *n, bool has_expired)
 {
 	int64_t since_ms = clock_mono_ms() - self.answered_ms;
-	struct tidy q = { .bytes = MAX(tidy_bytes_lacking(n), self.wanted) };
+	struct tidy q = { .bytes = MAX(tidy_bytes_lacking(n), self.wanted),
+		          .spare_lost = !self.wanted && !tidy_is_urgent(n) };
 
 	if (since_ms < WATCH_MS || (since_ms < TRASH_WAIT_MS && has_entries(n, "fs/trash")))
 		q.bytes = 0;

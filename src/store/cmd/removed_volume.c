@@ -292,8 +292,10 @@ COMMAND(cmd_removed_tidy)
 		const struct removed_volume *it = &all.v[i];
 		int64_t expiry_ns = removed_volume_expiry(it, keep);
 		bool expired = expiry_ns <= c->now_ns;
+		bool spared = done.bytes >= wanted->bytes ||
+		              (wanted->spare_lost && str_is(it->reason, REASON_LOST));
 
-		if (!expiry_ns || (!expired && done.bytes >= wanted->bytes) || !may_purge(c, it))
+		if (!expiry_ns || (!expired && spared) || !may_purge(c, it))
 			continue;
 		if (purge(c, it, expired ? "expired" : "disk full", e))
 			return -1;

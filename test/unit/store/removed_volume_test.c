@@ -241,6 +241,24 @@ TEST(what_a_lost_node_had_stays_while_it_may_be_the_last_copy)
 	fixture_close(&f);
 }
 
+TEST(what_a_lost_node_had_goes_only_from_a_disk_that_is_nearly_full)
+{
+	struct str home;
+
+	open_datacenter(RECORDS_REMOVED);
+	home = create("aa", false);
+	set_node(home, "lost");
+	restore("aa");
+	set_node(home, "up");
+	report("aa", MIB);
+	f.node = home;
+	REQUIRE_OK(RUN(&f, CMD_REMOVED_TIDY, tidy, { .bytes = MIB, .spare_lost = true }), f.e);
+	CHECK_INT(kept("aa").n, 1);
+	tidy(home, MIB);
+	CHECK_INT(kept("aa").n, 0);
+	fixture_close(&f);
+}
+
 TEST(a_disk_limit_purges_no_last_copy)
 {
 	struct account_limit limit = { .limits = { -1, -1, 7000 * MIB, -1, -1, -1 } };
