@@ -47,12 +47,17 @@ static int lost_report(struct problem_search *s, struct problem p, const struct 
 	else if (c->error.n)
 		problem_reportf(s, p, "%.*s; bring node %.*s back", STR_ARG(c->error),
 		                STR_ARG(n->name));
+	else if (n->shutdown)
+		problem_reportf(s, p,
+		                "its node is shut down, as for a reboot, and keeps its files; wait "
+		                "until node %.*s is back",
+		                STR_ARG(n->name));
 	else
 		problem_reportf(
 			s, p,
-			"its node is %s; bring node %.*s back, or give the container up with "
+			"its node is lost; bring node %.*s back, or give the container up with "
 			"`docker rm -f %.*s`",
-			n->shutdown ? "shut down" : "lost", STR_ARG(n->name), STR_ARG(c->name));
+			STR_ARG(n->name), STR_ARG(c->name));
 	return 0;
 }
 
