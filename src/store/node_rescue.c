@@ -67,6 +67,28 @@ int node_rescue_containers(struct command_env *c, const struct node *n, const st
 	return 0;
 }
 
+/* A trial has rescued nothing yet, so it passes over those that may be. */
+int node_check_protected(struct command_env *c, const struct node *n, const struct node_update *q,
+                         const struct containers *left, struct err *e)
+{
+	for (size_t i = 0; node_needs_rescue(n) && i < left->n; i++) {
+		const struct container *ct = &left->v[i];
+
+		if (q->step == REMOVAL_UNCHECKED &&
+		    (container_is_rescued(command_state(c), ct) || container_has_dependencies(ct)))
+			continue;
+		if (instance_check_removable(c, ct, e) == 0)
+			continue;
+		if (e->code != EBUSY)
+			return -1;
+		return err_set(e, EBUSY,
+		               "instance %.*s of account %.*s has deletion protection, so deleting "
+		               "it takes --force",
+		               STR_ARG(ct->name), STR_ARG(ct->account));
+	}
+	return 0;
+}
+
 int node_check_given_up(struct command_env *c, const struct node *n, const struct node_update *q,
                         struct err *e)
 {

@@ -20,6 +20,10 @@ bool container_is_rescued(struct object_tree state, const struct container *c);
 int node_rescue_containers(struct command_env *c, const struct node *n, const struct node_update *q,
                            struct containers *all, struct err *e);
 
+/* EBUSY if the removal of a lost node would delete one of `left` that has deletion protection. */
+int node_check_protected(struct command_env *c, const struct node *n, const struct node_update *q,
+                         const struct containers *left, struct err *e);
+
 /* EBUSY if the node has a lasting volume that is not in q->given_up. */
 int node_check_given_up(struct command_env *c, const struct node *n, const struct node_update *q,
                         struct err *e);

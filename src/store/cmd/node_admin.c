@@ -235,6 +235,8 @@ COMMAND(cmd_node_remove)
 	if (node_check_given_up(c, &n, q, e))
 		return -1;
 	more = node_rescue_containers(c, &n, q, &all, e);
+	if (!more && !q->force)
+		more = node_check_protected(c, &n, q, &all, e);
 	if (!more)
 		more = forget_some(c, &all, &v.found, e);
 	if (!more)

@@ -5,6 +5,7 @@
 #include "model/backup.h"
 #include "model/backup_schedule.h"
 #include "model/failover.h"
+#include "model/instance.h"
 #include "model/node_removal.h"
 #include "model/removed_volume.h"
 #include "model/volume_restore.h"
@@ -87,6 +88,35 @@ TEST(a_forced_removal_deletes_only_the_volumes_that_it_names)
 	strs_add(&f.a, &q.given_up, STR("alice/data"));
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REMOVE, node_update_fields, &q, NULL, NULL), f.e);
 	CHECK_INT(fixture_count(&f, KEY_VOLUME "/"), 0);
+	close_datacenter();
+}
+
+TEST(an_instance_with_deletion_protection_goes_only_by_force)
+{
+	struct container box = { 0 };
+	struct container_create q = { .name = STR("box"), .c = { .config.image = STR("busybox") } };
+
+	open_datacenter();
+	f.node = STR("node1");
+	q.c.image_id = f.image_id;
+	pairs_add(&f.a, &q.c.config.labels, STR("com.docker.swarm.constraints"),
+	          STR("[\"node==~node3\"]"));
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q,
+	                       container_fields, &box),
+	           f.e);
+	REQUIRE(str_is(box.node, "node3"));
+	put(key_make(&f.a, KEY_INSTANCE, box.account, box.id), instance_fields,
+	    &(struct instance){ .protected = true });
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = box.node, .state = STR("lost") }),
+	           f.e);
+	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = box.node }), f.e,
+	          "instance box of account alice has deletion protection");
+	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = box.node, .step = REMOVAL_FINISH }),
+	          f.e, "has deletion protection");
+	REQUIRE_OK(RUN(&f, CMD_NODE_REMOVE, node_update,
+	               { .id = box.node, .force = true, .step = REMOVAL_FINISH }),
+	           f.e);
+	CHECK_INT(fixture_count(&f, KEY_CONTAINER "/"), 0);
 	close_datacenter();
 }
 
