@@ -167,9 +167,14 @@ static void report_all_ended(const struct host *h)
 			                 .exit_code = 137,
 			                 .interrupted = h->stopped_clean,
 			                 .unseen = !h->stopped_clean };
+		int64_t revision = year_revision();
 
-		if (str_eq(c->node, h->id) && container_is_running(c))
-			report(h, c->id, r);
+		if (!str_eq(c->node, h->id) || !container_is_running(c))
+			continue;
+		report(h, c->id, r);
+		if (str_is(c->account, OWNER) && !c->task.id.n && c->want == WANT_RUNNING &&
+		    !container_runs_once(c) && container_with(c->id).want == WANT_STOPPED)
+			loss_expect("container", c->name, revision, "stays stopped after a reboot");
 	}
 }
 
