@@ -43,6 +43,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(142, volume_restore, staged, "staged", FIELD_OMIT_EMPTY),
 	FIELD(160, volume_restore, actor, "actor", FIELD_NO_JSON),
 	FIELD(161, volume_restore, interrupted, "interrupted", FIELD_NO_JSON),
+	FIELD(162, volume_restore, switch_time, "switch_time", FIELD_NO_JSON),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,
@@ -76,6 +77,16 @@ struct str restore_source_text(const struct volume_restore *r)
 bool restore_is_running(const struct volume_restore *r)
 {
 	return str_is(r->state, "running");
+}
+
+void restore_settle_origin(struct volume_restore *r)
+{
+	if (!r->switch_time.ns || r->installed || r->source_lost || r->from_tree || r->removed.n)
+		return;
+	r->origin = r->snapshot;
+	r->origin_installed = r->switch_time;
+	r->had_from.ns = r->had_until.ns = 0;
+	r->had_origin = (struct files_origin){ 0 };
 }
 
 bool restore_claims(const struct volume_restore *r, struct str removed)

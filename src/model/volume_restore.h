@@ -44,6 +44,7 @@ struct volume_restore {
 	bool staged;
 	struct str actor; /* the operator who has begun it for the account, if any */
 	bool source_lost, switched, installed;
+	struct field_time switch_time;
 	bool interrupted; /* it has failed through no fault of its copy */
 	struct str state; /* running, successful, failed */
 	struct str error;
@@ -77,6 +78,9 @@ extern const struct field undeleted_fields[];
 /* VOLUME@NAME, or what else it takes the files from. */
 struct str restore_source_text(const struct volume_restore *r);
 bool restore_is_running(const struct volume_restore *r);
+/* Makes its snapshot the origin if it has switched but not installed, as when its node was lost in
+ * between. Whatever follows then completes it, and a project is never restored by half. */
+void restore_settle_origin(struct volume_restore *r);
 /* Whether it is an undelete of this removed volume, and may still need its files. */
 bool restore_claims(const struct volume_restore *r, struct str removed);
 /* Whether the files that the volume had at the record `before` are discarded at the record `now`.

@@ -341,6 +341,7 @@ static int search_run(struct search *s, struct err *e)
 		return 0;
 	if (record_get(s, KEY_RESTORE, volume_restore_fields, &s->last, e) < 0)
 		return -1;
+	restore_settle_origin(&s->last);
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
 	if (snapshot_find(s, e))
 		return -1;

@@ -83,6 +83,7 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 		return err_set(e, r->failover ? EALREADY : EBUSY,
 		               "volume %.*s is being restored already; see `triton volume list`",
 		               STR_ARG(v->name));
+	restore_settle_origin(&old);
 	r->origin = old.origin;
 	r->origin_installed = old.origin_installed;
 	r->had_from = old.had_from;
@@ -202,6 +203,7 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 		return -1;
 	v.hold = STR(HOLD_REPLACE);
 	r->switched = true;
+	r->switch_time.ns = c->now_ns;
 	r->recorded = records_known(c, RECORDS_REMOVED);
 	if (volume_rehome(c, &v, r->target, e) || restore_hold_users(c, r, e) ||
 	    snapshot_plan_cancel(c, &v, e) || reruns_follow_restore(c, &v, r, e))

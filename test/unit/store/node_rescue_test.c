@@ -455,6 +455,36 @@ TEST(undeleted_files_keep_the_snapshot_that_they_were_restored_from)
 }
 
 /* A set of files is modelled by the snapshots from which it descends, one bit for each. */
+TEST(a_restore_whose_node_is_lost_after_the_switch_is_completed_by_the_next)
+{
+	struct volume_restore r = { 0 };
+
+	open_datacenter();
+	snapshot_put(f.now_ns);
+	f.now_ns += NS_PER_MINUTE;
+	REQUIRE_OK(RUN(&f, CMD_RESTORE_BEGIN, volume_restore,
+	               { .volume = data.name, .snapshot = STR("data@old") }),
+	           f.e);
+	f.now_ns += NS_PER_MINUTE;
+	snapshot_put_as("before-restore", f.now_ns);
+	CHECK_STR(newest_copy().ref, "data@before-restore");
+
+	f.now_ns += NS_PER_MINUTE;
+	fixture_get(&f, STR(KEY_RESTORE "/alice/data"), volume_restore_fields, &r);
+	f.node = data.node;
+	REQUIRE_OK(RUN(&f, CMD_RESTORE_STEP, restore_step,
+	               { data.name, r.id, .action = STR("switch") }),
+	           f.e);
+	f.node = STR("node1");
+	lose_home();
+	CHECK_STR(newest_copy().ref, "data@old");
+	REQUIRE_OK(RUN(&f, CMD_RESTORE_BEGIN, volume_restore,
+	               { .volume = data.name, .source = data.node, .failover = true }),
+	           f.e);
+	CHECK_STR(newest_copy().ref, "data@old");
+	close_datacenter();
+}
+
 TEST(the_newest_copy_is_never_of_discarded_files)
 {
 	uint64_t present = 0, aside = 0, saved[48];
