@@ -3,9 +3,10 @@
 #include "base/find.h"
 #include "model/binds.h"
 
-#define NEW_IMAGE "new image"
-#define NEW_FILES "files"
-#define RETRY     "it has failed"
+#define NEW_IMAGE  "new image"
+#define NEW_FILES  "files"
+#define DEPENDENTS "what waits for it"
+#define RETRY      "it has failed"
 
 const struct json *task_newest(const struct json *tasks)
 {
@@ -51,7 +52,7 @@ static const struct part {
 	{ "Mode", "replicas" },
 	{ SPEC_HOSTS, "host names" },
 	{ SPEC_AFTER, "depends_on" },
-	{ SPEC_PREPARES, CHANGED_DEPENDENTS },
+	{ SPEC_PREPARES, DEPENDENTS },
 	{ "Labels", "labels" },
 	{ "TaskTemplate", "settings" },
 	{ "UpdateConfig", "update policy" },
@@ -186,6 +187,18 @@ static struct step step_make(struct arena *a, const struct stack *s, const struc
 	if (step.action != ACTION_NONE && spec_runs_once(spec) && !returning && !is_parked(spec))
 		step.action = ACTION_RUN;
 	return step;
+}
+
+const char *step_changes_text(struct arena *a, const struct step *step)
+{
+	struct strs words = { 0 };
+
+	for (size_t i = 0; i < step->changes.n; i++)
+		strs_add(a, &words,
+		         str_is(step->changes.v[i], DEPENDENTS)
+		                 ? STR("a service that waits for it has changed")
+		                 : step->changes.v[i]);
+	return words_join(a, words);
 }
 
 bool step_only_retries(const struct step *step)

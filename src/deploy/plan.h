@@ -5,9 +5,6 @@
 
 #include "deploy/spec.h"
 
-/* Among the changes of a migration. */
-#define CHANGED_DEPENDENTS "what waits for it"
-
 struct step {
 	struct str name;
 	enum step_action action;
@@ -44,6 +41,8 @@ struct str volume_pattern(struct arena *a, const char *source);
 bool spec_takes_over(const struct json *spec, const struct json *present,
                      const struct json *leaving);
 bool specs_differ(struct arena *a, const struct json *one, const struct json *other);
+/* For people. --json keeps the released words of `changes`, which programs may compare. */
+const char *step_changes_text(struct arena *a, const struct step *step);
 bool step_only_retries(const struct step *step); /* a service that has failed */
 
 const struct json *task_newest(const struct json *tasks);

@@ -87,19 +87,6 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 	               : "pauses, since it stops first";
 }
 
-/* --json keeps the released words, which programs may compare. */
-static const char *changes_describe(struct deploy *d, const struct step *step)
-{
-	struct strs words = { 0 };
-
-	for (size_t i = 0; i < step->changes.n; i++)
-		strs_add(d->a, &words,
-		         str_is(step->changes.v[i], CHANGED_DEPENDENTS)
-		                 ? STR("a service that waits for it has changed")
-		                 : step->changes.v[i]);
-	return words_join(d->a, words);
-}
-
 /* An image's labels can give routes too, which only the data center's answer has. */
 static struct strs hosts_of(struct deploy *d, const struct json *spec)
 {
@@ -309,7 +296,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		const char *effect = effect_of(d, step);
 		struct str line =
 			arena_printf(d->a, "%-*s  %-7s  %s%s%s", width, spec_key(step->spec),
-		                     step_action_name(step->action), changes_describe(d, step),
+		                     step_action_name(step->action), step_changes_text(d->a, step),
 		                     step->changes.n && *effect ? "; " : "", effect);
 
 		deploy_say(d, "  %.*s", STR_ARG(str_trim(line)));

@@ -87,7 +87,7 @@ static void plan_show(struct restore *r)
 		if (step->action != ACTION_NONE)
 			deploy_say(d, "    %s: %s%s%s", spec_key(step->spec),
 			           step_action_name(step->action), step->changes.n ? ": " : "",
-			           words_join(d->a, step->changes));
+			           step_changes_text(d->a, step));
 	if (r->volumes.n)
 		deploy_say(d,
 		           "  Data: %s, each without what was written after some instant from %s "
