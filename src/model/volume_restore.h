@@ -79,7 +79,7 @@ extern const struct field undeleted_fields[];
 struct str restore_source_text(const struct volume_restore *r);
 bool restore_is_running(const struct volume_restore *r);
 /* Makes its snapshot the origin if it has switched but not installed, as when its node was lost in
- * between. Whatever follows then completes it, and a project is never restored by half. */
+ * between. A failover then takes that snapshot. Restores away from a lost node are left alone. */
 void restore_settle_origin(struct volume_restore *r);
 /* Whether it is an undelete of this removed volume, and may still need its files. */
 bool restore_claims(const struct volume_restore *r, struct str removed);

@@ -67,7 +67,7 @@ int node_rescue_containers(struct command_env *c, const struct node *n, const st
 	return 0;
 }
 
-/* A trial has rescued nothing yet, so it passes over those that may be. */
+/* A forecast of the removal has rescheduled no container yet, so it skips those that may be. */
 int node_check_protected(struct command_env *c, const struct node *n, const struct node_update *q,
                          const struct containers *left, struct err *e)
 {
