@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
+#include "model/health.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -34,4 +35,15 @@ static bool has_written(struct local *l)
 bool activity_is_recent(struct local *l)
 {
 	return has_written(l) || has_printed(l);
+}
+
+bool activity_awaits_check(struct local *l)
+{
+	struct healthcheck h = health_defaults(l->rec.config.healthcheck);
+	int64_t now_ms = clock_mono_ms(), open_ns;
+
+	l->activity.opened_ms = l->activity.opened_ms ?: now_ms;
+	open_ns = (now_ms - l->activity.opened_ms) * NS_PER_MS;
+	/* Less than retries * interval + timeout, which could overflow. */
+	return (open_ns - h.timeout) / h.retries < h.interval;
 }

@@ -9,4 +9,8 @@
 /* Writes count from the first call for this run. */
 bool activity_is_recent(struct local *l);
 
+/* Whether the health check may not have noticed yet that the container listens. The time counts
+ * from the first call for this run. */
+bool activity_awaits_check(struct local *l);
+
 #endif

@@ -123,7 +123,7 @@ struct unpack_progress {                              /* node/initial_files.c */
 struct eviction_cause { int64_t limit, locks, sockets, shared, used, reserved; }; /* bytes; node/eviction.c */
 
 struct lingering { int64_t since_ms, next_ms, signalled_ms; bool judged; }; /* monotonic; node/linger.c */
-struct activity { bool sampled; uint64_t written; int64_t wrote_ms; };      /* node/activity.c */
+struct activity { bool sampled; uint64_t written; int64_t wrote_ms, opened_ms; }; /* node/activity.c */
 
 /* A container as this process knows it. Everything of it can be found again by looking: at the state, at the shims. */
 struct local {

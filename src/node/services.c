@@ -209,6 +209,14 @@ static int64_t age_ms(const struct local *l)
 	return (clock_wall_ns() - l->started_ns) / NS_PER_MS;
 }
 
+/* Once a task listens, what it prints may be its answers to a failing health check. */
+static bool is_busy(struct local *l, const struct task_compose *own, bool listens)
+{
+	if (!listens)
+		return activity_is_recent(l);
+	return own->activity == ACTIVITY_BUSY && activity_awaits_check(l);
+}
+
 /* Without a network of its own, the listeners would be the machine's. If the report fails, the next
  * survey repeats it. */
 static void task_survey(struct local *l, const struct task *known)
@@ -228,7 +236,7 @@ static void task_survey(struct local *l, const struct task *known)
 	if (has_network && shows)
 		listeners_list(&a, netns, &report.listening);
 	if (known->state == TASK_STARTING && known->health != HEALTH_UNCHECKED)
-		report.busy = activity_is_recent(l);
+		report.busy = is_busy(l, own, known->listens || report.listening.n);
 	moved = shows && listeners_differ(&a, &report.listening, &known->listening);
 	/* Otherwise it would seem for a moment to listen on the right port in the wrong way. */
 	if (moved && l->rec.task.probe_port && accepts(l))

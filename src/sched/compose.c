@@ -113,13 +113,15 @@ bool compose_ignores_check(const struct plan *p)
 	        (!p->any_has_passed && compose_has_rule(&p->s->spec, RULE_IMAGE_CHECK)));
 }
 
-/* To stop it would put the old version on data that is half migrated. */
+/* Stopping a task that migrates would put the old version on changed data. So a busy task is spared
+ * even after it opens its port, until its node reports that the health check has had its time. */
 static bool may_be_migrating(struct plan *p, struct task *t)
 {
 	struct task_compose *own = &t->compose;
+	bool listens = t->listens || t->listening.n;
 
 	if (!p->r->reports_activity || t->state != TASK_STARTING || own->passed ||
-	    !(t->probed || own->expected.n) || t->listens || t->listening.n ||
+	    !(t->probed || own->expected.n) || (listens && own->activity != ACTIVITY_BUSY) ||
 	    is_lost(p, t->node) || has_come(p, t->started.ns + BUSY_MAX_NS))
 		return false;
 	own->activity = own->activity ?: ACTIVITY_ASKED;

@@ -194,11 +194,14 @@ test_a_slow_start_an_ended_service_and_a_wrong_address_are_told_apart() {
 		    <<: *idle
 		    command: sh -c '${FIRST:-:}; exec httpd -f -h /etc -p 5000'
 		    ports: ["18092:5000"]
-		    healthcheck: {test: "wget -qO- 127.0.0.1:5000/passwd", interval: 300ms, retries: 3}
+		    healthcheck: {test: "wget -qO- 127.0.0.1:5000/passwd", interval: 300ms, retries: 3, timeout: "${LIMIT:-30s}"}
 	END
 	deploy
 	has "$("$TRITON" service wait told)" "told_bucket: ended: it has ended with status 0"
-	FIRST='for i in 1 2 3; do echo migrating; sleep 1; done' deploy
+	# Its port opens a while before a check passes, as it does with a long interval.
+	local migrate='for i in 1 2 3; do echo migrating; sleep 1; done' unwell='httpd -f -h /tmp -p 5000'
+	FIRST="$migrate; timeout 2 $unwell" deploy
+	FIRST="$migrate; $unwell -v" LIMIT=1s refused "unhealthy container" deploy
 	FIRST='sleep 900' refused "unhealthy container" deploy
 	docker service create -d --name told_local --label com.docker.stack.namespace=told -p 18093:5000 \
 		--stop-signal KILL busybox sh -c 'httpd -p [::1]:3000; httpd -f -p 127.0.0.1:5000'

@@ -217,7 +217,7 @@ TEST(compose_rules_leave_a_new_version_its_time_while_it_listens_nowhere_and_is_
 		bool busy;
 		const char *listening;
 		int seconds;
-	} ends[] = { { false, "", 0 }, { true, "0.0.0.0:80", 0 }, { true, "", 3600 } };
+	} ends[] = { { false, "", 0 }, { false, "0.0.0.0:80", 0 }, { true, "", 3600 } };
 
 	records = RECORDS_OPERATIONS;
 	begin("", true);
@@ -237,8 +237,13 @@ TEST(compose_rules_leave_a_new_version_its_time_while_it_listens_nowhere_and_is_
 			f.e);
 		pass(600);
 		CHECK(!task_with(2 + i).faulty);
-		seen.busy = ends[i].busy;
 		seen.listening = (struct strs){ &address, address.n != 0 };
+		REQUIRE_OK(
+			fixture_run(&f, CMD_TASK_LISTENS, task_listens_fields, &seen, NULL, NULL),
+			f.e);
+		pass(10);
+		CHECK(!task_with(2 + i).faulty); /* its check has yet to notice an open port */
+		seen.busy = ends[i].busy;
 		REQUIRE_OK(
 			fixture_run(&f, CMD_TASK_LISTENS, task_listens_fields, &seen, NULL, NULL),
 			f.e);
