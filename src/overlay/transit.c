@@ -16,6 +16,7 @@
 
 #define MAP_FILE      ".transit" /* in <run dir>/netns: the number of the BPF map */
 #define HANDED_OVER_S 7440       /* RFC 5382, REQ-5 */
+#define CLOSED_MAX    30000      /* closed connections that are handed over, in about a second */
 
 /* net_transit.ports holds a struct static_nat for each port, by its inner address and number. A
  * published one has elements in the network's sets. Either kind is in the BPF map while its `link`
@@ -358,8 +359,9 @@ int transit_follow_own(struct overlay *o, struct net *n, struct err *e)
 /* --- guarding --- */
 
 struct hand_over {
-	const struct net *n;
+	struct conntrack_batch batch;
 	struct map by_outer; /* struct static_nat */
+	size_t closed;
 	struct err failed;
 };
 
@@ -370,26 +372,32 @@ static const struct static_nat *mapping_at(const struct hand_over *h, struct ip 
 	return map_get(&h->by_outer, str_make(key.b, key.n));
 }
 
-/* Conntrack need not know which end has opened an established connection. */
+/* Conntrack need not know which end has opened an established connection. It must know of closed
+ * ones too, for a FIN may come again. Unknown, that would be dropped, or its ACK would pass for a
+ * connection from the container, which would keep that client's port out for hours. */
 static bool track_in_network(void *hand_over, const struct conntrack_flow *f)
 {
 	struct hand_over *h = hand_over;
 	const struct static_nat *m = mapping_at(h, f->answerer, f->answerer_port);
 	struct conntrack_end peer = { f->nat_ip, f->nat_port };
+	bool is_closing = conntrack_is_closing(f->tcp_state);
 
 	if (!m) {
 		m = mapping_at(h, f->src, f->sport);
 		peer = (struct conntrack_end){ f->dst, f->dport };
 	}
-	if (m && f->tcp && f->assured && !f->closed &&
-	    (!is_published(m) || peer.port >= TRANSIT_FIRST_PORT))
-		conntrack_add_tcp(h->n->netns,
-		                  &(struct conntrack_tcp){ .client = peer,
-		                                           .entrance = { m->outer, m->outer_port },
-		                                           .server = { m->inner, m->inner_port },
-		                                           .state = TCP_CONNTRACK_ESTABLISHED,
-		                                           .timeout_s = HANDED_OVER_S },
-		                  &h->failed);
+	if (!m || !f->tcp || !f->assured || (is_published(m) && peer.port < TRANSIT_FIRST_PORT))
+		return false;
+	if (f->closed && ++h->closed > CLOSED_MAX)
+		return false;
+	conntrack_batch_add(&h->batch,
+	                    &(struct conntrack_tcp){
+				    .client = peer,
+				    .entrance = { m->outer, m->outer_port },
+				    .server = { m->inner, m->inner_port },
+				    .state = is_closing ? f->tcp_state : TCP_CONNTRACK_ESTABLISHED,
+				    .timeout_s = is_closing ? f->timeout_s + 1 : HANDED_OVER_S },
+	                    &h->failed);
 	return false;
 }
 
@@ -407,7 +415,7 @@ static bool is_among(struct range_set set, struct ip ip)
 /* The mappings end first, so that no connection begins unseen while the table is read. */
 void transit_guard(struct overlay *o, struct net *n, struct range_set guarded)
 {
-	struct hand_over h = { .n = n };
+	struct hand_over h = { 0 };
 	struct static_nat *m;
 
 	for (size_t at = 0; (m = map_next_value(&n->transit.ports, &at));) {
@@ -418,8 +426,10 @@ void transit_guard(struct overlay *o, struct net *n, struct range_set guarded)
 		unmap(o, n, m);
 		map_put(&h.by_outer, str_make(key.b, key.n), m);
 	}
-	if (h.by_outer.n)
+	if (h.by_outer.n && conntrack_batch_begin(&h.batch, n->netns, &h.failed) == 0) {
 		conntrack_forget(o->netns, track_in_network, &h, &h.failed);
+		conntrack_batch_end(&h.batch, &h.failed);
+	}
 	if (h.failed.code)
 		log_failed("open connections of a guarded container may be cut", &h.failed);
 	map_release(&h.by_outer);

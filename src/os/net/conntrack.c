@@ -11,7 +11,7 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
 #define UDP 17
-#define BATCH 4096                                    /* deletions that wait in memory; a table can have millions */
+#define BATCH 128                                     /* deletions; each may get an error, and a socket holds about 200 answers */
 
 struct sweep {
 	struct netlink del;
@@ -48,16 +48,14 @@ static uint8_t tuple(struct nlattr *a, struct ip *src, struct ip *dst, uint16_t 
 	return proto[CTA_PROTO_NUM] ? nla_get_u8(proto[CTA_PROTO_NUM]) : 0;
 }
 
-static bool is_closed(struct nlattr *a)
+static uint8_t tcp_state(struct nlattr *a)
 {
 	struct nlattr *info[CTA_PROTOINFO_MAX + 1] = { 0 }, *tcp[CTA_PROTOINFO_TCP_MAX + 1] = { 0 };
-	uint8_t state;
 
 	if (!a || nla_parse_nested(info, CTA_PROTOINFO_MAX, a, NULL) || !info[CTA_PROTOINFO_TCP] ||
 	    nla_parse_nested(tcp, CTA_PROTOINFO_TCP_MAX, info[CTA_PROTOINFO_TCP], NULL) || !tcp[CTA_PROTOINFO_TCP_STATE])
-		return false;
-	state = nla_get_u8(tcp[CTA_PROTOINFO_TCP_STATE]);
-	return state == TCP_CONNTRACK_TIME_WAIT || state == TCP_CONNTRACK_CLOSE;
+		return TCP_CONNTRACK_NONE;
+	return nla_get_u8(tcp[CTA_PROTOINFO_TCP_STATE]);
 }
 
 static struct nl_msg *request(struct netlink *nl, int type, uint8_t family, int flags, const char *what)
@@ -83,7 +81,9 @@ static void one(void *ctx, struct nlmsghdr *h)
 	f.udp = proto == UDP;
 	f.tcp = proto == IPPROTO_TCP;
 	f.assured = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_ASSURED;
-	f.closed = is_closed(tb[CTA_PROTOINFO]);
+	f.tcp_state = tcp_state(tb[CTA_PROTOINFO]);
+	f.closed = f.tcp_state == TCP_CONNTRACK_TIME_WAIT || f.tcp_state == TCP_CONNTRACK_CLOSE;
+	f.timeout_s = ntohl(netlink_u32(tb[CTA_TIMEOUT]));
 	tuple(tb[CTA_TUPLE_REPLY], &f.answerer, &f.nat_ip, &f.answerer_port, &f.nat_port);
 	f.redirected = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_DST_NAT;
 	f.masqueraded = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_SRC_NAT;

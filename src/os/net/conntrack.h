@@ -16,6 +16,8 @@ struct conntrack_flow {
 	bool      redirected, masqueraded, udp, tcp;
 	bool      assured;                            /* TCP: the handshake is complete */
 	bool      closed;                             /* TCP in TIME_WAIT or CLOSE */
+	uint8_t   tcp_state;                          /* TCP_CONNTRACK_ESTABLISHED or the like */
+	uint32_t  timeout_s;                          /* what is left of it */
 };
 
 /* Delete the flows of `netns` that `match` picks. Returns how many. A kernel without this interface has nothing to forget: 0. Takes time with

@@ -8,6 +8,14 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
+/* Each connection gets up to three answers, and a socket's default buffer holds about 200. */
+#define BATCH_MAX 32
+
+bool conntrack_is_closing(uint8_t state)
+{
+	return state >= TCP_CONNTRACK_FIN_WAIT && state <= TCP_CONNTRACK_CLOSE;
+}
+
 static struct nl_msg *request(struct netlink *nl, int type, int flags)
 {
 	struct nfgenmsg h = { .nfgen_family = AF_INET, .version = NFNETLINK_V0 };
@@ -48,8 +56,12 @@ static void put_state(struct nl_msg *m, uint8_t state)
 	struct nlattr *info = nla_nest_start(m, CTA_PROTOINFO);
 	struct nlattr *tcp = nla_nest_start(m, CTA_PROTOINFO_TCP);
 	uint32_t answered = state == TCP_CONNTRACK_SYN_SENT ? 0 : IPS_SEEN_REPLY | IPS_ASSURED;
+	struct nf_ct_tcp_flags closing = { IP_CT_TCP_FLAG_CLOSE_INIT, IP_CT_TCP_FLAG_CLOSE_INIT };
 
 	nla_put_u8(m, CTA_PROTOINFO_TCP_STATE, state);
+	/* Without this, a later SYN would pass the firewall as a part of the old connection. */
+	if (conntrack_is_closing(state))
+		nla_put(m, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, sizeof closing, &closing);
 	nla_nest_end(m, tcp);
 	nla_nest_end(m, info);
 	nla_put_u32(m, CTA_STATUS, htonl(IPS_CONFIRMED | answered));
@@ -61,22 +73,47 @@ static void forget(struct netlink *nl, int type, struct conntrack_end from, stru
 	netlink_tolerate(nl, ENOENT);
 }
 
-int conntrack_add_tcp(int netns, const struct conntrack_tcp *c, struct err *e)
+int conntrack_batch_begin(struct conntrack_batch *b, int netns, struct err *e)
 {
-	auto_netlink nl = NETLINK_INIT;
+	b->n = 0;
+	if (netlink_open_protocol(&b->nl, netns, NETLINK_NETFILTER, e) == 0)
+		return 0;
+	netlink_close(&b->nl);
+	return -1;
+}
+
+int conntrack_batch_add(struct conntrack_batch *b, const struct conntrack_tcp *c, struct err *e)
+{
 	struct nl_msg *m;
 
-	if (netlink_open_protocol(&nl, netns, NETLINK_NETFILTER, e))
-		return -1;
-	forget(&nl, CTA_TUPLE_REPLY, c->server, c->client);
+	forget(&b->nl, CTA_TUPLE_REPLY, c->server, c->client);
 	if (!c->yields)
-		forget(&nl, CTA_TUPLE_ORIG, c->client, c->entrance);
-	m = request(&nl, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL);
+		forget(&b->nl, CTA_TUPLE_ORIG, c->client, c->entrance);
+	m = request(&b->nl, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL);
 	put_tuple(m, CTA_TUPLE_ORIG, c->client, c->entrance);
 	put_tuple(m, CTA_TUPLE_REPLY, c->entrance, c->client); /* the kernel applies NAT to it */
 	put_dnat(m, c->server);
 	put_state(m, c->state);
 	nla_put_u32(m, CTA_TIMEOUT, htonl(c->timeout_s));
-	netlink_tolerate(&nl, EEXIST);
-	return netlink_commit(&nl, e);
+	netlink_tolerate(&b->nl, EEXIST);
+	return ++b->n % BATCH_MAX ? 0 : netlink_commit(&b->nl, e);
+}
+
+int conntrack_batch_end(struct conntrack_batch *b, struct err *e)
+{
+	int rc = netlink_commit(&b->nl, e);
+
+	netlink_close(&b->nl);
+	return rc;
+}
+
+int conntrack_add_tcp(int netns, const struct conntrack_tcp *c, struct err *e)
+{
+	struct conntrack_batch b;
+	int rc;
+
+	if (conntrack_batch_begin(&b, netns, e))
+		return -1;
+	rc = conntrack_batch_add(&b, c, e);
+	return conntrack_batch_end(&b, e) ?: rc;
 }

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/ip.h"
+#include "os/net/netlink.h"
 
 #include <linux/netfilter/nf_conntrack_tcp.h>
 
@@ -20,8 +21,20 @@ struct conntrack_tcp {
 	bool yields; /* to an entry that leads from this client and entrance to another server */
 };
 
+/* From the first FIN or RST on. */
+bool conntrack_is_closing(uint8_t state);
+
 /* Replaces the entries that are in its way. The new one knows nothing of the window, so the
  * namespace needs nf_conntrack_tcp_be_liberal. */
 int conntrack_add_tcp(int netns, const struct conntrack_tcp *c, struct err *e);
+
+/* The same for many connections, of which the last ones are added by conntrack_batch_end(). */
+struct conntrack_batch {
+	struct netlink nl;
+	size_t n;
+};
+int conntrack_batch_begin(struct conntrack_batch *b, int netns, struct err *e);
+int conntrack_batch_add(struct conntrack_batch *b, const struct conntrack_tcp *c, struct err *e);
+int conntrack_batch_end(struct conntrack_batch *b, struct err *e);
 
 #endif

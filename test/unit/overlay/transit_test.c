@@ -2,6 +2,7 @@
 #include "unit/overlay/ways.h"
 
 #include "base/fd.h"
+#include "os/net/conntrack_add.h"
 #include "os/net/netns.h"
 #include "os/net/nft.h"
 #include "overlay/firewall.h"
@@ -345,6 +346,81 @@ ON_EACH_WAY(guarding_keeps_open_connections_and_admits_nothing_else)
 	greet(dialled);
 	check_ends(ending);
 	check_guarded(w);
+}
+
+ON_EACH_WAY(guarding_lets_a_connection_end_whose_last_ack_was_lost)
+{
+	struct wide_range guarded[] = { range_of_ip(ip(INNER)), range_of_ip(ip(OWN)) };
+	struct fw_entry allow = { .protocol = IPPROTO_TCP, .allow = true };
+	struct fw_filter f = { .table[0].in = { { guarded, 2 }, &allow, 1 } };
+	struct connection c = visit(w, HIGH);
+	auto_nft t = NFT_INIT;
+
+	close(c.server);
+	REQUIRE(poll(&(struct pollfd){ c.client, POLLIN, 0 }, 1, 5000) == 1);
+	REQUIRE_OK(nft_open(&t, outside, &e), e);
+	nft_table_replace(&t, NFT_IPV4, "loss");
+	nft_chain(&t, "input", NFT_FILTER, NFT_INPUT, 0, NFT_DROP);
+	REQUIRE_OK(nft_commit(&t, &e), e);
+	shutdown(c.client, SHUT_WR);
+	REQUIRE_OK(overlay_firewall_set(o, STR("one"), &f, false, &e), e);
+	nft_table_delete(&t, NFT_IPV4, "loss");
+	REQUIRE_OK(nft_commit(&t, &e), e);
+	c.server = -1;
+	check_ends(c);
+	visit(w, HIGH);
+}
+
+ON_EACH_WAY(a_closed_connection_is_no_way_past_the_guard)
+{
+	int inside;
+
+	check_ends(visit(w, HIGH));
+	guard();
+	inside = forged_watch(w.container);
+	forge(outside, (struct end){ OUTSIDE, HIGH }, (struct end){ w.address, w.port }, SYN);
+	CHECK_INT(forged_count(inside), 0);
+}
+
+TEST_LIMIT(guarding_hands_over_more_connections_than_one_batch_has, 60)
+{
+	enum { CLOSED = 2500 };
+	struct connection talking;
+	struct way w;
+
+	setup();
+	w = way_make(POOL);
+	talking = visit(w, HIGH);
+	for (int i = 1; i <= CLOSED; i++) {
+		struct connection c = visit(w, (uint16_t)(HIGH + i));
+
+		close(c.server);
+		close(c.client);
+	}
+	guard();
+	CHECK_INT(tracked(w.network), CLOSED + 1);
+	greet(talking);
+}
+
+TEST(the_answers_to_a_batch_fit_its_socket)
+{
+	enum { CONNECTIONS = 2500 };
+	struct conntrack_tcp c = { .entrance = { ip(TRANSIT), 8080 },
+		                   .server = { ip(INNER), 80 },
+		                   .state = TCP_CONNTRACK_TIME_WAIT,
+		                   .timeout_s = 60 };
+	struct conntrack_batch b;
+	int network;
+
+	setup();
+	network = way_make(PUBLISHED).network;
+	REQUIRE_OK(conntrack_batch_begin(&b, network, &e), e);
+	for (int i = 0; i < CONNECTIONS; i++) {
+		c.client = (struct conntrack_end){ ip(OUTSIDE), (uint16_t)(HIGH + i) };
+		REQUIRE_OK(conntrack_batch_add(&b, &c, &e), e);
+	}
+	REQUIRE_OK(conntrack_batch_end(&b, &e), e);
+	CHECK_INT(tracked(network), CONNECTIONS);
 }
 
 static void restart(void)
