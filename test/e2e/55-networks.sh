@@ -465,6 +465,21 @@ test_a_running_container_joins_and_leaves_a_network_with_ipv6() {
 	docker network rm late >/dev/null
 }
 
+test_ports_of_every_network_with_ipv6_answer_on_loopback() {
+	answer_at() { curl -gsS --max-time 5 "http://[::1]:$1/"; } # PORT
+	local n
+	for n in 1 2 3; do
+		docker network create --ipv6 loop$n >/dev/null
+		web loop$n --hostname loop$n --network loop$n -p 1809$n:80
+	done
+	for n in 1 2 3; do is "$(answer_at 1809$n)" loop$n; done
+	docker rm -f loop1 >/dev/null
+	docker network rm loop1 >/dev/null
+	for n in 2 3; do is "$(answer_at 1809$n)" loop$n "after the first network has gone"; done
+	docker rm -f loop2 loop3 >/dev/null
+	docker network rm loop2 loop3 >/dev/null
+}
+
 test_ipv6_of_a_network() {
 	local six
 	docker network create --ipv6 --subnet 10.88.0.0/24 --subnet fd00:88::/64 --gateway fd00:88::9 six >/dev/null

@@ -368,7 +368,8 @@ void route_add_local(struct netlink *nl, int index, struct ip ip)
 {
 	struct rtmsg h = { .rtm_family = ip_family(ip), .rtm_dst_len = (unsigned char)(8 * ip_size(ip)), .rtm_table = RT_TABLE_LOCAL,
 		.rtm_protocol = RTPROT_STATIC, .rtm_scope = RT_SCOPE_HOST, .rtm_type = RTN_LOCAL };
-	struct nl_msg *m = netlink_request(nl, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, &h, sizeof h, "take a local address from link %d", index);
+	/* NLM_F_EXCL would take another link's route for this one. Without it, EEXIST means that this link has one. */
+	struct nl_msg *m = netlink_request(nl, RTM_NEWROUTE, NLM_F_CREATE, &h, sizeof h, "take a local address from link %d", index);
 
 	put_ip(m, RTA_DST, ip);
 	nla_put_u32(m, RTA_OIF, (uint32_t)index);
