@@ -209,7 +209,8 @@ static int former_read(struct remote *dc, struct json *history, struct err *e)
 	return former ? 0 : -1;
 }
 
-struct json *history_read(struct remote *dc, struct err *e)
+/* An operation may delete the releases that the record names, before they are read. */
+static struct json *history_try(struct remote *dc, int retries, struct err *e)
 {
 	struct json *history = remote_get(dc, dc->a, project_target(dc, "/deploy"), e), *current;
 
@@ -222,7 +223,7 @@ struct json *history_read(struct remote *dc, struct err *e)
 			"upgrade it with `triton install`, or deploy with its own client");
 	if (!(current = release_read(dc, json_int(history, "record/current"), e)) ||
 	    (json_has(history, "record/has_former_release") && former_read(dc, history, e)))
-		return NULL;
+		return retries && e->code == EIO ? history_try(dc, retries - 1, e) : NULL;
 	json_set(dc->a, history, "inputs",
 	         json_at(history, "deploying/inputs")
 	                 ?: json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));
@@ -230,6 +231,11 @@ struct json *history_read(struct remote *dc, struct err *e)
 	if (json_has(history, "deploying/holder"))
 		json_set(dc->a, history, "base", json_at(current, "specs"));
 	return history;
+}
+
+struct json *history_read(struct remote *dc, struct err *e)
+{
+	return history_try(dc, 2, e);
 }
 
 int remote_read(struct remote *dc, struct err *e)
