@@ -80,7 +80,8 @@ static int service_stop(struct run *r, const struct json *service, struct err *e
 	               : -1;
 }
 
-/* Each task has its grace period, which the data center ends. */
+/* Each task has its grace period, which the data center ends. The site is down meanwhile, so the
+ * wait ends as soon as the restore cannot succeed. */
 static int tasks_await(struct run *r, struct err *e)
 {
 	struct str target = project_target(&r->dc, "");
@@ -89,6 +90,8 @@ static int tasks_await(struct run *r, struct err *e)
 		auto_arena a = ARENA_INIT;
 		const struct json *now = remote_get(&r->dc, &a, target, e), *alive = NULL;
 
+		if (now && restores_check_staged(r, r->request.restore.volumes, e))
+			return -1;
 		JSON_EACH (service, json_at(now, "services"))
 			alive = json_has(service, "alive") ? service : alive;
 		if (!alive)
@@ -119,8 +122,15 @@ int restore_stop(struct run *r, struct err *e)
 int restore_save(struct run *r, struct err *e)
 {
 	if (snapshots_take(r, r->request.volumes, arena_cstr(r->dc.a, r->request.deploy.snapshot),
-	                   e))
+	                   e)) {
+		struct err cause;
+
+		/* Doing without the snapshot is no remedy for a lost node. */
+		if (!run_is_interrupted(r, e) &&
+		    restores_check_staged(r, r->request.restore.volumes, &cause))
+			return err_set(e, cause.code, "%s", cause.msg);
 		return err_wrap(e, "there would be no way back (--no-snapshot does without)");
+	}
 	restore_tidy(r);
 	return 0;
 }

@@ -117,6 +117,9 @@ const char *snapshot_label(struct arena *a, const char *prefix, int64_t time_ns)
 int snapshots_take(struct run *r, struct strs volumes, const char *label, struct err *e);
 int snapshots_take_together(struct run *r, struct strs volumes, const char *label, struct err *e);
 void snapshots_discard(struct run *r, struct strs volumes, const char *label);
+/* Fails if a staged restore can no longer switch, because it has failed or a failover has taken its
+ * place. */
+int restores_check_staged(struct run *r, struct strs volumes, struct err *e);
 /* Waits until the restore of each volume has "staged" or "installed". */
 int restores_await(struct run *r, struct strs volumes, const char *goal, struct err *e);
 

@@ -199,6 +199,32 @@ int snapshots_take(struct run *r, struct strs volumes, const char *label, struct
 
 /* --- restores --- */
 
+static int restore_check(struct str volume, const struct json *status, struct err *e)
+{
+	if (!status)
+		return -1;
+	return json_is(status, "state", "failed")
+	               ? err_set(e, EIO, "%.*s: %s", STR_ARG(volume), json_text(status, "error"))
+	               : 0;
+}
+
+int restores_check_staged(struct run *r, struct strs volumes, struct err *e)
+{
+	for (const struct str *volume = volumes.v; volume < volumes.v + volumes.n; volume++) {
+		auto_arena a = ARENA_INIT;
+		const struct json *status =
+			remote_get(&r->dc, &a, volume_target(&a, *volume, "/restore"), e);
+
+		if (json_has(status, "failover"))
+			return err_set(e, EIO,
+			               "%.*s: node %s is lost; repeat the restore to use another",
+			               STR_ARG(*volume), json_text(status, "source_name"));
+		if (restore_check(*volume, status, e))
+			return -1;
+	}
+	return 0;
+}
+
 int restores_await(struct run *r, struct strs volumes, const char *goal, struct err *e)
 {
 	for (size_t i = 0; i < volumes.n;) {
@@ -206,11 +232,8 @@ int restores_await(struct run *r, struct strs volumes, const char *goal, struct 
 		const struct json *status =
 			remote_get(&r->dc, &a, volume_target(&a, volumes.v[i], "/restore"), e);
 
-		if (!status)
+		if (restore_check(volumes.v[i], status, e))
 			return -1;
-		if (json_is(status, "state", "failed"))
-			return err_set(e, EIO, "%.*s: %s", STR_ARG(volumes.v[i]),
-			               json_text(status, "error"));
 		if (json_has(status, goal))
 			i++;
 		else if (progress_note(r, status, e))

@@ -81,7 +81,8 @@ bool restore_is_running(const struct volume_restore *r)
 
 void restore_settle_origin(struct volume_restore *r)
 {
-	if (!r->switch_time.ns || r->installed || r->source_lost || r->from_tree || r->removed.n)
+	if (!r->switch_time.ns || r->installed || r->from_tree || r->removed.n ||
+	    (r->source_lost && !r->project.n))
 		return;
 	r->origin = r->snapshot;
 	r->origin_installed = r->switch_time;

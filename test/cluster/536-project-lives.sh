@@ -37,6 +37,8 @@ another_leads() {                                        # NODE
 	{ status_at $(($1 % 3 + 1)); status_at $((($1 + 1) % 3 + 1)); } | jq -se 'any(.state.leader)'
 }
 
+transfers_freeze() { kill -STOP "$(role_pid "$1" api)"; } # NODE: until it is powered off
+
 none_has_variable() { ! processes_of "$1" 2>/dev/null | sed 's|.*|/proc/&/environ|' | xargs -r grep -aslF "$2" | grep .; } # NODE NAME=VALUE
 
 orders_follow() { # prints the status of each command on the standard input

@@ -4,7 +4,7 @@ from actions import (deploy, deploy_held, deployed, own_volume, restore_words,
                      snapshot_and_move_on)
 from cluster import harness
 from events import event
-from findings import check, check_is, eventually, log, part
+from findings import check, check_has, check_is, eventually, log, part
 from invariants import await_end, await_site, check_whole
 from people import ci, owner
 from world import SEED, shown
@@ -73,12 +73,28 @@ def dies_in_a_restore(project):
     with operations.held(project.name, "restore", owner, restore_words(project, label),
                          project.seen["page"], "stop") as operation:
         node_goes(project, "power_off", "power_on", lambda: operation.finish("gone-back"))
+    ended = shown(project.name)["operation"]
+    check_has(ended["error"], "node n3 is lost", "the error of the restore")
+    check_is(ended.get("snapshots") or [], [], "snapshots that a doomed restore has waited for")
 
 
-@event(2, alone=True)
-def server_fails_over(project):
-    moments = (cut_off_while_idle, dies_in_a_migration, dies_in_a_restore)
-    moment = moments[SEED % len(moments)]
+def dies_after_a_switch(project):
+    """The code has gone back and the files have not, so the failover must complete the restore."""
+    label, before = snapshot_and_move_on(project)
+    standby_await(project)
+    with operations.held(project.name, "restore", owner,
+                         restore_words(project, label, "--no-snapshot"), project.seen["page"],
+                         "stop") as operation:
+        harness("transfers_freeze", 3)
+        try:
+            operation.gate.open()
+            operation.await_phase("installing", operation.client)
+        finally:
+            node_goes(project, "power_off", "power_on", operation.finish)
+    project.recall(before)
+
+
+def fail_over(project, moment):
     deploy(project)
     if project.volume()["node"] != "n3":
         owner.triton("volume", "move", own_volume(project), "n3")
@@ -88,3 +104,14 @@ def server_fails_over(project):
         moment(project)
         check_whole(project, "after the failover")
     switch(project, "off")
+
+
+@event(2, alone=True)
+def server_fails_over(project):
+    moments = (cut_off_while_idle, dies_in_a_migration, dies_in_a_restore)
+    fail_over(project, moments[SEED % len(moments)])
+
+
+@event(1, alone=True)
+def server_dies_in_a_restore_that_has_switched(project):
+    fail_over(project, dies_after_a_switch)
