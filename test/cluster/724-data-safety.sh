@@ -399,7 +399,10 @@ test_a_volume_moves_off_a_disk_that_is_full() {
 	leave_free 2 2
 	cat /dev/zero >"$C/2/data/rest" || true
 	while mkdir "$C/2/data/last$((++filled))"; do :; done
+	service user --mount src=data,dst=/d
+	until_ok 30 says "is full" ann service ps --no-trunc user
 	laptop volume move data n1
+	until_is 30 n1 nodes_of user
 	rm "$C/2/data/filler"
 	is "$(file_of data)" data
 }

@@ -177,7 +177,7 @@ void share_checkpoints_sweep(struct node_role *n, struct view_txn *t)
 	auto_arena a = ARENA_INIT;
 	struct strs accounts, volumes;
 
-	mkdirat(n->rt.data, NO_CHECKPOINTS_DIR, 0700);
+	mkdirat(n->rt.data, EMPTY_DIR, 0700);
 	path_list(&a, n->rt.data, CHECKPOINTS_DIR, &accounts, NULL);
 	for (size_t i = 0; i < accounts.n; i++) {
 		path_list(&a, n->rt.data, directory_of(&a, accounts.v[i], STR(".")).p, &volumes,

@@ -14,9 +14,9 @@
 
 #define SHARES_DIR    "shares/root" /* in the run directory */
 #define SHARES_SOCKET "node.sock"
-/* It stays empty. A move sends it for a volume whose own directory a full disk has no room for. */
-#define NO_CHECKPOINTS_DIR "fs/no-checkpoints"
-#define CHECKPOINTS_DIR    "fs/checkpoints" /* in the data directory */
+/* A move sends it in the place of a directory that a full disk has no room for. */
+#define EMPTY_DIR       "fs/no-checkpoints"
+#define CHECKPOINTS_DIR "fs/checkpoints" /* in the data directory */
 
 int shares_listen(struct node_role *n, struct err *e);
 int op_share(struct ipc_req *r, void *in, struct err *e);

@@ -25,6 +25,7 @@ struct member {
 	struct str name;
 	struct tree_paths paths;
 	int64_t quota, created_ns;
+	bool is_dispensable; /* a move may go without it */
 };
 
 struct local_transfer {
@@ -65,7 +66,9 @@ static void add(struct local_transfer *t, enum tree_kind kind, struct str name, 
 	struct tree_paths paths = tree_paths_of(t->a, kind, t->call->account, t->call->id, name);
 
 	t->members = arena_more(t->a, t->members, t->count, sizeof *t->members);
-	t->members[t->count++] = (struct member){ kind, name, paths, quota, created_ns };
+	t->members[t->count++] =
+		(struct member){ kind,  name,       paths,
+		                 quota, created_ns, .is_dispensable = kind == TREE_CHECKPOINTS };
 }
 
 static int add_volume(struct local_transfer *t, struct str name, struct str home,
@@ -96,6 +99,7 @@ static int add_container(struct local_transfer *t, struct str id, struct str nod
 	if (!str_eq(c.node, node))
 		return outdated(e);
 	add(t, TREE_CONTAINER, id, MAX(c.resources.disk, c.disk_most), 0);
+	t->members[t->count - 1].is_dispensable = c.task.id.n && !c.started.ns;
 	return 0;
 }
 
@@ -285,6 +289,31 @@ static int tree_source_set(struct local_transfer *t, struct copy_worker *w, stru
 	return drbd_volumes_check(t->n, &t->txn, tree.account, tree.name, e);
 }
 
+/* A full disk has no room for the directories of a task that it has kept from starting. That must
+ * not stop the move that frees it, so an empty directory stands in. */
+static int sources_ensure(struct local_transfer *t, struct copy_worker *w, struct err *e)
+{
+	for (size_t i = 0; i < t->count; i++) {
+		const struct member *m = &t->members[i];
+
+		if (home_ensure(t, m, e) == 0)
+			continue;
+		if (e->code != ENOSPC)
+			return -1;
+		if (!m->is_dispensable)
+			return err_wrap(
+				e,
+				"the disk that it is to leave has no room to prepare the %s "
+				"%.*s; free a little space there",
+				m->kind == TREE_VOLUME ? "volume" : "container",
+				STR_ARG(m->kind == TREE_VOLUME ? m->name : str_head(m->name, 12)));
+		w->paths.v[i] = STR(EMPTY_DIR);
+		if (i + 1 < t->count && m[1].kind == TREE_LOG)
+			w->paths.v[i + 1] = STR(EMPTY_DIR);
+	}
+	return 0;
+}
+
 int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 {
 	auto_fd stream = ipc_msg_take(r->msg, 0), control = -1, theirs = -1;
@@ -297,15 +326,8 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 	    (t.call->kind == TRANSFER_MIGRATION && !str_eq(t.migration.source, t.n->id)))
 		return outdated(e);
 	w = worker_of(&t, t.call->kind == TRANSFER_ARCHIVE, stream);
-	if (t.restore.from_tree && tree_source_set(&t, &w, e))
+	if (t.restore.from_tree ? tree_source_set(&t, &w, e) : sources_ensure(&t, &w, e))
 		return -1;
-	for (size_t i = 0; i < t.count && !t.restore.from_tree; i++) {
-		if (home_ensure(&t, &t.members[i], e) == 0)
-			continue;
-		if (t.members[i].kind != TREE_CHECKPOINTS || e->code != ENOSPC)
-			return -1;
-		w.paths.v[i] = STR(NO_CHECKPOINTS_DIR);
-	}
 	w.control = control;
 	if ((t.call->kind == TRANSFER_MIGRATION ? tracking_worker_start(t.n, &t.txn, &w, e)
 	                                        : copy_worker_start(&w, e)) < 0)

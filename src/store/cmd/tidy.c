@@ -1,10 +1,11 @@
 /* What a node that is short of disk space may delete of one account. See model/tidy.h. */
 #include "model/tidy.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/build.h"
 #include "model/failover.h"
+#include "model/migration.h"
 #include "sched/copies.h"
 #include "store/service/task.h"
 
@@ -20,7 +21,7 @@ struct tidying {
 	struct tidy done;
 	struct nodes nodes;
 	struct strs held; /* ids of the account's images on the node, oldest first */
-	struct map used;  /* by the node's containers */
+	struct map used;  /* by the node's containers, and by those that are moving to it */
 	bool building;
 };
 
@@ -58,17 +59,35 @@ static int oldest_first(const void *x, const void *y)
 	return (a->put.ns > b->put.ns) - (a->put.ns < b->put.ns);
 }
 
+/* A move fetches their images first, so that its pause does not have to. */
+static int arrivals_read(struct command_env *c, struct map *ids, struct err *e)
+{
+	auto_scan moves =
+		scan_all(c, key_prefix(c->a, KEY_MIGRATION, c->account), migration_fields, e);
+	struct migration m;
+
+	while (SCAN_NEXT(&moves, &m)) {
+		if (!migration_is_pending(&m) || !str_eq(m.target, c->node))
+			continue;
+		for (size_t i = 0; i < m.containers.n; i++)
+			map_put(ids, m.containers.v[i].key, c);
+	}
+	return moves.rc;
+}
+
 static int survey(struct tidying *x, struct err *e)
 {
 	struct command_env *c = x->c;
 	struct str prefix = key_prefix(c->a, KEY_IMAGE, c->account);
 	auto_scan containers =
 		scan_all(c, key_prefix(c->a, KEY_CONTAINER, c->account), container_held_fields, e);
+	auto_map arrivals = { 0 };
 	struct image_step *images;
 	struct container ct;
 	struct strs keys;
 
-	if (nodes_list(c, &x->nodes, e) || txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
+	if (nodes_list(c, &x->nodes, e) || txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e) ||
+	    arrivals_read(c, &arrivals, e))
 		return -1;
 	images = arena_new_n(c->a, struct image_step, keys.n + 1);
 	for (size_t i = 0; i < keys.n; i++) {
@@ -80,7 +99,7 @@ static int survey(struct tidying *x, struct err *e)
 		if (is_held(x, images[i].id))
 			strs_add(c->a, &x->held, images[i].id);
 	while (SCAN_NEXT(&containers, &ct)) {
-		if (!str_eq(ct.node, c->node))
+		if (!str_eq(ct.node, c->node) && !map_get(&arrivals, ct.id))
 			continue;
 		map_put(&x->used, ct.image_id, x);
 		for (size_t i = 0; i < ct.mounts.n; i++)

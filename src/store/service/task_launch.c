@@ -7,6 +7,7 @@
 #include "model/rbac.h"
 #include "model/template.h"
 #include "store/ledger.h"
+#include "store/migration.h"
 #include "store/node_volume.h"
 #include "store/restored.h"
 #include "store/sites.h"
@@ -323,6 +324,40 @@ static int content_check(struct command_env *c, const struct service *s, const s
 	return restored_image_check_txn(c->t, s->account, ct->image_id, ct->config.image, why);
 }
 
+/* Whether the slot of `t` takes part in the move, and has had two failures since that began. */
+static bool disturbs(const struct rollout *r, const struct task *t, const struct migration *m)
+{
+	bool is_global = mode_is_global(r->service->spec.mode), is_member = false;
+	size_t failures = 0;
+
+	for (const struct task *old = r->tasks.v; old < r->tasks.v + r->tasks.n; old++) {
+		if (old->slot != t->slot || (is_global && !str_eq(old->node, t->node)) ||
+		    !task_has_ended(old) || !old->container.n)
+			continue;
+		is_member |= pairs_get(&m->containers, old->container) != NULL;
+		failures += old->changed.ns >= m->created.ns;
+	}
+	return is_member && failures >= 2;
+}
+
+/* A move starts again with each new container of its volumes. So a task that keeps failing waits
+ * for it, or nothing could leave the full disk that may be the cause. */
+static int moves_check(struct command_env *c, const struct rollout *r, const struct task *t,
+                       struct err *why)
+{
+	auto_scan moves = scan_readable(c, key_prefix(c->a, KEY_MIGRATION, t->account),
+	                                migration_fields, NULL);
+	struct migration m;
+
+	while (t->attempt >= 2 && SCAN_NEXT(&moves, &m))
+		if (migration_is_pending(&m) && str_is(m.state, "running") && disturbs(r, t, &m))
+			return err_set(
+				why, EBUSY,
+				"it keeps failing, so it waits until %.*s has moved to node %.*s",
+				STR_ARG(m.name), STR_ARG(m.target_name));
+	return 0;
+}
+
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e)
 {
@@ -333,7 +368,8 @@ int task_launch(struct command_env *c, const struct rollout *r, const struct rol
 
 	t->unfit = false;
 	t->awaits = t->error = STR_NONE;
-	if (!t->reservation && content_check(c, r->service, t, &why)) {
+	if (!t->reservation &&
+	    (content_check(c, r->service, t, &why) || moves_check(c, r, t, &why))) {
 		t->fits = false;
 		return refuse(c, r, step, &why, e) ?: task_save_and_wake(c, t, e);
 	}

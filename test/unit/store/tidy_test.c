@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "model/build.h"
 #include "model/failover.h"
+#include "model/migration.h"
 #include "unit/store/fixture.h"
 
 static struct fixture f;
@@ -94,6 +95,36 @@ TEST(nodes_that_are_all_short_of_space_leave_two_copies)
 	for (int i = 0; i < 3; i++)
 		CHECK_INT(tidy_by(nodes[i], (struct tidy){ 0 }), i == 0);
 	CHECK(!fixture_has(&f, key_make(&f.a, KEY_IMAGE_COPY, STR("node1"), name)));
+	fixture_close(&f);
+}
+
+TEST(the_target_of_a_move_keeps_the_image_that_it_has_fetched_for_it)
+{
+	static const char *const nodes[] = { "node1", "node2", "node3" };
+	struct container c = { 0 };
+	struct migration m = { 0 };
+	struct str name, target;
+
+	open_nodes();
+	put('1', (struct image){ .made_on = f.node }, "mine:1");
+	name = arena_printf(&f.a, "alice/%s", id_of('1').p);
+	for (int i = 0; i < 3; i++) {
+		f.node = str_of(nodes[i]);
+		REQUIRE_OK(RUN(&f, CMD_IMAGE_HOLDINGS, image_holdings, { .added = { &name, 1 } }),
+		           f.e);
+	}
+	f.image_id = id_of('1');
+	REQUIRE_OK(fixture_create(&f, "mover", &c), f.e);
+	REQUIRE_OK(fixture_run(&f, CMD_MIGRATION_BEGIN, migration_begin_fields,
+	                       &(struct migration_begin){ .container = c.id }, migration_fields,
+	                       &m),
+	           f.e);
+	target = arena_str(&f.a, m.target);
+	CHECK_INT(tidy_by(target.p, (struct tidy){ 0 }), 0);
+	REQUIRE_OK(RUN(&f, CMD_MIGRATION_ACTION, migration_step,
+	               { .id = m.id, .action = STR("abort") }),
+	           f.e);
+	CHECK_INT(tidy_by(target.p, (struct tidy){ 0 }), 1);
 	fixture_close(&f);
 }
 

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/billing.h"
 #include "model/failover.h"
+#include "model/migration.h"
 #include "model/object.h"
 #include "model/room.h"
 #include "unit/store/fixture.h"
@@ -360,4 +361,68 @@ TEST(a_removal_waits_for_the_log_but_not_for_a_store_that_fails)
 	step();
 	CHECK(fixture_container(&f, stuck.container).want == WANT_REMOVED);
 	fixture_close(&f);
+}
+
+/* The newest task on a node. */
+static struct task task_on(const char *node)
+{
+	struct task newest = { 0 };
+	struct strs keys;
+	struct txn txn;
+
+	REQUIRE_OK(txn_begin(&txn, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_keys(&txn, &f.a, STR(KEY_TASK "/"), SIZE_MAX, &keys, &f.e), f.e);
+	txn_abort(&txn);
+	for (size_t i = 0; i < keys.n; i++) {
+		struct task t = { 0 };
+
+		fixture_get(&f, keys.v[i], task_fields, &t);
+		if (str_is(t.node, node) && t.serial > newest.serial)
+			newest = t;
+	}
+	return newest;
+}
+
+/* Returns the task that follows the failed one. */
+static struct task fail_on(const char *node)
+{
+	f.now_ns += NS_PER_SECOND;
+	fixture_exited(&f, started(task_on(node).serial).container, 1);
+	for (int i = 0; i < 3; i++) {
+		f.now_ns += 60 * NS_PER_SECOND;
+		step();
+	}
+	return task_on(node);
+}
+
+TEST(a_task_waits_for_a_move_after_two_failures_of_its_own)
+{
+	struct mount_point mount = { .type = STR("volume"),
+		                     .name = STR("data"),
+		                     .destination = STR("/data") };
+	struct migration m = { 0 };
+	struct task t;
+
+	open_datacenter(RECORDS_PROJECTS);
+	put.spec.mode = MODE_GLOBAL;
+	put.spec.restart.condition = RESTART_ANY;
+	put.template.container.mounts.v = &mount;
+	put.template.container.mounts.n = 1;
+	REQUIRE_OK(deploy(), f.e);
+	step();
+	REQUIRE(fail_on("node1").container.n);
+	REQUIRE_OK(fixture_run(&f, CMD_MIGRATION_BEGIN, migration_begin_fields,
+	                       &(struct migration_begin){ .volume = mount.name, .automatic = true },
+	                       migration_fields, &m),
+	           f.e);
+	CHECK(fail_on("node2").container.n);
+	CHECK(fail_on("node1").container.n);
+	t = fail_on("node1");
+	CHECK(!t.container.n && str_contains(t.error, "waits until"));
+	REQUIRE_OK(RUN(&f, CMD_MIGRATION_ACTION, migration_step,
+	               { .id = m.id, .action = STR("abort") }),
+	           f.e);
+	f.now_ns += 60 * NS_PER_SECOND;
+	step();
+	CHECK(task_on("node1").container.n);
 }
