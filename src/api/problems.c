@@ -430,8 +430,11 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 		return 0;
 	p.level = is_short && !n.running ? PROBLEM_CRITICAL : PROBLEM_WARNING;
 	p.wait = paused ? WAIT_NONE : WAIT_USUAL;
-	problem_reportf(q, p, "%lld of %lld tasks run: %.*s", (long long)n.running,
-	                (long long)n.desired, STR_ARG(cause));
+	if (is_job && !n.desired)
+		problem_reportf(q, p, "no task runs: %.*s", STR_ARG(cause));
+	else
+		problem_reportf(q, p, "%lld of %lld tasks run: %.*s", (long long)n.running,
+		                (long long)n.desired, STR_ARG(cause));
 	return 0;
 }
 

@@ -5,6 +5,7 @@
 
 #include "model/command.h"
 #include "model/op.h"
+#include "model/outgoing.h"
 
 enum pull_op {                                        /* all: pull -> node, requests */
 	PULL_START  = 100,                            /* (empty) -> pull_start: what to do */
@@ -24,6 +25,7 @@ struct pull_start {
 	struct strs nodes;                            /* address_nodes() */
 	struct egress egress;
 	struct pairs known_manifests;                 /* see image_job */
+	struct outgoing_filter filter;                /* address_filter() */
 };
 extern const struct field pull_start_fields[];
 

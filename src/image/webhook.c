@@ -17,8 +17,9 @@
 int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 {
 	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC;
-	const char *allowed =
-		p->start.is_private_ok ? "a machine outside the data center" : "a public one";
+	const char *allowed = p->start.is_private_ok
+	                              ? "a machine outside the data center"
+	                              : "a public one that block-outgoing leaves open";
 	struct str body = p->start.call.message, login, headers;
 	struct egress_route route = { 0 };
 	struct http_head head = { 0 };

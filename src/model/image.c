@@ -187,6 +187,15 @@ static const struct field taken_port_fields[] = {
 	FIELD_END
 };
 
+static const struct field full_quota_fields[] = {
+	FIELD(1, full_quota, account,   "account",   0),
+	FIELD(2, full_quota, name,      "name",      0),
+	FIELD(3, full_quota, limit,     "limit",     0),
+	FIELD(4, full_quota, is_volume, "is_volume", 0),
+	FIELD(5, full_quota, of_files,  "of_files",  0),
+	FIELD_END
+};
+
 const struct field node_fields[] = {
 	FIELD(1,  node, id,      "id",      0),
 	FIELD(2,  node, name,    "name",    0),
@@ -212,6 +221,7 @@ const struct field node_fields[] = {
 	FIELD(155, node, subnets, "subnets", FIELD_OMIT_EMPTY),
 	FIELD(269, node, unreachable, "unreachable", FIELD_NO_JSON),
 	FIELD_LIST(270, node, taken_ports, "taken_ports", FIELD_NO_JSON, taken_port_fields, struct taken_port),
+	FIELD_LIST(271, node, full_quotas, "full_quotas", FIELD_NO_JSON, full_quota_fields, struct full_quota),
 	FIELD(25, node, mtu,     "mtu",     0),
 	FIELD(47, node, memory_reserve, "memory_reserve", 0),
 	FIELD(95, node, worker,  "worker",  FIELD_OMIT_EMPTY),

@@ -134,6 +134,16 @@ struct taken_port {
 };
 DEFINE_LIST(taken_ports, struct taken_port);
 
+#define NODE_FULL_QUOTAS_MAX 64
+#define QUOTA_FULL_PERCENT   95
+
+struct full_quota {
+	struct str account, name;                     /* of a volume; or a container's id */
+	int64_t    limit;                             /* bytes */
+	bool       is_volume, of_files;               /* of_files: it has too many, not too large ones */
+};
+DEFINE_LIST(full_quotas, struct full_quota);
+
 struct node {
 	struct str id, name, address;                 /* address: where peers reach it, "" on one node */
 	struct str kernel, os, arch, boot_id, version;
@@ -151,6 +161,7 @@ struct node {
 	struct strs subnets;                          /* of all its addresses (model/outgoing.h) */
 	struct strs unreachable;                      /* ids of nodes that are up, and that it cannot connect to */
 	struct taken_ports taken_ports;
+	struct full_quotas full_quotas;
 	int64_t    memory_reserve;                    /* of `memory`: for the kernel and triton, never for containers */
 	int64_t    mtu;                               /* the largest that its containers can have; 0: an older build, which has 1450 */
 	struct str accelerator;                       /* for VMs: "kvm", "emulated" or "" */

@@ -62,3 +62,49 @@ bool outgoing_is_lan(struct cidr subnet)
 	return subnet.ip.family == 4 ? subnet.bits >= 8 && subnet.bits <= 30
 	                             : subnet.bits >= 32 && subnet.bits <= 126;
 }
+
+const struct field outgoing_filter_fields[] = {
+	FIELD(1, outgoing_filter, closed[0], "closed_ipv4", 0),
+	FIELD(2, outgoing_filter, closed[1], "closed_ipv6", 0),
+	FIELD(3, outgoing_filter, ports[0], "tcp_ports", 0),
+	FIELD(4, outgoing_filter, ports[1], "udp_ports", 0),
+	FIELD(5, outgoing_filter, open[0], "open_ipv4", 0),
+	FIELD(6, outgoing_filter, open[1], "open_ipv6", 0),
+	FIELD_END,
+};
+
+static bool set_has(struct str bytes, struct wide_range one)
+{
+	const struct wide_range *all = (const void *)bytes.p;
+
+	for (size_t i = 0; i < bytes.n / sizeof *all; i++)
+		if (memcmp(all[i].first, one.first, RANGE_BYTES) <= 0 &&
+		    memcmp(one.first, all[i].last, RANGE_BYTES) <= 0)
+			return true;
+	return false;
+}
+
+/* IPv4-mapped (RFC 4291) or of NAT64 (RFC 6052). */
+static bool embeds_ipv4(struct ip ip, struct ip *out)
+{
+	static const uint8_t mapped[12] = { [10] = 0xff, 0xff },
+			     nat64[12] = { 0, 0x64, 0xff, 0x9b };
+
+	*out = (struct ip){ 4, { ip.b[12], ip.b[13], ip.b[14], ip.b[15] } };
+	return ip.family == 6 &&
+	       (memcmp(ip.b, mapped, sizeof mapped) == 0 || memcmp(ip.b, nat64, sizeof nat64) == 0);
+}
+
+static bool refuses(const struct outgoing_filter *f, struct ip ip, uint16_t port, bool udp)
+{
+	return !set_has(f->open[ip.family == 6], range_of_ip(ip)) &&
+	       (set_has(f->closed[ip.family == 6], range_of_ip(ip)) ||
+	        set_has(f->ports[udp], range_of_ports(port, port)));
+}
+
+bool outgoing_filter_refuses(const struct outgoing_filter *f, struct ip ip, uint16_t port, bool udp)
+{
+	struct ip ipv4;
+
+	return refuses(f, ip, port, udp) || (embeds_ipv4(ip, &ipv4) && refuses(f, ipv4, port, udp));
+}

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/ranges.h"
+#include "codec/field.h"
 
 #define OUTGOING_NONE      "none"
 #define OUTGOING_DEFAULT   "servers,tcp/25"
@@ -27,5 +28,16 @@ int outgoing_parse(struct arena *a, struct str text, struct outgoing_block *out,
 /* Whether an address of a node with this prefix stands for a LAN. A node's word is not enough to
  * close a large part of the Internet. */
 bool outgoing_is_lan(struct cidr subnet);
+
+/* The setting in a form for another process. Each is a range_set_bytes(), indexed as above. */
+struct outgoing_filter {
+	struct str closed[2], ports[2];
+	struct str open[2]; /* exempt from both */
+};
+extern const struct field outgoing_filter_fields[];
+
+/* An IPv6 address that stands for an IPv4 one counts as both. */
+bool outgoing_filter_refuses(const struct outgoing_filter *f, struct ip ip, uint16_t port,
+                             bool udp);
 
 #endif

@@ -19,6 +19,8 @@
 #include "node/image/copies.h"
 #include "node/image/parts.h"
 #include "node/disk_report.h"
+#include "node/full_quotas.h"
+#include "node/telemetry/log_senders.h"
 #include "node/guest_sockets.h"
 #include "node/handlers.h"
 #include "node/host.h"
@@ -229,6 +231,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	in.subnets = own_subnets(&a);
 	in.unreachable = connectivity_unreachable(&a);
 	in.taken_ports = balance_taken_ports();
+	in.full_quotas = full_quotas_found();
 	in.nests = cgroups_can_delegate(&n->rt.cgroups);
 	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
@@ -270,7 +273,7 @@ void node_record_refresh(struct node_role *n, struct view_txn *t)
 	if (n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
 	    other_ips(n, &a, &ips, &e) || tenancy_read(t, &a, &tenancy, &e))
 		return;
-	if (balance_taken_ports_are(told.taken_ports) && door_dns_is_registered(&told) &&
+	if (balance_taken_ports_are(told.taken_ports) && full_quotas_are(told.full_quotas) && door_dns_is_registered(&told) &&
 	    (str_is(tenancy_block(&tenancy), OUTGOING_NONE) || strs_eq(&subnets, &told.subnets)) &&
 	    (n->alone ? any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips) /* only its new networks care */
 	              : strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
@@ -426,6 +429,7 @@ static void sweep(struct loop_timer *t)
 		balance_sweep(n);
 		copies_sweep(n, &now);
 		tidy_sweep(n, &now);
+		full_quotas_sweep(n);
 		node_record_refresh(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
 		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {
@@ -434,6 +438,7 @@ static void sweep(struct loop_timer *t)
 		}
 	}
 	view_end(&now);
+	log_senders_sweep(n);
 	machine_anon_lock(n->rt.held.anon);           /* another instance may have had it */
 	images_sweep(n);
 	host_sweep();

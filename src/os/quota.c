@@ -93,16 +93,34 @@ int quota_limit_tree(int dir, int64_t bytes, int64_t files, struct err *e)
 	return -1;
 }
 
-void quota_usage_of(int dir, int64_t *used, int64_t *limit)
+/* False if the tree has no limit. */
+static bool quota_read(int dir, struct if_dqblk *q)
 {
 	uint32_t project = quota_project(dir);
+
+	return project && control(dir, Q_GETQUOTA, project, q) == 0 && q->dqb_bhardlimit;
+}
+
+void quota_usage_of(int dir, int64_t *used, int64_t *limit)
+{
 	struct if_dqblk q = { 0 };
 
 	*used = *limit = 0;
-	if (!project || control(dir, Q_GETQUOTA, project, &q) || !q.dqb_bhardlimit)
+	if (!quota_read(dir, &q))
 		return;
 	*used = (int64_t)q.dqb_curspace;
 	*limit = (int64_t)q.dqb_bhardlimit * BLOCK;
+}
+
+bool quota_is_used(int dir, unsigned percent, int64_t *limit, bool *of_files)
+{
+	struct if_dqblk q = { 0 };
+
+	if (!quota_read(dir, &q))
+		return false;
+	*limit = (int64_t)q.dqb_bhardlimit * BLOCK;
+	*of_files = q.dqb_curspace < (uint64_t)*limit / 100 * percent;
+	return !*of_files || (q.dqb_ihardlimit && q.dqb_curinodes * 100 >= q.dqb_ihardlimit * percent);
 }
 
 bool quota_limit_of(int dir, int64_t *bytes)

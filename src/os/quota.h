@@ -25,6 +25,9 @@ bool quota_limit_of(int dir, int64_t *bytes);
 /* The same with what it holds now. Both 0: nothing limits it. */
 void quota_usage_of(int dir, int64_t *used, int64_t *limit);
 
+/* Whether its tree has at least `percent` of the bytes, or else of the files, that it may have. `limit` is in bytes. */
+bool quota_is_used(int dir, unsigned percent, int64_t *limit, bool *of_files);
+
 /* After its tree is gone: the project may be given to another one. `dir`: any directory of the file system. */
 void quota_forget(int dir, uint32_t project);
 

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "image/address.h"
+#include "image/address_filter.h"
 #include "image/pull.h"
 #include "ipc/spawn.h"
 #include "os/errand.h"
@@ -58,6 +59,7 @@ static int ask_start(int node, struct pull *p, struct err *e)
 	if (ipc_call_sync(node, p->arena, &c, NULL, NULL, e))
 		return -1;
 	address_nodes_set(p->start.nodes);
+	address_filter_set(&p->start.filter);
 	return 0;
 }
 

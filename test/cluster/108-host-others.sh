@@ -143,7 +143,18 @@ ann_fills_her_disk() {
 		dd if=/dev/zero of=/rest bs=1M count=8"'
 	has "$out" allocated
 	is "$(bob_answers) $(on 9 curl -sS "http://$ANN/")" "bob hello"
-	ann 'docker exec web rm /most /rest'
+	ann "docker volume create -o size=16m,snapshot=off small &&
+		docker run --rm -m 128m -v small:/small busybox fallocate -l $((15900 << 10)) /small/most"
+}
+
+anns_full_quotas() {
+	ann 'triton status --json' | jq -r '.problems[] | select(.type == "full") | .name' | sort | xargs
+}
+
+ann_is_told_and_makes_room() {
+	until_is 30 "small web" anns_full_quotas
+	has "$(ann 'triton status' || :)" "of its quota of 16 MiB" "of its quota of 3072 MiB"
+	ann 'docker exec web rm /most /rest && docker volume rm small'
 }
 
 ann_tries_port_25_and_the_lan() {
@@ -192,10 +203,11 @@ test_two_tenants_from_an_empty_server_to_the_bill() {
 	visitor=$!
 	ann_fills_her_disk
 	ann_tries_port_25_and_the_lan
+	ann_is_told_and_makes_room
 	page_follow docs/hosting/2-look-after-tenants.md "s/2027-01-05T09:30:00Z/$(date -u +%FT%TZ)/"
 	touch "$C/enough"
 	wait $visitor
 	is "$(sort -u "$C/visits")" bob
 	bill_is_right "$first_day"
-	has_no_problems
+	until_ok 30 has_no_problems
 }

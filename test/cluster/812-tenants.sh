@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2016
 # The switch for tenants on three nodes. Place 6 is a machine of their LAN, and their router to an
-# address outside. It answers at the ports 25 and 80, over IPv6 too.
+# address outside. It answers at the ports 25 and 80, over IPv6 too, and collects logs at 514.
 
 OUTSIDE=203.0.113.10
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
@@ -19,6 +19,11 @@ neighbour_start() {
 		nsenter --net="/run/netns/$NS-6" timeout 600 busybox httpd -f -p $port -h "$C/site" &>/dev/null &
 		echo $! >>"$C/neighbours"
 	done
+	nsenter --net="/run/netns/$NS-6" timeout 600 python3 -uc 'import socket
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.bind(("", 514))
+while True: print(s.recv(2000))' >"$C/collected" 2>/dev/null &
+	echo $! >>"$C/neighbours"
 	trap 'xargs kill <"$C/neighbours"; place_remove 6' EXIT
 	until_ok 10 on 1 curl -sf $OUTSIDE:25
 }
@@ -29,6 +34,14 @@ reach() { # LOGIN CONTAINER
 		said=$(busybox timeout 5 wget -qO- "http://$to/" 2>&1) && echo open && continue
 		case $said in *refused*) echo refused ;; *) echo "$said" ;; esac
 	done' sh 10.77.0.6 '[2001:db8:77::6]' $OUTSIDE:25 $OUTSIDE 2>&1 | paste -s -d ' '
+}
+
+# Whether ann's container `talker` is heard within half a second.
+log_arrives() {
+	local before
+	before=$(wc -c <"$C/collected")
+	sleep 0.5
+	[ "$(wc -c <"$C/collected")" = "$before" ] && echo no || echo yes
 }
 
 site() { # LOGIN NODE FLAG...
@@ -53,6 +66,12 @@ test_tenants_are_limited_and_kept_off_the_lan() {
 	sweep_now
 	until_is 10 "$closed" reach ann web
 	refused "not allowed" as ann pull 10.77.0.6:80/image
+	refused "block-outgoing" as ann pull $OUTSIDE:25/image
+	refused "not allowed" as ann import "http://$OUTSIDE:25/"
+	refused "HTTP" as ann pull $OUTSIDE:80/image
+	operator alert add "http://$OUTSIDE:25/" --name mail --account ann
+	refused "block-outgoing" operator alert test mail --account ann
+	operator alert rm mail --account ann
 
 	operator network add lan --subnet 10.77.0.0/24 --range 10.77.0.100-10.77.0.109
 	certificate "$A/bob" bob
@@ -85,10 +104,24 @@ test_tenants_are_limited_and_kept_off_the_lan() {
 	until_is 10 "$closed" reach ann web
 
 	refused '"smtp"' operator datacenter set block-outgoing smtp
+	as ann run -d --name talker -m 128m -e constraint:node==n2 --log-driver syslog \
+		--log-opt "syslog-address=udp://$OUTSIDE:514" bb:1 sh -c 'while sleep 0.05; do echo line; done'
+	until_is 10 yes log_arrives
 	operator datacenter set block-outgoing $OUTSIDE
 	until_is 10 "open open refused refused" reach ann web
+	refused "block-outgoing" as ann pull $OUTSIDE:80/image
+	sweep_now
+	until_is 10 no log_arrives
+	cp "$C/collected" "$C/before"
+	kill -KILL "$(role_pid 2 node)"
+	until_ok 20 as ann exec talker true
+	is "$(log_arrives)" no
+	cmp "$C/before" "$C/collected"
 	operator datacenter set block-outgoing none
 	until_is 10 "$open" reach bob web
+	sweep_now
+	until_is 10 yes log_arrives
+	as ann rm -f talker
 	is "$(on 3 nft list tables | grep -c -- -out)" 0
 	operator datacenter set tenants off
 }

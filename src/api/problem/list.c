@@ -53,6 +53,7 @@ static const struct problem_type {
 	{ "memory", .find = find_reserved_memory, .for_tenants = true },
 	{ "clear-text", .find = find_clear_text, .for_tenants = true },
 	{ "pool", .find = find_missing_pool, .for_tenants = true },
+	{ "full", .find = find_full_quotas, .for_accounts = true },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
 	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },
 	{ "container", .find = find_container_problems, .for_accounts = true },

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "image/address_filter.h"
 #include "model/node_address.h"
 #include "model/pool.h"
 #include "node/net/door.h"
@@ -102,6 +103,20 @@ static int want_read(struct view_txn *t, struct arena *a, struct overlay_outgoin
 	return unfiltered_add(t, a, &want->unfiltered, e);
 }
 
+static void requests_filter(struct arena *a, struct overlay_outgoing want)
+{
+	struct outgoing_filter filter;
+
+	if (want.door.family)
+		range_set_add(a, &want.open[want.door.family == 6], range_of_ip(want.door));
+	for (size_t i = 0; i < 2; i++) {
+		filter.closed[i] = range_set_bytes(want.block.addresses[i]);
+		filter.ports[i] = range_set_bytes(want.block.ports[i]);
+		filter.open[i] = range_set_bytes(want.open[i]);
+	}
+	address_filter_set(&filter);
+}
+
 static int apply(struct node_role *n, struct view_txn *t, bool repair, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -111,6 +126,7 @@ static int apply(struct node_role *n, struct view_txn *t, bool repair, struct er
 	self.revision = 0;
 	if (want_read(t, &a, &want, e))
 		return -1;
+	requests_filter(&a, want);
 	self.rest_until_ns = began_ns + REST_FACTOR * (clock_mono_ns() - began_ns);
 	if (overlay_outgoing_set(n->overlay, &want, repair, e))
 		return -1;
@@ -157,6 +173,23 @@ void outgoing_sweep(struct node_role *n, struct view_txn *t)
 	apply_or_retry(n, t, true);
 }
 
+/* If the setting cannot be read, every port is closed until apply() has read it. */
+static void requests_filter_load(const struct node_role *n)
+{
+	auto_arena a = ARENA_INIT;
+	auto_view t = { 0 };
+	struct overlay_outgoing want = { 0 };
+	struct err e;
+
+	if (view_begin(n->view, &t, &e) || want_read(&t, &a, &want, &e)) {
+		log_failed("requests for tenants are refused until block-outgoing can be read", &e);
+		want = (struct overlay_outgoing){ 0 };
+		for (size_t udp = 0; udp < 2; udp++)
+			range_set_add(&a, &want.block.ports[udp], range_of_ports(0, UINT16_MAX));
+	}
+	requests_filter(&a, want);
+}
+
 bool outgoing_allows_private(const struct node_role *n, struct str account)
 {
 	auto_arena a = ARENA_INIT;
@@ -164,6 +197,9 @@ bool outgoing_allows_private(const struct node_role *n, struct str account)
 	struct account owner = { 0 };
 	struct tenancy tenancy;
 
+	/* After a restart of this role, a request may come before the first look at the state. */
+	if (!address_filter_version())
+		requests_filter_load(n);
 	if (!n->private_registries || view_begin(n->view, &t, NULL) ||
 	    tenancy_read(&t, &a, &tenancy, NULL))
 		return false;

@@ -1,5 +1,6 @@
 /* Keeps tenants from what the data center closes to them (model/tenancy.h): their containers by
- * the kernel's rules, and the requests that this node makes for them by a flag. */
+ * the kernel's rules, and the requests that this node makes for them by a flag and
+ * image/address_filter.h. */
 #ifndef NODE_NET_OUTGOING_H
 #define NODE_NET_OUTGOING_H
 
@@ -14,7 +15,8 @@ void outgoing_network_added(void);
 /* Catches up with new networks and earlier failures. Unless it succeeds, no container may start. */
 int outgoing_prepare(struct node_role *n, struct view_txn *t, struct err *e);
 
-/* Whether a pull, a webhook or a log driver of this account may go to a private address. */
+/* Whether a pull, a webhook or a log driver of this account may go to a private address. If not,
+ * the address filter decides, which this call loads if need be. */
 bool outgoing_allows_private(const struct node_role *n, struct str account);
 
 #endif

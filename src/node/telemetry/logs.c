@@ -9,9 +9,11 @@
 #include "node/net/outgoing.h"
 #include "base/rand.h"
 #include "image/address.h"
+#include "image/address_filter.h"
 #include "ipc/sandbox.h"
 #include "model/logdest.h"
 #include "node/life.h"
+#include "node/telemetry/log_senders.h"
 #include "node/telemetry/telemetry.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -66,6 +68,8 @@ int logs_connect(const struct log_dest *dest, enum address_class most, bool own,
 	socklen_t n = sizeof bad;
 
 	if (address_find(&a, dest->host, most, own, &all, &class, e)) /* own: a collector may be a container, published here */
+		return -1;
+	if (most == ADDRESS_PUBLIC && !own && address_filter_apply(&a, dest->host, dest->port, dest->udp, &all, e))
 		return -1;
 	str_next(&all, ' ', &address);
 	if (getaddrinfo(arena_cstr(&a, address), arena_printf(&a, "%d", dest->port).p, &want, &list))
@@ -271,7 +275,7 @@ static int start(struct node_role *n, struct local *l, struct sender *s, int64_t
 	pid = fork();
 	if (pid == 0)
 		sender_main(n, s);
-	return pid < 0 ? err_sys(e, "fork") : 0;
+	return pid < 0 ? err_sys(e, "fork") : log_senders_add(l, pid, s->private_ok, e);
 }
 
 void logs_forward(struct local *l)

@@ -389,6 +389,7 @@ COMMAND(cmd_node_register)
 	n->subnets.n = (size_t)at_most((int64_t)n->subnets.n, NODE_SUBNETS_MAX);
 	n->unreachable.n = (size_t)at_most((int64_t)n->unreachable.n, NODE_UNREACHABLE_MAX);
 	n->taken_ports.n = (size_t)at_most((int64_t)n->taken_ports.n, NODE_TAKEN_PORTS_MAX);
+	n->full_quotas.n = (size_t)at_most((int64_t)n->full_quotas.n, NODE_FULL_QUOTAS_MAX);
 	n->availability = old.availability;           /* who it is and what operators said of it stays */
 	n->labels = old.labels;
 	n->state = old.state;

@@ -59,3 +59,34 @@ TEST(a_node_cannot_close_half_of_the_internet)
 	CHECK(!outgoing_is_lan(cidr_of("128.0.0.1/1")) && !outgoing_is_lan(cidr_of("2000::/3")));
 	CHECK(!outgoing_is_lan(cidr_of("198.51.100.1/31")));
 }
+
+static bool refuses(const char *address, uint16_t port, bool udp)
+{
+	const struct wide_range pool = range_of_cidr(cidr_of("198.51.100.128/25"));
+	const struct outgoing_filter f = {
+		.closed = { range_set_bytes(b.addresses[0]), range_set_bytes(b.addresses[1]) },
+		.ports = { range_set_bytes(b.ports[0]), range_set_bytes(b.ports[1]) },
+		.open = { str_make(&pool, sizeof pool) },
+	};
+	struct ip ip;
+
+	REQUIRE(ip_parse(str_of(address), &ip));
+	return outgoing_filter_refuses(&f, ip, port, udp);
+}
+
+TEST(a_request_for_a_tenant_is_refused_where_its_container_would_be)
+{
+	REQUIRE_OK(parse("198.51.100.0/24,2001:db8::/32,tcp/25,udp/60-69"), e);
+	for (int last = 0; last < 256; last++) {
+		CHECK(refuses(arena_printf(&a, "198.51.100.%d", last).p, 25, false) ==
+		      (last < 128));
+		CHECK(!refuses(arena_printf(&a, "198.51.101.%d", last).p, 80, false));
+	}
+	for (uint16_t port = 1; port < 100; port++) {
+		CHECK(refuses("203.0.113.1", port, false) == (port == 25));
+		CHECK(refuses("2001:db9::1", port, true) == (port >= 60 && port <= 69));
+	}
+	CHECK(refuses("2001:db8::1", 80, false));
+	CHECK(refuses("::ffff:c633:6409", 80, false) && refuses("64:ff9b::c633:6409", 80, false));
+	CHECK(!refuses("2001:db9::c633:6409", 80, false));
+}

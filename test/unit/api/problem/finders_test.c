@@ -123,6 +123,34 @@ TEST(a_crash_loop_is_listed_also_while_the_container_runs_and_ends_with_a_longer
 	CHECK_STR(listed(), "");
 }
 
+static void full_quotas_tell(struct str node, struct full_quotas full)
+{
+	f.node = node;
+	REQUIRE_OK(
+		RUN(&f, CMD_NODE_REGISTER, node,
+	            { .id = node, .name = node, .records = triton_records, .full_quotas = full }),
+		f.e);
+}
+
+TEST(a_full_quota_is_listed_while_the_node_that_has_it_says_so)
+{
+	struct full_quota full[2];
+	struct container c;
+
+	open_datacenter(2);
+	c = container_run("web", (struct container){ 0 });
+	full[0] = (struct full_quota){ f.account, c.id, .limit = 20 << 20, .of_files = true };
+	full[1] = (struct full_quota){ f.account, STR("gone"), .is_volume = true };
+	full_quotas_tell(other_than(c.node), (struct full_quotas){ full, 2 });
+	CHECK_STR(listed(), "");
+	full_quotas_tell(c.node, (struct full_quotas){ full, 2 });
+	CHECK_LISTED("full web: it has used 95 % or more of the number of files");
+	CHECK(!strstr(listed(), "gone"));
+	CHECK_STR(reader_problems(view, &f.a, STR("bob")), "");
+	full_quotas_tell(c.node, (struct full_quotas){ 0 });
+	CHECK_STR(listed(), "");
+}
+
 TEST(rare_crashes_and_a_command_that_is_repeated_are_no_loop)
 {
 	struct str rare, repeated;
@@ -467,6 +495,21 @@ TEST(a_jobs_task_on_a_lost_node_does_not_count_as_running)
 	step();
 	CHECK_LISTED("service web: 0 of 1 tasks run: ");
 	CHECK_STR(reader_progress(view, &f.a, service_now()).state, "starting");
+}
+
+TEST(a_job_that_waits_for_its_turn_is_not_said_to_be_short_of_tasks)
+{
+	open_datacenter(2);
+	put.spec.mode = MODE_REPLICATED_JOB;
+	put.spec.max_concurrent = 1;
+	put.spec.schedule = STR("@every 24h");
+	put.template.container.mounts = failover_mount("data");
+	pairs_set(&f.a, &put.template.container.config.labels, STR(LABEL_CONSTRAINTS),
+	          STR("[\"node==n1\"]"));
+	node_set(STR("node1"), "lost");
+	deploy();
+	step();
+	CHECK_LISTED("service web: no task runs: ");
 }
 
 TEST(a_run_that_times_out_before_its_task_has_an_id_names_no_task)
