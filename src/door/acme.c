@@ -23,7 +23,7 @@
 #define PUBLIC_CAS "/etc/ssl/public.crt"
 #define UACME_ID   2
 #define FILE_MAX   (1 << 20)
-#define STEP_S     15
+#define STEP_S     45    /* for up to five requests, to a slow CA or from a slow machine */
 #define ISSUE_S    330   /* uacme asks for the certificate after 0, 5, 15, 35, 75, 155 and 315 s */
 #define REPORT_MS  60000 /* the leader lets another order begin after two silent minutes */
 #define PUBLISH_S  5     /* for a TXT record to reach all DNS servers and their secondaries */
