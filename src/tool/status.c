@@ -167,7 +167,7 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("             nothing can change while the only voter is down; with three managers, one may fail\n");
 	if (s->on_partition.n)
 		printf("Failover     on-partition %.*s: a node without a leader %s\n", STR_ARG(s->on_partition),
-		       str_is(s->on_partition, "keep") ? "keeps its containers running" : "stops its reschedulable containers (`triton help datacenter`)");
+		       str_is(s->on_partition, "keep") ? "keeps its containers running, unless their volumes fail over" : "stops its reschedulable containers (`triton help datacenter`)");
 	if (s->encryption.n)
 		printf("Encryption   %.*s\n", STR_ARG(s->encryption));
 	if (s->mirrors.degraded)

@@ -119,7 +119,7 @@ test_a_node_that_is_short_of_space_promises_to_keep_nothing() {
 	laptop volume snapshot diary s1
 	# Less than a sixth is free, and more than the 15 % at which a warning begins.
 	fallocate -l $(($(stat -f -c '(%a - %b * 16 / 100) * %S' "$C/3/data"))) "$C/3/data/ballast"
-	until_ok 20 says "n3.*keeps no removed volumes" operator status
+	until_ok 20 says "n3.*deletes removed volumes early" operator status
 	said=$(laptop volume restore diary s1 2>&1)
 	has "$said" "will not be kept: node n3 has less than a sixth of its disk free"
 	has "$said" "The files that it had are not kept"
