@@ -34,6 +34,7 @@ test_a_volume_changes_its_home_under_tasks_that_cannot_follow() {
 	operator volume restore data
 	LOST=n3 both_show "n1:file n2:file"
 	link_up 3
+	until_ok 20 none_is_lost # its old tasks answer before that
 	both_show "n1:file n2:file n3:file"
 
 	operator volume move data n3

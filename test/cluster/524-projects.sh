@@ -37,9 +37,9 @@ staging_gets_its_own_account() {
 	mkdir -p "$home/.docker/cli-plugins" && ln -s "$COMPOSE" "$home/.docker/cli-plugins/"
 	ssh-keygen -q -t ed25519 -N '' -f "$home/staging-key"
 	sed -n '/^## Give staging/,/^## Remove/s/^laptop$ triton \(.*\) --as admin$/\1/p' "$ROOT/docs/guide/5-work-with-others.md" |
-		sed "s,~,$home,; s/example.com/example.test/" >"$home/typed"
+		sed s/example.com/example.test/ >"$home/typed"
 	is "$(wc -l <"$home/typed")" 3
-	while read -ra words; do operator "${words[@]}" </dev/null; done <"$home/typed"
+	while read -ra words; do operator "${words[@]/#\~/"$home"}" </dev/null; done <"$home/typed"
 	refused "account ann serves shop.example.test" operator account domain add staging shop.example.test
 	refused "may not claim $name" by owner deploy --yes --host "$name=web:80"
 

@@ -33,8 +33,8 @@ restic_after() { # COMMAND
 		declare -p C NS SIGNED_AT SIGNATURE
 		declare -f on anonymous manta
 		echo "case \" \$* \" in *' data.tar '*) ;; *) exec $(command -v restic) \"\$@\" ;; esac"
-		echo "head -c 1000000 >$PWD/first.tar; { $1; } >&2 </dev/null"
-		echo "exec $(command -v restic) \"\$@\" < <(cat $PWD/first.tar -)"
+		echo "head -c 1000000 >${PWD@Q}/first.tar; { $1; } >&2 </dev/null"
+		echo "exec $(command -v restic) \"\$@\" < <(cat ${PWD@Q}/first.tar -)"
 	} >bin/restic
 	chmod +x bin/restic
 }

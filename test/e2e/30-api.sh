@@ -119,7 +119,9 @@ test_j15_host_powers_are_for_operators() {
 }
 
 test_events_tell_a_containers_life() {
-	docker events --since "$(date +%s.%N)" --format '{{.Type}} {{.Action}}' --filter container=evt >"$TMP/events" &
+	local since
+	since=$(date +%s.%N)                              # not in the background, where it may come after the create
+	docker events --since "$since" --format '{{.Type}} {{.Action}}' --filter container=evt >"$TMP/events" &
 	local pid=$!
 	docker run --rm --name evt busybox true
 	wait_for 20 grep -q destroy "$TMP/events"

@@ -4,7 +4,9 @@ health() { inspect "$1" '{{.State.Health.Status}}'; }
 health_is() { [ "$(health "$1")" = "$2" ]; }
 
 test_a_health_check_follows_the_container() {
-	docker events --since "$(date +%s.%N)" --filter container=well --filter event=health_status --format '{{.Action}}' >"$TMP/events" &
+	local since
+	since=$(date +%s.%N)
+	docker events --since "$since" --filter container=well --filter event=health_status --format '{{.Action}}' >"$TMP/events" &
 	local events=$!
 	docker run -d --name well --health-cmd 'test -e /ok && echo fine || { echo bad; exit 3; }' --health-interval 100ms --health-retries 2 \
 		busybox sleep 100 >/dev/null

@@ -238,7 +238,9 @@ test_i15_a_changed_blob_is_refused() {
 	blob=$(python3 test/e2e/lib/images.py layer-of "https://$REGISTRY" "$E2E/registry/ca.crt" pusher:secret test/broken:1)
 	blob=$E2E/registry/data/docker/registry/v2/blobs/sha256/${blob:7:2}/${blob:7}/data
 	cp "$blob" "$TMP/saved"
-	printf 'X' | dd of="$blob" bs=1 seek=1000 conv=notrunc status=none
+	dd if="$TMP/saved" bs=1 skip=1000 count=1 status=none | tr '\000-\377' '\001-\377\000' |
+		dd of="$blob" bs=1 seek=1000 conv=notrunc status=none
+	exits 1 cmp -s "$blob" "$TMP/saved"
 	refused "" docker pull "$REGISTRY/test/broken:1"
 	cp "$TMP/saved" "$blob"
 	refused "No such image" docker image inspect "$REGISTRY/test/broken:1"

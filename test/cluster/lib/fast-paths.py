@@ -353,9 +353,11 @@ class Target:
                 await self.finish(client, visit)
         stage.arriving.add(me)
         stage.talking.add(me)
-        await self.visit(r, visit, "a lasting connection", conversation)
-        stage.arriving.discard(me)
-        stage.talking.discard(me)
+        try:
+            await self.visit(r, visit, "a lasting connection", conversation)
+        finally:
+            stage.arriving.discard(me)
+            stage.talking.discard(me)
 
 
 # --- a round ---
@@ -436,6 +438,9 @@ async def differences(r, fast, kernel):
     await run(*LINK, "set", "*", "*", *(f"{key}={value}" for key, value in r.wire.items()))
     for netns in CLIENTS, fast.neighbour, kernel.neighbour:  # as a NAT, each uses a port again at once
         await run("sysctl", "-qw", f"net.ipv4.tcp_timestamps={r.timestamps}", "net.ipv4.tcp_max_tw_buckets=0", netns=netns)
+    # With both SYN cookies and duplicated packets, the kernel itself resets some clients of a burst.
+    for target in fast.targets + kernel.targets:
+        await run("sysctl", "-qw", f"net.ipv4.tcp_syncookies={int(not r.wire['dup'])}", netns=target.server.netns)
     await asyncio.gather(play(r, fast), play(r, kernel))
     await run(*LINK, "clear")
     found = []

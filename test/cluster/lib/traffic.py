@@ -189,6 +189,7 @@ class Client(Connection):
             for option, value in ((TCP_REPAIR, 1), (TCP_REPAIR_QUEUE, TCP_SEND_QUEUE),
                                   (TCP_QUEUE_SEQ, sequence), (TCP_REPAIR, 0)):
                 self.sock.setsockopt(socket.IPPROTO_TCP, option, struct.pack("I", value))
+            self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # TCP_REPAIR has cleared it
 
     async def connect(self, address):
         """Waits until this machine has let go of the port's last connection."""
