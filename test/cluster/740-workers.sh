@@ -35,6 +35,24 @@ a_worker_has_no_keys_and_no_say() {
 	refused "the last manager" t node demote n1
 }
 
+condition_of() { t status --json | jq -r ".nodes[] | select(.name == \"$1\").state"; } # NODE
+
+# A worker is behind for a moment whenever the manager that feeds it has gone.
+a_worker_that_is_behind_still_answers() {
+	local state
+	ann run -d --name checked -e constraint:node==n2 --health-cmd true --health-interval 100ms \
+		--init bb:1 sleep 1000
+	until_is 10 healthy ann inspect -f '{{.State.Health.Status}}' checked
+	state=$(role_pid 2 state)
+	kill -STOP "$state"
+	ann volume create news
+	is "$(condition_of n2)" up
+	until_is 3 5 ann inspect -f '{{len .State.Health.Log}}' checked # its record has only the first
+	kill -CONT "$state"
+	ann rm -f checked
+	ann volume rm news
+}
+
 containers_work() {
 	echo early >"$C/early"
 	ann create --name app -e constraint:node==~n2 --restart always --init -v data:/data \
@@ -156,6 +174,7 @@ test_containers_run_on_workers_that_have_no_keys() {
 	workers_begin
 	a_worker_has_no_keys_and_no_say
 	audit_logs_are_merged
+	a_worker_that_is_behind_still_answers
 	containers_work
 	secrets_are_sealed_again
 	volumes_are_saved_and_move

@@ -72,7 +72,14 @@ static int64_t seen_here(struct peer *p)
 	return view_begin(p->view, &t, &ignored) ? 0 : view_revision(&t);
 }
 
-static void catch_up(struct peer *p, int64_t seen)
+/* These are about the machine, so the answer need not wait for the state. A node that is behind must not pass for one that is down. */
+static bool reads_state(int64_t op)
+{
+	return op != OP_NODE_INFO && op != OP_WAITING;
+}
+
+/* The operation keeps half of its time: what it needs may have arrived long ago. */
+static void catch_up(struct peer *p, int64_t seen, int64_t timeout_ms)
 {
 	auto_arena a = ARENA_INIT;
 
@@ -80,7 +87,7 @@ static void catch_up(struct peer *p, int64_t seen)
 		return;
 	/* Entries wait for the next batch unless a read asks for them (replica/feed.c). Its answer is not needed. */
 	ipc_call(p->state, &a, &(struct ipc_call){ .op = OP_FRESH, .timeout_ms = ON_ITS_WAY_MS }, &(struct err){ 0 });
-	view_wait(p->view, seen, CATCH_UP_MS);
+	view_wait(p->view, seen, timeout_ms > 0 && timeout_ms / 2 < CATCH_UP_MS ? (int)(timeout_ms / 2) : CATCH_UP_MS);
 }
 
 /* --- the side that asks --------------------------------------------------------------------------------- */
@@ -139,7 +146,8 @@ static int on_answer(void *ctx, struct relay *r, int type, struct str body, stru
 
 static int ask(struct asking *k, const struct member *to, struct err *e)
 {
-	struct call_message m = { k->call.op, k->call.timeout_ms, k->call.body, STR_NONE, seen_here(k->peer), k->call.owner, k->can_wait };
+	struct call_message m = { k->call.op, k->call.timeout_ms, k->call.body, STR_NONE, reads_state(k->call.op) ? seen_here(k->peer) : 0,
+		k->call.owner, k->can_wait };
 	char kinds[IPC_FDS_MAX];
 	struct str ahead = STR_NONE;
 	struct conn *conn = peer_dial(k->peer, &k->a, to, "/call", &ahead, e);
@@ -395,7 +403,7 @@ static void *doing_run(void *arg)
 	struct ipc_call c = { .op = (uint16_t)d->in.op, .in_body = d->in.body, .fds = d->fds, .nfds = d->nfds, .out_body = &d->body,
 		.out_fds = d->out, .out_fds_max = IPC_FDS_MAX, .timeout_ms = (int)d->in.timeout_ms };
 
-	catch_up(d->peer, d->in.seen);
+	catch_up(d->peer, d->in.seen, d->in.timeout_ms);
 	if (d->worker.n && peer_permits(d->peer, d->worker, d->in.op, d->in.body, d->in.seen, &d->err))
 		d->failed = true;
 	else if (d->in.can_wait && !(d->seeding = peer_seeding_begin(d->in.body, &d->err) == 0))
