@@ -18,7 +18,8 @@ test_a_standby_counts_and_a_lower_limit_says_what_would_not_start() {
 	as ann volume create -o snapshot=1h data
 	as ann service create -d --no-resolve-image --init --name db --limit-memory 128m --restart-delay 100ms \
 		--update-monitor 100ms --mount src=data,dst=/data bb:1 sleep 600
-	until_ok 20 runs_anew db ""
+	# The warning is about tasks that are ready, which is a moment after their containers run.
+	until_ok 20 eval "as ann service ps db --format '{{.CurrentState}}' | grep ^Running"
 	before=$(held_mib)
 	operator volume set data failover=snapshot --account ann
 	(($(held_mib) > before)) || fail "the standby does not count"
