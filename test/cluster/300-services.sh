@@ -111,6 +111,7 @@ test_jobs_run_to_completion_and_limits_hold_tasks_back() {
 	until_is 30 rollback_completed update_state idle
 	{ ann service logs -f --raw idle >"$C/followed" && echo end >>"$C/followed"; } &
 	ann service update -q --no-resolve-image --update-monitor 100ms --args 'sh -c "echo new; exec sleep 1000"' idle
+	until_is 10 completed update_state idle # docker waits for the tasks, not for this
 	has "$(ann service inspect --pretty idle)" "update completed"
 	has "$(ann node ps n1 n2 n3)" idle.1
 

@@ -51,7 +51,7 @@ test_no_prune_and_no_removal_takes_what_they_need() {
 	volume_on n1 new
 	falls_asleep wiki
 	is "$(containers dump '{{.State}}') $(ann service ps -q dump)" "created "
-	is "$(operator account show ann --json | jq -c '[.held.containers, .held.memory]')" "[0,0]"
+	until_is 10 "[0,0]" eval "operator account show ann --json | jq -c '[.held.containers, .held.memory]'"
 
 	before=$(ann ps -aq)
 	is "$(ann volume ls -qf dangling=true | xargs)" "old-x unused"
