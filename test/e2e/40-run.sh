@@ -154,6 +154,7 @@ test_logs() {
 test_logs_follow_until_the_end() {
 	docker run -d --name fl busybox sh -c 'for i in 1 2 3 4 5; do echo $i; sleep 0.1; done' >/dev/null
 	is "$(timeout 10 docker logs -f fl | xargs)" "1 2 3 4 5"
+	is "$(docker wait fl)" 0 # the log ends a moment before the exit is recorded
 	docker rm fl >/dev/null
 }
 

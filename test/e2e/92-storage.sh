@@ -150,14 +150,20 @@ test_no_descriptors_d07() {
 	old_runs
 }
 
+# Without -d, docker would wait for the removal of a container whose start was lost.
+dies_of_work() { # PID
+	small run -d --rm busybox true || true
+	[ ! -e "/proc/$1" ]
+}
+
 test_no_memory_d07() {
-	local role pid size out
+	local role pid size
 	small_start
 	for role in api state; do
 		pid=$(small_role $role)
 		size=$(awk '/^VmSize:/ { print $2 }' "/proc/$pid/status")
 		small_limit $role --as=$((size * 1024 + 8192)):
-		out=$(small run --rm busybox true 2>&1) || true
+		wait_for 20 dies_of_work "$pid"
 		wait_for 10 small_works                                    # in its place a new one started
 		kill -0 "$(small_role $role)"
 	done
