@@ -150,9 +150,9 @@ test_no_descriptors_d07() {
 	old_runs
 }
 
-# Without -d, docker would wait for the removal of a container whose start was lost.
+# With --rm, docker would wait for the removal of a container whose start was lost.
 dies_of_work() { # PID
-	small run -d --rm busybox true || true
+	small run -d busybox true || true
 	[ ! -e "/proc/$1" ]
 }
 
