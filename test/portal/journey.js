@@ -27,6 +27,26 @@ async function signIn(tab) {
   await tab.go('instances');
 }
 
+// The frame appears before the portal knows which page to open on.
+async function keepFocus(tab) {
+  const focusIsOn = (selector) => tab.page.locator(`${selector}:focus`).count();
+  const projects = '**/triton/v1/projects';
+  let answer;
+  const answered = new Promise((resolve) => { answer = resolve; });
+  await tab.page.route(projects, (request) => answered.then(() => request.continue()));
+  await tab.go('');
+  await tab.page.reload();
+  await tab.find('footer button').focus();
+  answer();
+  await tab.page.waitForFunction(() => document.title.startsWith('Instances'));
+  await tab.page.unrouteAll({ behavior: 'wait' });
+  equal(await focusIsOn('footer button'), 1, 'a page that loads takes no focus');
+  await tab.find('nav a', 'Images').press('Enter');
+  await tab.sees('nav a[aria-current]', 'Images');
+  equal(await focusIsOn('main'), 1, 'a page that is chosen has it at once');
+  await tab.go('instances');
+}
+
 async function runInstance(tab) {
   const script = `echo "${HTML}"; trap exit TERM; sleep 9999 & wait`;
   equal(await tab.act('Create instance', {
@@ -352,7 +372,7 @@ async function loseNodes(tab) {
 }
 
 const long = (...steps) => process.env.TEST_LONG ? steps : [];
-const STEPS = [signIn, runInstance, followList, seeWhatIsWrong, leaveFailures,
+const STEPS = [signIn, keepFocus, runInstance, followList, seeWhatIsWrong, leaveFailures,
   seeNothingOfOthers, manageResources,
   ...long(provisionSystem, pullImage, copyVolume), storeFiles, runJob, ...long(cancelJob),
   operateService, manageAccessKeys, manageUsers, administer, manageAccounts, loseNodes];

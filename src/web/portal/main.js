@@ -119,9 +119,12 @@ function Frame({ session, error, path: [name, ...path] }) {
   const page = PAGES.find((p) => p[0] === name) ?? home;
   useEffect(() => {
     if (page) document.title = `${page[1]} · ${session.datacenter} · triton`;
+  }, [page]);
+  // Only with the user's own step: any later, it would take the focus from what they chose next.
+  useLayoutEffect(() => {
     main.current?.focus();
     scrollTo(0, 0);
-  }, [page, path[0]]);
+  }, [name, path[0]]);
 
   /** @param {string} title @param {Page[]} pages */
   const section = (title, pages) => html`<h2>${title}</h2>${pages.map((p) => html`
