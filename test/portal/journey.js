@@ -38,7 +38,7 @@ async function keepFocus(tab) {
   await tab.page.reload();
   await tab.find('footer button').focus();
   answer();
-  await tab.page.waitForFunction(() => document.title.startsWith('Instances'));
+  await tab.page.waitForFunction(() => globalThis.document.title.startsWith('Instances'));
   await tab.page.unrouteAll({ behavior: 'wait' });
   equal(await focusIsOn('footer button'), 1, 'a page that loads takes no focus');
   await tab.find('nav a', 'Images').press('Enter');
