@@ -95,6 +95,7 @@ def loads():
             said = str(refusal)
         if "128" in said:
             break
+        clients += unfinished(1, "/images/load", 1 << 30)  # the question may have had the place of one
         time.sleep(0.3)
     assert "128" in said and clients, said
     yield from idle()
