@@ -286,12 +286,31 @@ int admin_volume_snapshot(struct req *r, struct err *e)
 	return reply(r, 202, snapshot_plan_fields, &plan, e);
 }
 
+/* A plan knows only the latest request. An earlier one has succeeded if its snapshot exists. */
+static int plan_of_earlier(struct req *r, struct str name, struct snapshot_plan *plan,
+                           struct err *e)
+{
+	struct str ref = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(plan->volume), STR_ARG(name));
+	struct volume_snapshot taken;
+
+	if (api_volume_snapshot_find(r, ref, &taken, e))
+		return -1;
+	*plan = (struct snapshot_plan){ .account = plan->account,
+		                        .volume = plan->volume,
+		                        .name = taken.name,
+		                        .due = plan->due,
+		                        .schedule_error = plan->schedule_error };
+	return 0;
+}
+
 int admin_volume_snapshot_status(struct req *r, struct err *e)
 {
+	struct str name = req_query(r, "name");
 	struct snapshot_plan plan;
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e) || api_snapshot_plan(r, v.name, &plan, e))
+	if (volume_of(r, &v, e) || api_snapshot_plan(r, v.name, &plan, e) ||
+	    (name.n && !str_eq(name, plan.name) && plan_of_earlier(r, name, &plan, e)))
 		return -1;
 	if (plan.pending && api_node_is_lost(r, v.node))
 		return err_set(e, EAGAIN,

@@ -193,6 +193,21 @@ static int list(struct admin *c, char **word, struct err *e)
 
 /* --- snapshots --- */
 
+/* For when a later snapshot has begun. Nodes before 0.8.0 refuse the name. */
+static int ask_by_name(struct admin *c, struct str path, struct str name,
+                       struct snapshot_plan *plan, struct err *e)
+{
+	*plan = (struct snapshot_plan){ 0 };
+	path = admin_query(c, path, "name", arena_cstr(&c->arena, name));
+	if (volume_request(c, "GET", path, snapshot_plan_fields, plan, e) ||
+	    !str_eq(plan->name, name))
+		return err_set(e, EIO,
+		               "another snapshot has begun; `triton volume snapshots` "
+		               "shows whether %.*s was taken",
+		               STR_ARG(name));
+	return 0;
+}
+
 static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan *plan,
                           struct err *e)
 {
@@ -210,11 +225,8 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
 		*plan = (struct snapshot_plan){ 0 };
 		if (volume_poll(c, path, false, snapshot_plan_fields, plan, e))
 			return -1;
-		if (!str_eq(plan->name, name))
-			return err_set(e, EIO,
-			               "another snapshot has begun; `triton volume snapshots` "
-			               "shows whether %.*s was taken",
-			               STR_ARG(name));
+		if (!str_eq(plan->name, name) && ask_by_name(c, path, name, plan, e))
+			return -1;
 	}
 	return plan->error.n ? err_set(e, EIO, "the snapshot of %.*s failed: %.*s",
 	                               STR_ARG(plan->volume), STR_ARG(table_clean(a, plan->error)))

@@ -131,13 +131,6 @@ test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 		"no longer see the data that it has in /more"
 }
 
-blobs_signal() { kill "-$1" "$(role_pid 1 blob)" "$(role_pid 2 blob)" "$(role_pid 3 blob)"; } # SIGNAL
-
-is_being_taken() { # VOLUME
-	on 1 curl -sf --cacert "$A/ca.pem" --cert "$A/ann/cert.pem" --key "$A/ann/key.pem" \
-		"https://10.77.0.1:2376/triton/v1/volumes/$1/snapshot" | jq -e .pending
-}
-
 # The project's own snapshot cannot end before the tree's has been asked for.
 tree_snapshot_beside_that_of() { # PROJECT LABEL
 	local own tree

@@ -184,6 +184,36 @@ test_get_writes_a_file_or_a_directory() {
 	is "$(operator volume get data@first file --account ann | tar xO)" data
 }
 
+has_snapshot() { [ -n "$(added "$1" "$2")" ]; } # VOLUME LABEL
+
+# Stops the client while it waits, until its snapshot and a later one are taken. Sets $client.
+overtake_snapshot() { # VOLUME LABEL
+	blobs_signal STOP
+	nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" volume snapshot "$1" "$2" --as ann >"$C/said" 2>&1 &
+	client=$!
+	until_ok 20 is_being_taken "$1"
+	kill -STOP $client
+	blobs_signal CONT
+	until_ok 30 has_snapshot "$1" "$2"
+	until_ok 30 laptop volume snapshot "$1" "after-$2"
+}
+
+test_a_command_reports_its_own_snapshot_when_another_follows() {
+	local dir client
+	begin data 1
+	overtake_snapshot data kept
+	kill -CONT $client
+	wait $client || fail "$(<"$C/said")"
+	is "$(tail -n 1 "$C/said")" data@kept
+
+	scribble "$dir/big" 0
+	overtake_snapshot data removed
+	laptop volume remove-snapshot data@removed
+	kill -CONT $client
+	! wait $client || fail "it reports a snapshot that is gone"
+	has "$(<"$C/said")" "whether removed was taken"
+}
+
 test_damage_is_repaired_or_reported_and_no_later_snapshot_inherits_it() {
 	local dir listing packs copy
 	begin data 2

@@ -25,3 +25,10 @@ tenant_begin() {
 	cp "$A/ann/line" "$C/laptop/.ssh/id_ecdsa.pub"
 	on 1 env HOME="$C/laptop" "$TRITON" setup -q -y -k "$C/laptop/.ssh/id_ecdsa" https://10.77.0.1:8443
 }
+
+blobs_signal() { kill "-$1" "$(role_pid 1 blob)" "$(role_pid 2 blob)" "$(role_pid 3 blob)"; } # SIGNAL
+
+is_being_taken() { # VOLUME
+	on 1 curl -sf --cacert "$A/ca.pem" --cert "$A/ann/cert.pem" --key "$A/ann/key.pem" \
+		"https://10.77.0.1:2376/triton/v1/volumes/$1/snapshot" | jq -e .pending
+}

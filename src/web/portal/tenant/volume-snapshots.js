@@ -21,8 +21,7 @@ export const snapshotAction = (volume) => ({
     while (plan.pending) {
       if (plan.bytes_total) progress(`${bytes(plan.bytes_done)} of ${bytes(plan.bytes_total)}`);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-      plan = await get(path);
-      if (plan.name !== name) throw new Error(`another snapshot has begun; look for ${name} below`);
+      plan = await get(`${path}?${new URLSearchParams({ name })}`);
     }
     if (plan.error) throw new Error(plan.error);
   },
