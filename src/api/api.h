@@ -159,6 +159,8 @@ int64_t node_cpus(struct req *r, struct view_txn *t); /* of the node that was as
 
 /* Pause or unpause, and wait until it is. `commit`: for a commit on its node. EBUSY as CMD_CONTAINER_PAUSE. */
 int container_freeze(struct req *r, const struct container *c, bool on, bool commit, struct err *e);
+/* Waits until an unpause that its node has commanded takes effect, or another pause follows it. */
+int container_await_thaw(struct req *r, const struct container *c, struct err *e);
 
 /* Start it and wait until it runs or could not. Errors: why not. */
 int container_run(struct req *r, const struct container *c, struct err *e);

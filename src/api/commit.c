@@ -64,7 +64,11 @@ int api_container_commit(struct req *r, const struct container *c, struct pull_c
 	}
 	call->paused = pause;
 	rc = image_job_with(r, c->node, OP_COMMIT, pull_call_fields, call, id, e);
-	if (pause)
+	/* After a success the node has ended the pause, and one that exists now is somebody else's.
+	 */
+	if (pause && rc)
 		container_freeze(r, c, false, false, &ignored);
+	else if (pause)
+		container_await_thaw(r, c, &ignored);
 	return rc;
 }

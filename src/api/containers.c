@@ -220,6 +220,11 @@ int container_freeze(struct req *r, const struct container *c, bool on, bool com
 	       record_wait(r, c, on ? is_paused : is_unpaused, e) ? -1 : 0;
 }
 
+int container_await_thaw(struct req *r, const struct container *c, struct err *e)
+{
+	return api_fresh(api_of(r), &r->arena, e) || record_wait(r, c, is_unpaused, e) ? -1 : 0;
+}
+
 int api_container_start(struct req *r, struct container *c, struct err *e)
 {
 	struct by_id in = { c->id };

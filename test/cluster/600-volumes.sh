@@ -291,6 +291,24 @@ test_only_a_pause_outlives_serve() {
 	until_is 5 "" ls "$RUN/2/frozen"
 }
 
+# The container's node ends a commit's pause, some time before the client's node hears of it.
+test_a_commit_ends_no_pause_but_its_own() {
+	local id client
+	id=$(d run -d -e constraint:node==n2 bb:1 sh -c "dd if=/dev/zero of=/big bs=1M count=300; $IDLE")
+	until_is 60 up d logs "$id"
+	d commit "$id" late:1 &
+	client=$!
+	until pgrep -P "$(role_pid 2 node)" -x triton-archive; do alive $client; done
+	kill -STOP "$(role_pid 3 api)"
+	until_is 40 running docker_at 2 inspect -f '{{.State.Status}}' "$id"
+	docker_at 2 pause "$id"
+	kill -CONT "$(role_pid 3 api)"
+	wait $client
+	is "$(place "$id")" "n2 paused"
+	d rm -f "$id"
+	d rmi late:1
+}
+
 test_a_schedule_deletes_only_its_own_old_snapshots() {
 	local oldest
 	names() { t volume snapshots | grep -o '^timed@[^ ]*'; }
