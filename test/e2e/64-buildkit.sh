@@ -294,7 +294,7 @@ test_bake() {
 }
 
 test_compose() {
-	local compose=$ROOT/build/cache/compose2/bin/docker-compose
+	local compose=$ROOT/build/cache/compose2/bin/docker-compose logged
 	[ -x "$compose" ] || skip "compose 2 is not installed (it needs micromamba)"
 	use_buildx
 	printf 'FROM busybox\nRUN --mount=type=secret,id=word rev /run/secrets/word >/f\nCMD cat /f\n' >Dockerfile
@@ -304,9 +304,11 @@ test_compose() {
 		secrets: {word: {environment: WORD}}
 	END
 	WORD=desopmoc exits 0 "$compose" up --build
+	# Compose does not wait for the output of a container that exits at once, so the log is asked.
+	logged=$(docker logs bk-app-1)
 	docker rm bk-app-1 >/dev/null
-	# Compose can print a line before it has set the prefix, if the container exits at once.
-	has "$out" "exporting to image*Attaching to app-1*composed"
+	is "$logged" composed
+	has "$out" "exporting to image*Attaching to app-1*app-1 exited with code 0"
 	has_not "$out" "has no effect"
 }
 
