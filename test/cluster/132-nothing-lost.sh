@@ -107,6 +107,7 @@ missing_orders_are_recorded() { # VOLUME PRESENT
 a_node_dies_and_is_removed() { # NODE
 	diary_run second "$1" --restart always
 	diary_run plain "$1"
+	until_is 20 0 only_copies_total
 	order 3
 	power_off "${1#n}"
 	until_ok 30 has_left second "$1"

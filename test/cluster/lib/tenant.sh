@@ -32,3 +32,7 @@ is_being_taken() { # VOLUME
 	on 1 curl -sf --cacert "$A/ca.pem" --cert "$A/ann/cert.pem" --key "$A/ann/key.pem" \
 		"https://10.77.0.1:2376/triton/v1/volumes/$1/snapshot" | jq -e .pending
 }
+
+# What is written while only one node is active, such as the log of a drained task, gets its second
+# copy a moment after another node is activated.
+only_copies_total() { operator storage status --json | jq '[.nodes[].only_copies] | add'; }
