@@ -22,7 +22,7 @@ accounts_open() {
 	place_create 9
 	mkdir "$C/hooks"
 	laptop_job python3 "$ROOT/test/cluster/lib/receiver.py" "$C/hooks"
-	trap 'by owner status; by bob status; laptop_jobs_end' EXIT
+	trap 'as_log by owner status; as_log by bob status; laptop_jobs_end' EXIT
 	by bob alert add http://10.77.0.9:8099/bob --after 5s
 	operator system add "$(door_image)"
 	operator door enable --acme none

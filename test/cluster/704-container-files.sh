@@ -18,7 +18,7 @@ losses() { laptop status --json | jq -r '.losses[] | "\(.name) \(.effect)"' | xa
 files_begin() {
 	[ -e "$A/ann" ] || { small_disk 3 512 && cluster_create; }
 	tenant_begin
-	trap 'ann ps -a; laptop status; ann rm -f $(ann ps -aq)' EXIT
+	trap 'as_log ann ps -a; as_log laptop status; ann rm -f $(ann ps -aq)' EXIT
 }
 
 test_they_move_in_a_drain_or_a_reboot_or_else_wait_for_their_node() {

@@ -89,7 +89,7 @@ door_prepare() {
 		operator system add "$(door_image)"
 		operator account domain add ann Example.test.
 	fi
-	trap 'operator door status; laptop_jobs_end; operator door disable >/dev/null' EXIT
+	trap 'as_log operator door status; laptop_jobs_end; operator door disable >/dev/null' EXIT
 }
 
 app() { # LOGIN NAME NODE FLAG...

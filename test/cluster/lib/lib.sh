@@ -11,6 +11,7 @@ serve_pid() { cat "$RUN/$1/serve.pid" 2>/dev/null; }
 alive() { [ "$1" ] && [ -e "/proc/$1" ] && ! grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 
 fail() { echo "$*"; exit 1; }
+as_log() { "$@" 2>&1 | sed 's/^/  log: /'; } # COMMAND...: the summary does not take its output for the cause of a failure
 skip() { echo "SKIP: $*"; exit 77; } # REASON
 is() { [ "$1" = "$2" ] || fail "it is \"$1\", not \"$2\"${3:+ ($3)}"; }
 has() { # TEXT PART...

@@ -9,7 +9,7 @@ shares_begin() { # FLAG... for `triton door enable`
 	local login
 	door_prepare
 	: >>"$C/laptop.pids"
-	trap 'operator door status | tail -n 30; shares_end' EXIT
+	trap 'as_log operator door status | tail -n 30; shares_end' EXIT
 	operator door enable --acme none --connections none --address none "$@"
 	[ ! -e "$ROOTS" ] || return 0
 	operator account domain add bob bob.test
