@@ -579,17 +579,24 @@ TEST(a_note_is_void_after_any_change_of_its_tree)
 }
 
 /* They are too small to be cloned. */
-static void add_many_files(void)
+static void fill_a_pack(const char *prefix)
 {
 	for (int i = 0; i < 64; i++)
-		fill(arena_printf(&arena, "new%d", i).p, 0, 2 * COPY_BLOCK);
+		fill(arena_printf(&arena, "%s%d", prefix, i).p, 0, 2 * COPY_BLOCK);
 }
 
+static void add_many_files(void)
+{
+	fill_a_pack("new");
+}
+
+/* The old files have a pack of their own. One that was mostly filled by the abandoned pass would be
+ * retired, and they would be stored again. */
 TEST(a_pass_ends_at_its_limit_and_the_next_run_builds_on_the_pass_before)
 {
 	struct snapshot draft, s;
 
-	fill("old", 0, 4 * COPY_BLOCK);
+	fill_a_pack("old");
 	between_passes = add_many_files;
 	frozen_limit_ms = 1;
 	draft = snapshot_after((struct snapshot){ 0 });
