@@ -578,7 +578,7 @@ TEST(a_note_is_void_after_any_change_of_its_tree)
 	}
 }
 
-/* They are too small to be cloned. */
+/* The files are too small to be cloned. */
 static void fill_a_pack(const char *prefix)
 {
 	for (int i = 0; i < 64; i++)
