@@ -10,10 +10,10 @@ MAKEFLAGS += --no-builtin-rules
 
 HOST     := $(shell uname -m)
 ARCH     := $(HOST)
-VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.8.0)
+VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.9.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null || grep -Eo '^[0-9a-f]{12}' packaging/revision)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
-RECORDS  ?= 14
+RECORDS  ?= 15
 PREFIX   ?= /usr/local
 SIZE_MAX := 8600000
 

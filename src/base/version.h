@@ -107,6 +107,7 @@ enum {
 	RECORDS_SUSPENSION = 14,                      /* suspended accounts: older nodes would serve and start what they have */
 	RECORDS_TENANTS = 14,                         /* the settings for tenants: older nodes would not heed them */
 	RECORDS_OPERATIONS = 14,                      /* keys operation/ (model/operation.h), and the rules of a rollout that older nodes lack */
+	RECORDS_0_9 = 15,                             /* whatever a node of 0.8.0 would misread */
 };
 extern const int triton_records;
 
