@@ -63,6 +63,17 @@ static void copy_limit(struct run *r, const struct operation_checkout *it, struc
 		folder_overwrite(f, r->request.overwrites.v[i]);
 }
 
+/* Once the tree has admitted the author, the way back may change files too. */
+static int writing_begin(struct run *r, struct err *e)
+{
+	if (r->op.progress.done.wrote_files)
+		return 0;
+	if (tree_connect(&r->dc, e))
+		return -1;
+	r->op.progress.done.wrote_files = true;
+	return run_report(r, e);
+}
+
 /* Without the client's checkout, as after a failover, it deletes only what has left the version. */
 static int forward(struct run *r, const struct operation_checkout *it, struct err *e)
 {
@@ -75,7 +86,7 @@ static int forward(struct run *r, const struct operation_checkout *it, struct er
 
 	if (!it->digest.n && !is_copy && !r->request.is_adopted)
 		return 0;
-	if ((found = checkout_load(&r->dc, &a, it, &c, e)) < 0)
+	if (writing_begin(r, e) || (found = checkout_load(&r->dc, &a, it, &c, e)) < 0)
 		return -1;
 	if (found && c.changes.n >= ANNOUNCED_FILES) {
 		run_say(r, "Putting %zu files in place in %s", c.changes.n,
@@ -161,14 +172,13 @@ static int path_check_out(struct run *r, struct str live, const char *version, b
 	return changed;
 }
 
-/* A path that is to be empty has no version, so only its mount names it. A restore that goes back
- * has changed no file. */
+/* A path that is to be empty has no version, so only its mount names it. */
 int files_check_out(struct run *r, const struct json *spec, bool is_undo, struct err *e)
 {
 	const struct json *versions = spec_versions(r->dc.a, spec);
 	int refreshed = 0;
 
-	if (is_undo && r->op.kind == OPERATION_RESTORE)
+	if (is_undo && !r->op.progress.done.wrote_files)
 		return 0;
 	JSON_EACH (version, versions)
 		if ((refreshed |=

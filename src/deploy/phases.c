@@ -213,9 +213,14 @@ int phase_finish(struct run *r, struct err *e)
 	if (deploy_is_ours(r) && (files_finish(r, e) || deploy_record_end(r, true, e)))
 		return -1;
 	JSON_EACH (spec, r->goal)
-		if (compose_containers_do(dc, spec, "DELETE", "?force=1", &why))
-			run_say(r, "%s: warning: its container of `docker compose up` stays: %s",
-			        spec_key(spec), why.msg);
+		JSON_EACH (container, dc->stack.containers)
+			if (compose_container_is_of(container, spec) &&
+			    container_request(dc, "DELETE", json_text(container, "Id"), "?force=1",
+			                      &why))
+				run_say(r,
+				        "%s: warning: its container of `docker compose up` stays: "
+				        "%s",
+				        spec_key(spec), why.msg);
 	release_note(r);
 	return 0;
 }
@@ -295,16 +300,30 @@ static const char *remaining_trouble(struct run *r)
 	return sites_recheck(r, &why) ? arena_printf(r->dc.a, ", but %s", why.msg).p : "";
 }
 
+/* A job's container would run again, and that of a service in the release has been replaced. */
+static bool needs_its_container(const struct run *r, const struct json *container)
+{
+	JSON_EACH (spec, r->goal)
+		if (compose_container_is_of(container, spec))
+			return !spec_is_job(spec) &&
+			       !json_member(json_at(r->dc.history, "base"), spec->name);
+	return false;
+}
+
 static int services_return(struct run *r, struct err *e)
 {
 	struct remote *dc = &r->dc;
 
 	if (steps_run(r, json_int(dc->history, "record/current"), true, e))
 		return -1;
-	JSON_EACH (spec, r->goal)
-		if (!spec_is_job(spec) && !json_member(json_at(dc->history, "base"), spec->name) &&
-		    compose_containers_do(dc, spec, "POST", "/start", e))
+	JSON_EACH (container, dc->stack.containers) {
+		const char *id = json_text(container, "Id");
+
+		if (strs_has(&r->op.progress.done.stopped, str_of(id)) &&
+		    needs_its_container(r, container) &&
+		    container_request(dc, "POST", id, "/start", e))
 			return -1;
+	}
 	return 0;
 }
 
@@ -348,8 +367,7 @@ int phase_go_back(struct run *r, struct err *e)
 		return (p->has_begun ? failover_set(r, !r->request.failover, e) : 0)
 		               ?: PHASE_GONE_BACK;
 	if (r->op.kind == OPERATION_SNAPSHOT)
-		snapshots_discard(r, r->request.volumes,
-		                  arena_cstr(dc->a, r->request.deploy.snapshot));
+		snapshots_discard(r, arena_cstr(dc->a, r->request.deploy.snapshot));
 	if (r->op.kind == OPERATION_RESTORE)
 		restore_tidy(r);
 	if (!p->has_begun && !deploy_is_ours(r))

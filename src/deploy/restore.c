@@ -15,7 +15,7 @@ static const char *rehearsal_label(struct run *r)
 
 void restore_tidy(struct run *r)
 {
-	snapshots_discard(r, r->request.volumes, rehearsal_label(r));
+	snapshots_discard(r, rehearsal_label(r));
 }
 
 static const struct json *order_send(struct run *r, const char *below, struct err *e)

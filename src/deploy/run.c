@@ -48,6 +48,14 @@ void run_log(struct run *r, enum line_kind kind, const char *task, struct str te
 	r->is_dirty = true;
 }
 
+void run_note_done(struct run *r, struct strs *list, struct str what)
+{
+	if (strs_has(list, what))
+		return;
+	strs_add(&r->lasting, list, run_keep(r, what));
+	r->is_dirty = true;
+}
+
 void run_warn(struct run *r, struct str text)
 {
 	struct strs *all = &r->op.progress.warnings;
@@ -209,13 +217,18 @@ static int64_t phase_after_failure(const struct run *r)
 	return PHASE_FAILED;
 }
 
-static void removals_note(struct run *r)
+/* The way back has steps of its own, so what it needs of those that have run is kept apart. */
+static void steps_note(struct run *r)
 {
 	struct operation_progress *p = &r->op.progress;
 
-	for (const struct operation_step *s = p->steps.v; s < p->steps.v + p->steps.n; s++)
+	for (const struct operation_step *s = p->steps.v; s < p->steps.v + p->steps.n; s++) {
 		if (s->is_sent && (s->action == ACTION_REMOVE || s->in_the_way))
-			strs_add(&r->lasting, &p->removed, s->service);
+			run_note_done(r, &p->removed, s->service);
+		if (s->is_sent && (!s->existed || s->in_the_way))
+			run_note_done(r, &p->done.created, s->service);
+	}
+	p->done.wrote_files |= p->refreshed.n > 0;
 }
 
 static int phase_enter(struct run *r, int64_t phase, struct err *e)
@@ -225,7 +238,7 @@ static int phase_enter(struct run *r, int64_t phase, struct err *e)
 	if (phase == PHASE_COPYING && !r->request.copy.of.project.n)
 		phase = operation_phase_after(r->op.kind, phase);
 	if (phase == PHASE_GOING_BACK) {
-		removals_note(r);
+		steps_note(r);
 		p->steps = (struct operation_steps){ 0 };
 		p->checked_out = p->refreshed = (struct strs){ 0 };
 		if (p->has_begun && (!r->dc.history || json_has(r->dc.history, "record/current")))
@@ -299,6 +312,9 @@ static void run_open(struct run *r)
 	strs_reopen(&r->lasting, &p->checked_out);
 	strs_reopen(&r->lasting, &p->refreshed);
 	strs_reopen(&r->lasting, &p->removed);
+	strs_reopen(&r->lasting, &p->done.snapshots);
+	strs_reopen(&r->lasting, &p->done.stopped);
+	strs_reopen(&r->lasting, &p->done.created);
 }
 
 int operation_run(struct run *r, struct err *e)

@@ -55,6 +55,8 @@ struct str run_keep(struct run *r, struct str text); /* in r->lasting */
 void run_log(struct run *r, enum line_kind kind, const char *task, struct str text);
 #define run_say(r, ...)    run_log(r, LINE_NEWS, "", arena_printf((r)->dc.a, __VA_ARGS__))
 #define run_detail(r, ...) run_log(r, LINE_DETAIL, "", arena_printf((r)->dc.a, __VA_ARGS__))
+/* Adds to a list of op.progress.done. */
+void run_note_done(struct run *r, struct strs *list, struct str what);
 void run_warn(struct run *r, struct str text); /* for the notes of the client's JSON */
 void run_set_activity(struct run *r, struct str text);
 /* Adds to op.progress.error. It ends as failed if it reaches its last phase with one. */
@@ -90,9 +92,10 @@ int failover_set(struct run *r, bool on, struct err *e);
 
 /* Gives the services the specs of `release`, or with 0 those of r->goal. */
 int steps_run(struct run *r, int64_t release, bool is_undo, struct err *e);
-/* Sends a request for each container of `docker compose up` that belongs to the spec. */
-int compose_containers_do(struct remote *dc, const struct json *spec, const char *method,
-                          const char *suffix, struct err *e);
+/* Whether this container of `docker compose up` belongs to the spec. */
+bool compose_container_is_of(const struct json *container, const struct json *spec);
+int container_request(struct remote *dc, const char *method, const char *id, const char *suffix,
+                      struct err *e);
 
 /* --- files.c --- */
 
@@ -116,7 +119,8 @@ const char *snapshot_label(struct arena *a, const char *prefix, int64_t time_ns)
 /* Sets op.progress.snapshot, which for an automatic label may be a later one. */
 int snapshots_take(struct run *r, struct strs volumes, const char *label, struct err *e);
 int snapshots_take_together(struct run *r, struct strs volumes, const char *label, struct err *e);
-void snapshots_discard(struct run *r, struct strs volumes, const char *label);
+/* Deletes those with this label that the operation has taken. */
+void snapshots_discard(struct run *r, const char *label);
 /* Fails if a staged restore can no longer switch, because it has failed or a failover has taken its
  * place. */
 int restores_check_staged(struct run *r, struct strs volumes, struct err *e);

@@ -21,16 +21,30 @@ struct steps {
 
 /* --- changing a service --- */
 
-int compose_containers_do(struct remote *dc, const struct json *spec, const char *method,
-                          const char *suffix, struct err *e)
+bool compose_container_is_of(const struct json *container, const struct json *spec)
 {
-	JSON_EACH (container, dc->stack.containers)
-		if (json_is(container, "Labels/" COMPOSE_SERVICE, spec_key(spec)) &&
-		    !remote_send(
-			    dc, method,
-			    target_of(dc->a, "/containers/", json_text(container, "Id"), suffix),
-			    NULL, e))
+	return json_is(container, "Labels/" COMPOSE_SERVICE, spec_key(spec));
+}
+
+int container_request(struct remote *dc, const char *method, const char *id, const char *suffix,
+                      struct err *e)
+{
+	return remote_send(dc, method, target_of(dc->a, "/containers/", id, suffix), NULL, e) ? 0
+	                                                                                      : -1;
+}
+
+static int compose_containers_stop(struct run *r, const struct json *spec, struct err *e)
+{
+	JSON_EACH (container, r->dc.stack.containers) {
+		const char *id = json_text(container, "Id");
+
+		if (!compose_container_is_of(container, spec) ||
+		    json_is(container, "State", "created") || json_is(container, "State", "exited"))
+			continue;
+		run_note_done(r, &r->op.progress.done.stopped, str_of(id));
+		if (run_report(r, e) || container_request(&r->dc, "POST", id, "/stop", e))
 			return -1;
+	}
 	return 0;
 }
 
@@ -99,7 +113,7 @@ static int step_send(struct steps *x, const struct operation_step *s, struct jso
 	if (s->action == ACTION_REMOVE ||
 	    (spec_runs_once(spec) && s->action != ACTION_RUN && json_at(spec, "Mode/GlobalJob")))
 		return 0;
-	if (compose_containers_do(x->dc, spec, "POST", "/stop", e))
+	if (compose_containers_stop(x->run, spec, e))
 		return -1;
 	answer = x->release ? stored_spec_send(x, s, spec, e)
 	                    : new_spec_send(x->dc, s, spec, removes ? NULL : service, e);
@@ -136,6 +150,16 @@ static void beginning_log(struct steps *x, const struct operation_step *s,
 		                                   : "starting");
 }
 
+/* With the rights of the account, the way back removes only what the operation has created. */
+static bool must_spare(const struct steps *x, const struct operation_step *s)
+{
+	const struct operation_progress *p = &x->run->op.progress;
+
+	return x->rollout.is_undo && p->as_account &&
+	       (s->action == ACTION_REMOVE || s->in_the_way) &&
+	       !strs_has(&p->done.created, s->service);
+}
+
 static int step_begin(struct steps *x, struct operation_step *s, const struct json *services,
                       struct err *e)
 {
@@ -147,7 +171,7 @@ static int step_begin(struct steps *x, struct operation_step *s, const struct js
 	if (s->existed && !service && s->action != ACTION_REMOVE && !s->in_the_way &&
 	    x->run->op.kind != OPERATION_RESTORE)
 		return err_set(e, EIO, "somebody has removed it");
-	if (!is_resumed && rollout_skips(&x->rollout, s, service)) {
+	if (must_spare(x, s) || (!is_resumed && rollout_skips(&x->rollout, s, service))) {
 		s->state = STEP_DONE;
 		return 0;
 	}

@@ -75,7 +75,7 @@ static int snapshot_exists(struct run *r, struct str volume, const char *label, 
 	if (!it)
 		return all ? 0 : -1;
 	clock_parse(str_of(json_text(it, "created")), &created_ns);
-	return snapshot_name_is_automatic(str_of(label)) || created_ns >= r->op.began.ns;
+	return created_ns >= r->op.began.ns;
 }
 
 /* That of the account's tree leaves the other projects out. */
@@ -86,14 +86,16 @@ static int snapshot_begin(struct run *r, struct str volume, const char *label, s
 
 	if (has_begun >= 0 && r->is_resumed)
 		has_begun = has_begun ?: snapshot_exists(r, volume, label, e);
-	if (has_begun < 0 || (has_begun && r->is_resumed))
-		return has_begun < 0 ? -1 : 0;
-	return remote_send(
-		       &r->dc, "POST",
-		       target_with(a, volume_target(a, volume, "/snapshot?alone=1"), "name", label),
-		       NULL, e)
-	               ? 0
-	               : -1;
+	if (has_begun < 0 ||
+	    (!(has_begun && r->is_resumed) &&
+	     !remote_send(
+		     &r->dc, "POST",
+		     target_with(a, volume_target(a, volume, "/snapshot?alone=1"), "name", label),
+		     NULL, e)))
+		return -1;
+	run_note_done(r, &r->op.progress.done.snapshots,
+	              arena_printf(a, "%.*s@%s", STR_ARG(volume), label));
+	return 0;
 }
 
 /* A scheduled snapshot may have followed it already. */
@@ -127,16 +129,19 @@ int snapshots_take_together(struct run *r, struct strs volumes, const char *labe
 }
 
 /* Automatic ones that a user may not remove expire. */
-void snapshots_discard(struct run *r, struct strs volumes, const char *label)
+void snapshots_discard(struct run *r, const char *label)
 {
+	const struct strs *taken = &r->op.progress.done.snapshots;
 	struct arena *a = r->dc.a;
+	struct str volume, its_label;
 	struct err ignored;
 
-	for (const struct str *volume = volumes.v; volume < volumes.v + volumes.n; volume++)
-		if (snapshot_await(r, *volume, label, true, &ignored) >= 0 &&
-		    snapshot_exists(r, *volume, label, &ignored) > 0)
+	for (const struct str *it = taken->v; it < taken->v + taken->n; it++)
+		if (str_cut(*it, '@', &volume, &its_label) && str_is(its_label, label) &&
+		    snapshot_await(r, volume, label, true, &ignored) >= 0 &&
+		    snapshot_exists(r, volume, label, &ignored) > 0)
 			remote_send(&r->dc, "DELETE",
-			            target_of(a, "/triton/v1/snapshots/", arena_cstr(a, *volume),
+			            target_of(a, "/triton/v1/snapshots/", arena_cstr(a, volume),
 			                      target_of(a, "@", label, "").p),
 			            NULL, &ignored);
 }
@@ -165,7 +170,7 @@ static const char *rounds_take(struct run *r, struct strs volumes, const char *l
 	             ?: snapshots_take_together(
 				r, (struct strs){ volumes.v + slow, volumes.n - slow }, second, e);
 	if (!rc || !run_is_interrupted(r, e))
-		snapshots_discard(r, volumes, first);
+		snapshots_discard(r, first);
 	return rc ? NULL : second;
 }
 

@@ -77,6 +77,15 @@ static const struct field line_fields[] = {
 	FIELD_END,
 };
 
+static const struct field done_fields[] = {
+	FIELD(1, operation_done, snapshots, "snapshots", 0),
+	FIELD(2, operation_done, stopped, "stopped", 0),
+	FIELD(3, operation_done, created, "created", 0),
+	FIELD(4, operation_done, wrote_files, "wrote_files", 0),
+	FIELD_KEEP_UNKNOWN(operation_done, unknown),
+	FIELD_END,
+};
+
 #define PROGRESS_HEAD                                                      \
 	FIELD(1, operation_progress, phase, "phase", 0),                   \
 		FIELD(2, operation_progress, error, "error", 0),           \
@@ -100,6 +109,7 @@ const struct field operation_progress_fields[] = {
 	FIELD_LIST(15, operation_progress, log, "log", 0, line_fields, struct operation_line),
 	FIELD(16, operation_progress, lines_dropped, "lines_dropped", 0),
 	FIELD(30, operation_progress, removed, "removed", 0),
+	FIELD_OBJ(31, operation_progress, done, "done", FIELD_NO_JSON, done_fields),
 	FIELD_KEEP_UNKNOWN(operation_progress, unknown),
 	FIELD_END,
 };

@@ -13,7 +13,8 @@
  *    (store/project/queue.c), and the leader refuses the commands of an earlier driver
  *    (store/cmd/operation.c).
  * 3. It has its author's rights, since its driver sends ordinary requests as that author
- *    (docker/operation_auth.c). Only what must not be left halfway falls back on the account's.
+ *    (docker/operation_auth.c). Only what must not be left halfway falls back on the account's,
+ *    and then it undoes no more than its record says that it has done.
  * 4. Its target is fixed at the hand-over, and a repeated command follows it
  *    (tool/deploy/stages.c).
  * 5. A migration is done only for the data that it ran on.
@@ -182,6 +183,16 @@ struct operation_line {
 	struct str text, task;
 };
 
+/* What the operation has done with its author's rights. The author has written the request, so the
+ * way back takes what it undoes from here. */
+struct operation_done {
+	struct strs snapshots; /* VOLUME@LABEL of those that the data center has accepted */
+	struct strs stopped;   /* ids of the containers of `docker compose up` that ran */
+	struct strs created;   /* names of services */
+	bool wrote_files;
+	struct str unknown;
+};
+
 /* Its driver writes all of this at once. */
 struct operation_progress {
 	int64_t phase;
@@ -191,6 +202,7 @@ struct operation_progress {
 	bool as_account; /* its author may not take it to its end */
 	int64_t release; /* that is current once it has finished */
 
+	struct operation_done done;
 	struct operation_steps steps;
 	struct strs checked_out, refreshed; /* live paths; those whose files have changed */
 	struct strs removed;                /* the services, once it goes back */
