@@ -118,9 +118,8 @@ int s3_denied(struct s3 *s, const char *permission, struct err *e)
 		return err_set(e, EPERM, "s3:%s is not allowed here without a signature",
 		               permission);
 	return err_set(e, EPERM,
-	               "bucket %.*s is another account's, which does not allow you s3:%s; to have "
-	               "your own of that name, create it first",
-	               STR_ARG(s->bucket), permission);
+	               "bucket %.*s of account %.*s does not allow you s3:%s; ask its owner",
+	               STR_ARG(s->bucket), STR_ARG(s->owner), permission);
 }
 
 int s3_authorize_at(struct s3 *s, const char *permission, const char *action, struct str key,
@@ -173,30 +172,10 @@ bool s3_may_list(struct s3 *s)
 	return s3_authorize_at(s, "ListBucket", "getdirectory", STR_NONE, s->path, &ignored) == 0;
 }
 
-static bool policy_names_caller(struct s3 *s)
-{
-	const struct principal *p = who(s->r);
-
-	for (size_t i = 0; s->policy && i < s->policy->ids.n; i++)
-		if (str_eq(s->policy->ids.v[i].val, p->account->id) ||
-		    str_eq(s->policy->ids.v[i].val, p->user_id))
-			return true;
-	return false;
-}
-
+/* Only who may list the bucket learns that a key is missing. */
 void s3_error_conceal(struct s3 *s, struct err *e)
 {
-	if (!s->route || s3_is_own(s) || !s->root.directory)
-		return;
-	/* Only who may list the bucket learns that a key is missing. */
-	if (e->code == ENOENT && s->route->target == S3_OBJECT && !s->code && !s3_may_list(s)) {
+	if (s->route && !s3_is_own(s) && s->root.directory && e->code == ENOENT &&
+	    s->route->target == S3_OBJECT && !s->code && !s3_may_list(s))
 		s3_denied(s, s->route->permission ?: "GetObject", e);
-		return;
-	}
-	/* Backup tools look for their bucket, and create it if it is missing. Another account's
-	 * choice of a name must not keep them from that. */
-	if (e->code == EPERM && who(s->r)->account && s->route->permission &&
-	    s3_is_among("ListBucket GetBucketLocation", str_of(s->route->permission)) &&
-	    !policy_names_caller(s))
-		err_set(e, ESRCH, "bucket %.*s does not exist", STR_ARG(s->bucket));
 }

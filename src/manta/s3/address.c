@@ -1,7 +1,8 @@
 /* Is a request S3's, and which bucket and key does it name?
  *
  * Every account has its own buckets. One that is shared with others also has its name in an index
- * of the whole data center, by which callers find it if they have none of that name. */
+ * of the whole data center. Only a request without a signature, or one that names the bucket's
+ * owner, finds it there: anybody can share any name, and would get what was meant for another. */
 #include "manta/s3/s3.h"
 
 #include "api/handler.h"
@@ -41,7 +42,8 @@ static struct str segment_next(struct str *path)
 bool s3_is_signed(struct req *r)
 {
 	return str_starts(req_header(r, "Authorization"), STR("AWS")) ||
-	       req_query(r, "X-Amz-Algorithm").p || req_query(r, "AWSAccessKeyId").p;
+	       req_query(r, "X-Amz-Algorithm").p || req_query(r, "X-Amz-Credential").p ||
+	       req_query(r, "AWSAccessKeyId").p;
 }
 
 /* The path's first name may be a login or a bucket's. If it is both or neither, the second decides.
@@ -84,8 +86,7 @@ int s3_address_read(struct s3 *s, struct err *e)
 	return 0;
 }
 
-/* Sets s->root if the account has the bucket. */
-static int bucket_stat(struct s3 *s, struct str login, struct err *e)
+int s3_bucket_stat(struct s3 *s, struct str login, struct err *e)
 {
 	struct str path =
 		arena_printf(s->o.a, "/%.*s/stor/%.*s", STR_ARG(login), STR_ARG(s->bucket));
@@ -100,29 +101,50 @@ static int bucket_stat(struct s3 *s, struct str login, struct err *e)
 	return 0;
 }
 
-int s3_bucket_find(struct s3 *s, struct str caller, struct err *e)
+/* Leaves `out` empty unless an account that is open shares a bucket of that name. */
+static int sharer_find(struct s3 *s, struct account *out, struct err *e)
 {
-	struct account owner = { 0 };
 	auto_view t = { 0 };
 	struct str login;
 	int found;
 
-	s->owner = account_login_check(caller, NULL) ? STR_NONE : caller;
-	if (s->owner.n && bucket_stat(s, caller, e))
-		return -1;
-	if (s->root.directory || !s->bucket.n || s->bucket.n > OBJECT_NAME_MAX)
+	if (!s->bucket.n || s->bucket.n > OBJECT_NAME_MAX)
 		return 0;
 	if (api_view(s->r, &t, e))
 		return -1;
 	found = view_get_raw(&t, s->o.a, s3_name_key(s->o.a, s->bucket), &login, e);
 	if (found > 0)
 		found = view_get(&t, s->o.a, key_make(s->o.a, KEY_ACCOUNT, login), account_fields,
-		                 &owner, e);
-	view_end(&t);
-	if (found <= 0 || !account_is_open(&owner))
-		return found < 0 ? -1 : 0;
-	s->owner_id = owner.id;
-	return bucket_stat(s, login, e);
+		                 out, e);
+	if (!account_is_open(out))
+		*out = (struct account){ 0 };
+	return found < 0 ? -1 : 0;
+}
+
+int s3_bucket_find(struct s3 *s, struct str caller, struct str named, struct err *e)
+{
+	struct account sharer = { 0 };
+
+	s->owner = account_login_check(caller, NULL) ? STR_NONE : caller;
+	if ((!caller.n || named.n) && sharer_find(s, &sharer, e))
+		return -1;
+	if (sharer.login.n &&
+	    (!caller.n || str_eq(named, sharer.login) || str_eq(named, sharer.id))) {
+		s->owner_id = sharer.id;
+		return s3_bucket_stat(s, sharer.login, e);
+	}
+	return s->owner.n ? s3_bucket_stat(s, caller, e) : 0;
+}
+
+/* Each of these places is covered by the signature. The headers of a form are not. */
+struct str s3_named_owner(struct s3 *s)
+{
+	if (s->form)
+		return sigv4_value(&s->form->fields, S3_OWNER_HEADER);
+	for (const struct pair *p = s->r->query.v; p < s->r->query.v + s->r->query.n; p++)
+		if (str_eq_nocase(p->key, STR(S3_OWNER_HEADER)))
+			return p->val;
+	return req_header(s->r, S3_OWNER_HEADER);
 }
 
 int s3_bucket_share(struct s3 *s, struct err *e)

@@ -26,6 +26,8 @@ static int form_signature_read(struct s3 *s, struct err *e)
 	s->sig.key_id = sigv4_value(fields, "awsaccesskeyid");
 	s->sig.signature = sigv4_value(fields, algorithm.n ? "x-amz-signature" : "signature");
 	s->signed_as = algorithm.n ? S3_V4 : s->sig.key_id.n ? S3_V2 : S3_UNSIGNED;
+	if (!s->signed_as && s3_is_signed(s->r)) /* it must not pass for an anonymous one */
+		return err_set(e, EINVAL, "a form is signed in its fields, not in a header");
 	if (algorithm.n &&
 	    sigv4_credential(algorithm, sigv4_value(fields, "x-amz-credential"), &s->sig, e))
 		return -1;

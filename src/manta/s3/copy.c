@@ -24,14 +24,14 @@ static int source_check(struct s3 *s, struct object source, struct err *e)
 
 static int source_find(struct s3 *from, struct str version, struct object *out, struct err *e)
 {
-	if (s3_bucket_find(from, who(from->r)->login, e))
+	if (s3_bucket_find(from, who(from->r)->login, req_header(from->r, S3_SOURCE_OWNER_HEADER),
+	                   e))
 		return -1;
 	if (!from->owner.n)
 		return s3_denied(from, "GetObject", e);
 	if (s3_path_set(from, e) || s3_version_select(from, version, e) ||
 	    s3_authorize(from, "GetObject", "getobject", e) || s3_bucket_check(from, e) ||
-	    s3_owner_check(from, "x-amz-source-expected-bucket-owner", e) ||
-	    s3_version_stat(from, out, e))
+	    s3_owner_check(from, S3_SOURCE_OWNER_HEADER, e) || s3_version_stat(from, out, e))
 		return -1;
 	return s3_acl_recheck(from, out, e);
 }

@@ -99,9 +99,13 @@ int s3_path_set(struct s3 *s, struct err *e)
 
 int s3_bucket_check(struct s3 *s, struct err *e)
 {
-	return s->root.directory
-	               ? 0
-	               : err_set(e, ESRCH, "bucket %.*s does not exist", STR_ARG(s->bucket));
+	if (s->root.directory)
+		return 0;
+	return err_set(
+		e, ESRCH,
+		"account %.*s has no bucket %.*s; create it, or name the account that shares "
+		"it in " S3_OWNER_HEADER,
+		STR_ARG(s->owner), STR_ARG(s->bucket));
 }
 
 /* The bucket is found by the key that the request claims, so that a page can also read why its
@@ -115,7 +119,8 @@ static int request_read(struct s3 *s, struct err *e)
 	    (s3_is_form(s) && s3_form_read(s, e)))
 		return -1;
 	rc = s3_signature_read(s, &unusable);
-	if (s3_bucket_find(s, accesskey_login(s->sig.key_id), e) || s3_cors_apply(s, e))
+	if (s3_bucket_find(s, accesskey_login(s->sig.key_id), s3_named_owner(s), e) ||
+	    s3_cors_apply(s, e))
 		return -1;
 	if (str_is(s->r->head.method, "OPTIONS"))
 		return s3_preflight(s, e);
@@ -158,7 +163,7 @@ static int admit(struct s3 *s, struct err *e)
 	     s3_version_select(s, req_query(s->r, "versionId"), e)) ||
 	    (route->permission && s3_authorize(s, route->permission, route->action, e)) ||
 	    (route->run != s3_bucket_put && s3_bucket_check(s, e)) ||
-	    s3_owner_check(s, "x-amz-expected-bucket-owner", e))
+	    s3_owner_check(s, S3_OWNER_HEADER, e))
 		return -1;
 	return s3_is_among(route->headers, STR("tagging")) ? extras_admit(s, e) : 0;
 }

@@ -20,6 +20,9 @@ void s3_error_body(struct req *r, int status, const struct err *e, struct buf *b
 
 /* --- within manta/ --- */
 
+#define S3_OWNER_HEADER        "x-amz-expected-bucket-owner"
+#define S3_SOURCE_OWNER_HEADER "x-amz-source-expected-bucket-owner"
+
 #define S3_PAGE_MAX 1000
 #define S3_XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
@@ -174,9 +177,12 @@ void s3_reply_expiry(struct s3 *s, const struct object *obj); /* an object or an
 
 /* address.c */
 int s3_address_read(struct s3 *s, struct err *e); /* the bucket, the key and the query */
-/* Sets s->owner, and s->root if there is a bucket: the caller's, or else the one that is shared.
- * `caller` is a login that need not be verified yet, or empty. */
-int s3_bucket_find(struct s3 *s, struct str caller, struct err *e);
+/* Sets s->owner, and s->root if there is a bucket. That is the caller's, or the shared one if its
+ * owner is `named` (a login or an id) or there is no caller. `caller` is a login that need not be
+ * verified yet, or empty. */
+int s3_bucket_find(struct s3 *s, struct str caller, struct str named, struct err *e);
+int s3_bucket_stat(struct s3 *s, struct str login, struct err *e); /* sets both, if it has one */
+struct str s3_named_owner(struct s3 *s);          /* empty if the request names none */
 int s3_bucket_share(struct s3 *s, struct err *e); /* EADDRINUSE */
 struct str s3_location(struct s3 *s);             /* the object's URL */
 

@@ -18,6 +18,7 @@ from botocore.exceptions import ClientError
 URL = os.environ["AWS_ENDPOINT_URL"]
 ORIGIN = "https://app.example.test"
 web = urllib3.PoolManager(ca_certs=os.environ["AWS_CA_BUNDLE"], retries=False)
+OF_ANN = {"ExpectedBucketOwner": "ann"}
 rng = random.Random(1)
 
 
@@ -284,7 +285,7 @@ def acls_publish():
     same([g["Permission"] for g in acl["Grants"]], ["FULL_CONTROL", "READ"])
     s3.put_object_acl(Key="copy", AccessControlPolicy={f: acl[f] for f in ("Owner", "Grants")}, **b)
     s3.put_object_acl(ACL="authenticated-read", **k)
-    same((fetch("media/copy").status, read(other, **k)), (200, b"<script>"))
+    same((fetch("media/copy").status, read(other, **k, **OF_ANN)), (200, b"<script>"))
     fails("AccessDenied", read, nobody, **k)
 
     # Another account can have the name too, but cannot share it.
@@ -329,14 +330,16 @@ def policies_share():
 
     other.create_bucket(Bucket="eves")
     other.put_object(Bucket="eves", Key="k", Body=b"k" * 2000)
-    other.copy_object(Key="eve/k", CopySource="eves/k", **b)
-    other.copy_object(Bucket="eves", Key="a", CopySource="shared/www/a")
+    hers = {**b, **OF_ANN}
+    other.copy_object(Key="eve/k", CopySource="eves/k", **hers)
+    other.copy_object(Bucket="eves", Key="a", CopySource="shared/www/a", ExpectedSourceBucketOwner="ann")
     same((read(s3, Key="eve/k", **b), read(other, Bucket="eves", Key="a")), (b"k" * 2000, b"www/a"))
-    same(other.list_objects_v2(Prefix="eve/", **b)["KeyCount"], 1)
-    fails("AccessDenied", other.list_objects_v2, Prefix="www/", **b)
-    fails("AccessDenied", other.copy_object, Key="eve/p", CopySource="shared/private", **b)
-    fails("AccessDenied", other.delete_bucket_policy, **b)
-    gone = other.delete_objects(Delete={"Objects": [{"Key": "eve/k"}, {"Key": "www/a"}]}, **b)
+    same(other.list_objects_v2(Prefix="eve/", **hers)["KeyCount"], 1)
+    fails("AccessDenied", other.list_objects_v2, Prefix="www/", **hers)
+    fails("AccessDenied", other.copy_object, Key="eve/p", CopySource="shared/private",
+          ExpectedSourceBucketOwner="ann", **hers)
+    fails("AccessDenied", other.delete_bucket_policy, **hers)
+    gone = other.delete_objects(Delete={"Objects": [{"Key": "eve/k"}, {"Key": "www/a"}]}, **hers)
     same([o["Key"] for o in gone["Deleted"] + gone["Errors"]], ["eve/k", "www/a"])
 
     for what, statement in {
@@ -351,6 +354,29 @@ def policies_share():
     same(fetch("shared/www/a").status, 403)
 
 
+def urls_and_forms_mean_their_signers_bucket():
+    b = bucket("drop", ACL="public-read-write")
+    header = {"x-amz-expected-bucket-owner": "ann"}
+
+    def post(form, **request):
+        return outcome(fetch(form["url"], "POST", fields={**form["fields"], "file": ("f", b"x")}, **request))
+
+    for version in "s3", "s3v4":
+        eve = client(sys.argv[1], signature_version=version)
+        url = eve.generate_presigned_url("put_object", {"Key": "k", **b})
+        same(outcome(fetch(url, "PUT", body=b"x")), "404 NoSuchBucket")
+        same(fetch(url, "PUT", body=b"x", headers=header).status, 403)
+        same(fetch(url + "&x-amz-expected-bucket-owner=ann", "PUT", body=b"x").status, 403)
+        form = eve.generate_presigned_post("drop", "k")
+        same([post(form), post(form, headers=header)], ["404 NoSuchBucket"] * 2)
+        same(post({**form, "fields": {**form["fields"], **header}}), "403 AccessDenied")
+
+        url = eve.generate_presigned_url("put_object", {"Key": f"url-{version}", **b, **OF_ANN})
+        same(fetch(url, "PUT", body=b"x", headers=header).status, 200)
+        same(post(eve.generate_presigned_post("drop", f"form-{version}", dict(header), [header])), "204")
+    same([o["Key"] for o in s3.list_objects_v2(**b)["Contents"]], ["form-s3", "form-s3v4", "url-s3", "url-s3v4"])
+
+
 claims_are_checked_or_refused()
 checksums_come_back()
 multipart_checksums_come_back()
@@ -360,3 +386,4 @@ forms_keep_to_their_policy()
 cors_rules_answer_pages()
 acls_publish()
 policies_share()
+urls_and_forms_mean_their_signers_bucket()
