@@ -198,6 +198,7 @@ int admin_door_status(struct req *r, struct err *e)
 	struct door_status out;
 	auto_view t = { 0 };
 	struct routes all;
+	struct str own;
 
 	if (api_view(r, &t, e) ||
 	    routes_read_of(&t, &r->arena, who(r)->operator_ ? STR_NONE : who(r)->login, &all, e) ||
@@ -214,10 +215,8 @@ int admin_door_status(struct req *r, struct err *e)
 	for (struct str rest = all.door.proxies, one;
 	     who(r)->operator_ && str_next(&rest, ',', &one);)
 		strs_add(&r->arena, &out.proxies, one);
-	if (all.door.domain.n)
-		strs_add(&r->arena, &out.domains,
-		         arena_printf(&r->arena, "%.*s.%.*s", STR_ARG(who(r)->login),
-		                      STR_ARG(all.door.domain)));
+	if ((own = login_domain(&r->arena, &all.door, who(r)->login)).n)
+		strs_add(&r->arena, &out.domains, own);
 	for (size_t i = 0; i < domains.n; i++)
 		strs_add(&r->arena, &out.domains, domains.v[i].key);
 	routes_describe(r, &t, &all, &out);

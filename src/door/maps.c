@@ -12,6 +12,9 @@ bool door_site_is_valid(const struct door_site *site)
 {
 	const struct route_options *o = &site->options;
 
+	for (size_t i = 0; i < site->excluded.n; i++)
+		if (!door_name_is_valid(site->excluded.v[i]))
+			return false;
 	return door_host_is_valid(site->host) && door_path_is_valid(o->path) && o->timeout_s >= 0 &&
 	       o->timeout_s <= DOOR_TIMEOUT_MAX_S &&
 	       (!o->redirect.n || door_name_is_valid(o->redirect)) &&
@@ -82,7 +85,7 @@ static void held_write(struct buf *map, const struct mapped_site *m)
 
 void door_maps_write(const struct mapped_site *v, size_t n)
 {
-	auto_map with_root = { 0 }, with_paths = { 0 };
+	auto_map with_root = { 0 }, with_paths = { 0 }, seen = { 0 };
 
 	for (const struct mapped_site *m = v; m < v + n; m++)
 		map_count_set(m->site->options.path.n ? &with_paths : &with_root, m->site->host, 1);
@@ -98,6 +101,9 @@ void door_maps_write(const struct mapped_site *v, size_t n)
 			           STR_ARG(s->host), STR_ARG(s->account), STR_ARG(s->host),
 			           s->from_secret ? "+secret" : "");
 		map_count_set(&with_root, s->host, 1);
+		for (size_t i = 0; !map_count(&seen, s->host) && i < s->excluded.n; i++)
+			buf_printf(&maps[MAP_ROUTES], "!%.*s/ none\n", STR_ARG(s->excluded.v[i]));
+		map_count_set(&seen, s->host, 1);
 		while (str_next(&allow, ',', &one))
 			if (cidr_or_ip_parse(str_trim(one), &subnet))
 				subnet_write(&maps[MAP_ALLOW], m->allow, subnet);

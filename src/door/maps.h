@@ -1,12 +1,16 @@
 /* The text of HAProxy's maps, as door/haproxy.cfg reads them. Pure.
  *
- *     routes   HOST/PATH/ bSLOT|ACCOUNT|HOST/PATH|+OPTION...|/PATH|REDIRECT|USERS|ALLOW[|MS] allow
- * ALLOW/DIGITS/PREFIX  1     a client's address has DIGITS hexadecimal digits held     the hold
- * address     ACCOUNT|bSLOT[|MS], without the backend while it has no task nodes    a node's
- * address     the address by which an allow list judges its containers proxies  a trusted subnet 1
+ *     routes   HOST/PATH/            bSLOT|ACCOUNT|HOST/PATH|+OPTION...|/PATH|REDIRECT|USERS|
+ *                                    ALLOW[|MS]
+ *              !HOST/                none; no wildcard gets this name
+ *     allow    ALLOW/DIGITS/PREFIX   1; a client's address has DIGITS hexadecimal digits
+ *     held     the hold address      ACCOUNT|bSLOT[|MS], without the backend while it has no task
+ *     nodes    a node's address      the address by which an allow list judges its containers
+ *     proxies  a trusted subnet      1
  *
  * The first two match by the longest prefix. Every host has an entry for its root, if need be
- * without a backend. MS is the route's own timeout. */
+ * without a backend. MS is the route's own timeout. A wildcard's exclusions share its map, so that
+ * they come before it and go after it (door/sites_maps.c). */
 #ifndef DOOR_MAPS_H
 #define DOOR_MAPS_H
 

@@ -30,6 +30,7 @@ const struct field door_site_fields[] = {
 	FIELD(124, door_site, users_files, "users_files", FIELD_SECRET),
 	FIELD_LIST(31, door_site, streams_ends, "streams_ends", FIELD_OMIT_EMPTY,
 	           door_streams_end_fields, struct door_streams_end),
+	FIELD(32, door_site, excluded, "excluded", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

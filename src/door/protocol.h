@@ -47,6 +47,7 @@ struct door_site {
 	struct str users;          /* instead of those, between older releases: one text */
 	bool h2c, holds, measured; /* holds: a task may come; measured: it scales */
 	LIST_OF(struct door_streams_end) streams_ends; /* older agents ignore them */
+	struct strs excluded; /* names that a wildcard must not get; the same in all its routes */
 };
 extern const struct field door_site_fields[];
 

@@ -13,14 +13,16 @@
 static int ownership_check(const struct pairs *domains, const struct door *door, struct str login,
                            struct str name, struct err *e)
 {
+	auto_arena a = ARENA_INIT;
+	struct str own;
+
 	if (name_is_owned(domains, door, login, name))
 		return 0;
-	if (door->domain.n)
+	if ((own = login_domain(&a, door, login)).n)
 		return err_set(e, EPERM,
-		               "account %.*s may not claim %.*s; use a name below %.*s.%.*s, or "
+		               "account %.*s may not claim %.*s; use a name below %.*s, or "
 		               "ask an operator for `triton account domain add`",
-		               STR_ARG(login), STR_ARG(str_head(name, 80)), STR_ARG(login),
-		               STR_ARG(door->domain));
+		               STR_ARG(login), STR_ARG(str_head(name, 80)), STR_ARG(own));
 	return err_set(e, EPERM,
 	               "account %.*s may not claim %.*s; ask an operator for `triton account "
 	               "domain add %.*s DOMAIN`",

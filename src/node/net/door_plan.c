@@ -120,6 +120,7 @@ static struct door_site site_of(struct arena *a, const struct route *route)
 		.host = route->name,
 		.account = route->account,
 		.options = route->options,
+		.excluded = route->excluded,
 		.version = route->secret_key,
 		.from_secret = route->secret.n != 0,
 		.users_version = users_version_of(a, &route->users_files),

@@ -66,6 +66,14 @@ bool name_is_owned(const struct pairs *domains, const struct door *door, struct 
 	return false;
 }
 
+struct str login_domain(struct arena *a, const struct door *door, struct str login)
+{
+	struct str name = arena_printf(a, "%.*s.%.*s", STR_ARG(login), STR_ARG(door->domain));
+
+	return door->domain.n && str_find(login, '.') < 0 && door_name_is_valid(name) ? name
+	                                                                              : STR_NONE;
+}
+
 int domains_read(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
                  struct err *e)
 {
@@ -431,6 +439,22 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 	return routes_read_of(t, a, STR_NONE, out, e);
 }
 
+/* A wildcard stands for one label, so of another account's domain it matches only the top. */
+static void exclusions_find(struct arena *a, const struct pairs *domains, struct route *route)
+{
+	struct str label, parent;
+
+	if (route->repeats) {
+		route->excluded = route[-1].excluded;
+		return;
+	}
+	for (const struct pair *it = domains->v; it < domains->v + domains->n; it++)
+		if (str_cut(it->key, '.', &label, &parent) &&
+		    str_eq(parent, certificate_host(route->name)) &&
+		    !str_eq(it->val, route->account))
+			strs_add(a, &route->excluded, it->key);
+}
+
 int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
 {
 	auto_map index = { 0 };
@@ -450,6 +474,8 @@ int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struc
 		http1_share(route);
 		route->owned =
 			name_is_owned(&out->domains, &out->door, route->account, route->name);
+		if (route->owned && door_host_is_wildcard(route->name))
+			exclusions_find(a, &out->domains, route);
 		if (route->owned && certificate_read(t, a, route->name, &route->certificate, e))
 			return -1;
 	}

@@ -28,6 +28,7 @@ struct route {
 	struct str secret_key;
 	struct pairs users_files; /* name -> key, of all password files */
 	struct str scaled;        /* as in a backend */
+	struct strs excluded;     /* of a wildcard: the names that it matches and others have */
 	bool holds, h2c;
 	bool repeats; /* the route before it has the same name */
 	LIST_OF(const struct door_backend *) backends;
@@ -101,6 +102,8 @@ int64_t route_ready(const struct route *route); /* how many of its backends */
 const struct pair *domain_covering(const struct pairs *domains, struct str name);
 bool name_is_owned(const struct pairs *domains, const struct door *door, struct str account,
                    struct str name);
+/* LOGIN.DOMAIN. Empty if that is no name, or if the login has a dot and so lies in another's. */
+struct str login_domain(struct arena *a, const struct door *door, struct str login);
 
 /* Domain -> account, of one account or, if that is empty, of all. */
 int domains_read(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,

@@ -345,6 +345,27 @@ TEST(a_wildcard_comes_after_the_names_below_it_and_goes_before_them)
 	finish();
 }
 
+TEST(the_exclusions_of_a_wildcard_come_before_it_and_go_after_it)
+{
+	struct str name = STR("b.a.test");
+	struct door_site both[] = {
+		{ .host = STR("*.a.test"), .excluded = { &name, 1 } },
+		{ .host = STR("*.a.test"), .options.path = STR("/p"), .excluded = { &name, 1 } },
+	};
+	struct str edits;
+
+	map_edits();
+	change(both, 2, STR_NONE);
+	edits = map_edits();
+	CHECK(str_contains(edits, "add map" ROUTES "<<!b.a.test/ none"));
+	CHECK_INT(str_rfind(edits, '!'), str_find(edits, '!'));
+	apply((struct door_site){ 0 }, NULL);
+	CHECK(str_ends(map_edits(), STR("del map" ROUTES "!b.a.test/")));
+	name = STR("b.a.test/ b1\n");
+	CHECK(!door_site_is_valid(both));
+	finish();
+}
+
 TEST(only_a_change_of_the_trusted_proxies_reaches_haproxy)
 {
 	struct door_plan plan = { .proxies = STR("192.0.2.9/24,;show map,2001:db8::1") };

@@ -115,6 +115,16 @@ static void end(void)
 	fixture_close(&f);
 }
 
+TEST(a_login_with_a_dot_is_not_told_of_a_name_that_another_account_has)
+{
+	struct door door = { .domain = STR("apps.test") };
+	auto_arena a = ARENA_INIT;
+
+	CHECK_STR(login_domain(&a, &door, STR("ann")), "ann.apps.test");
+	CHECK(name_is_owned(&(struct pairs){ 0 }, &door, STR("ann"), STR("bob.ann.apps.test")));
+	CHECK_STR(login_domain(&a, &door, STR("bob.ann")), "");
+}
+
 TEST(a_change_of_one_account_reads_no_routes_of_another)
 {
 	struct str id;
