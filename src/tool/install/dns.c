@@ -3,6 +3,7 @@
 #include "tool/install/install.h"
 
 #include "base/clock.h"
+#include "model/architecture.h"
 #include "model/door_dns.h"
 #include "model/messages.h"
 
@@ -149,6 +150,23 @@ static size_t servers_count(struct install *i)
 	return count;
 }
 
+/* Remembers what the DNS records were last made for. Those of a backup are known only once its
+ * state runs, and lead to none of the nodes that it runs on. */
+static void former_take(struct install *i)
+{
+	if (i->dns.former.enabled || !i->manager)
+		return;
+	i->dns.former = i->dc.door;
+	if (i->flags.restore && (i->dc.old_nodes.n || i->dc.status.backup.restoring.n)) {
+		i->dns.former.dns_servers = (struct strs){ 0 };
+		return;
+	}
+	EACH_NODE (d, i)
+		if (i->dc.door.enabled && !d->node.worker &&
+		    architecture_runs(d->node.arch, i->dc.door.image.architecture))
+			strs_add(i->a, &i->dns.former_doors, leaver_make(i, &d->node).address);
+}
+
 void checks_dns(struct install *i)
 {
 	struct strs domains = domains_known(i);
@@ -156,8 +174,7 @@ void checks_dns(struct install *i)
 	struct err e;
 
 	i->dns.name = name;
-	if (!i->dns.former.enabled)
-		i->dns.former = i->dc.door;
+	former_take(i);
 	EACH_HOST (h, i)
 		if (host_gets_dns(i, h))
 			check_host(i, h);
@@ -251,14 +268,18 @@ struct strs dns_delegation(struct install *i)
 	return delegation_of(i, &i->dc.door);
 }
 
+struct str dns_name_of_leaver(const struct install *i, const struct leaver *l)
+{
+	return l->door_name ? str_of(l->door_name) : i->dns.former.dns_name;
+}
+
 struct strs dns_former_delegation(struct install *i)
 {
-	const struct door_status *former = &i->dns.former;
-	struct strs was = delegation_of(i, former), now = dns_delegation(i), gone = { 0 };
+	struct strs was = delegation_of(i, &i->dns.former), now = dns_delegation(i), gone = { 0 };
 
 	EACH_LEAVER (l, i) /* those of a backup, or of an earlier run */
-		if (former->dns_name.n && address_is_public_ipv4(l->address))
-			door_dns_delegation(i->a, former->dns_name, l->address, &was);
+		if (dns_name_of_leaver(i, l).n && address_is_public_ipv4(l->address))
+			door_dns_delegation(i->a, dns_name_of_leaver(i, l), l->address, &was);
 	for (size_t k = 0; k < was.n; k++)
 		if (!strs_has(&now, was.v[k]) && !strs_has(&gone, was.v[k]))
 			strs_add(i->a, &gone, was.v[k]);

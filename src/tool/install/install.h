@@ -84,6 +84,7 @@ struct leaver {
 	struct str id, name;
 	struct str address;      /* to which DNS records may lead; empty for a worker */
 	const struct node *node; /* NULL once it is removed */
+	const char *door_name;   /* that the door had then, or ""; NULL if that is not noted */
 	int64_t noted_s;         /* when that was */
 	struct host *host;       /* NULL unless it was named */
 	struct node_removed announced;
@@ -124,6 +125,8 @@ struct install {
 	struct {
 		struct str name;           /* that the door is to have; empty: none */
 		struct door_status former; /* before this run */
+		struct strs
+			former_doors; /* the addresses of `dc.nodes` that the records had then */
 		bool has_changed;
 	} dns;
 	LIST_OF(struct step) plan;
@@ -316,6 +319,7 @@ struct str dns_name_now(const struct install *i);                  /* that the d
 int dns_await(struct install *i, struct err *e);      /* until the managers answer, or for 10 s */
 struct strs dns_delegation(struct install *i);        /* the NS records and their addresses */
 struct strs dns_former_delegation(struct install *i); /* those that are to be deleted */
+struct str dns_name_of_leaver(const struct install *i, const struct leaver *l); /* in its records */
 
 /* --- public_address.c --- */
 
@@ -354,5 +358,6 @@ int end_state_check(struct install *i, struct strs *unmet, struct err *e);
 int end_state_check_workloads(struct install *i, struct err *e);
 bool workloads_have_problems(const struct install *i); /* services or containers */
 void summary_print(struct install *i, struct strs unmet);
+struct strs summary_old_records(struct install *i); /* the DNS records to delete */
 
 #endif

@@ -7,8 +7,9 @@
 #include "base/find.h"
 #include "http/client.h"
 
-#define NOTE       "removed" /* TIME ID NAME PUBLIC_ADDRESS */
-#define NAMESAKE_S 86400     /* for which a name still means the node that was removed */
+#define NOTE       "removed"      /* TIME ID NAME PUBLIC_ADDRESS */
+#define DOOR_NOTE  "removed_from" /* ID DOOR_NAME, which may be empty */
+#define NAMESAKE_S 86400          /* for which a name still means the node that was removed */
 #define CONNECT_MS 3000
 
 const struct leaver *leaver_of(const struct install *i, struct str id)
@@ -76,6 +77,11 @@ struct leaver leaver_make(struct install *i, const struct node *n)
 
 int leaver_note(struct install *i, const struct leaver *l, struct err *e)
 {
+	if (i->dns.former.enabled && hosts_note(i, DOOR_NOTE,
+	                                        arena_printf(i->a, "%.*s %.*s", STR_ARG(l->id),
+	                                                     STR_ARG(i->dns.former.dns_name)),
+	                                        e))
+		return -1;
 	return hosts_note(i, NOTE,
 	                  arena_printf(i->a, "%lld %.*s %.*s %.*s",
 	                               (long long)(clock_wall_ns() / NS_PER_SECOND), STR_ARG(l->id),
@@ -93,6 +99,19 @@ static bool note_parse(struct pair fact, struct leaver *out)
 	       str_cut(rest, ' ', &out->name, &out->address);
 }
 
+static const char *door_name_noted(struct install *i, struct str id)
+{
+	struct str of, name;
+
+	EACH_HOST (h, i)
+		for (const struct pair *fact = h->facts.v; fact < h->facts.v + h->facts.n; fact++) {
+			str_cut(fact->val, ' ', &of, &name);
+			if (str_is(fact->key, DOOR_NOTE) && str_eq(of, id))
+				return arena_cstr(i->a, name);
+		}
+	return NULL;
+}
+
 struct leavers leavers_noted(struct install *i)
 {
 	struct leavers all = { 0 };
@@ -100,8 +119,10 @@ struct leavers leavers_noted(struct install *i)
 
 	EACH_HOST (h, i)
 		for (size_t k = 0; k < h->facts.n; k++)
-			if (note_parse(h->facts.v[k], &l) && !FIND_BY(&all, id, l.id))
+			if (note_parse(h->facts.v[k], &l) && !FIND_BY(&all, id, l.id)) {
+				l.door_name = door_name_noted(i, l.id);
 				ARENA_APPEND(i->a, &all, l);
+			}
 	return all;
 }
 

@@ -136,20 +136,15 @@ static void cnames_add(struct install *i, struct strs *records, struct strs doma
 	records_add(i, records, hidden, FOR_DOMAIN | FOR_WILDCARD, "CNAME", target);
 }
 
-/* The records that lead through the door's name, and those that they replace. */
-static void named_records_find(struct install *i, struct summary *s, struct strs doors)
+/* The records that lead through the door's name. */
+static void named_records_find(struct install *i, struct summary *s)
 {
-	struct str name = dns_name_now(i), former = i->dns.former.dns_name;
-	struct strs domains = domains_of(i, TO_MAKE), old_domains = domains_of(i, TO_DELETE);
+	struct strs domains = domains_of(i, TO_MAKE);
+	struct str name = dns_name_now(i);
 
 	if (domains.n || i->flags.dns)
 		s->records = dns_delegation(i);
 	cnames_add(i, &s->records, domains, name);
-	s->old_records = dns_former_delegation(i);
-	if (i->dns.has_changed)
-		cnames_add(i, &s->old_records, old_domains, former);
-	for (size_t k = 0; name.n && !former.n && i->dns.former.enabled && k < doors.n; k++)
-		records_add(i, &s->old_records, old_domains, FOR_WILDCARD, "A", doors.v[k]);
 	if (!name.n || !i->flags.dns)
 		return;
 	strs_add(i->a, &s->remarks,
@@ -161,10 +156,8 @@ static void named_records_find(struct install *i, struct summary *s, struct strs
 	                      STR_ARG(name)));
 }
 
-static void records_find(struct install *i, struct summary *s)
+static struct strs door_addresses(struct install *i)
 {
-	unsigned had_addresses = address_owners(i->dns.former.dns_name);
-	struct strs domains = domains_of(i, TO_MAKE), old_domains = domains_of(i, TO_DELETE);
 	struct strs doors = { 0 };
 
 	if (i->dc.door.address.n)
@@ -173,7 +166,46 @@ static void records_find(struct install *i, struct summary *s)
 		EACH_HOST (h, i)
 			if (!h->worker && door_runs_on(i, h))
 				strs_add(i->a, &doors, host_public_ip(i, h));
-	named_records_find(i, s, doors);
+	return doors;
+}
+
+/* The A records that an address got while the door had the name `was`, less those that it keeps. */
+static void old_addresses_add(struct install *i, struct strs *records, struct str address,
+                              struct str was, bool stays)
+{
+	unsigned kept = stays ? address_owners(dns_name_now(i)) : 0;
+
+	if (address.n && !i->dc.door.address.n)
+		records_add(i, records, domains_of(i, TO_DELETE), address_owners(was) & ~kept, "A",
+		            address);
+}
+
+struct strs summary_old_records(struct install *i)
+{
+	struct strs doors = door_addresses(i), all = dns_former_delegation(i), once = { 0 };
+	const struct strs *moved = &i->former_addresses;
+	struct str was = i->dns.former.dns_name;
+
+	if (i->dns.has_changed)
+		cnames_add(i, &all, domains_of(i, TO_DELETE), was);
+	for (size_t k = 0; k < i->dns.former_doors.n; k++)
+		old_addresses_add(i, &all, i->dns.former_doors.v[k], was, true);
+	EACH_LEAVER (l, i)
+		old_addresses_add(i, &all, l->address, dns_name_of_leaver(i, l),
+		                  strs_has(&doors, l->address));
+	for (size_t k = 0; k < moved->n; k++)
+		old_addresses_add(i, &all, moved->v[k], was, strs_has(&doors, moved->v[k]));
+	for (size_t k = 0; k < all.n; k++)
+		if (!strs_has(&once, all.v[k]))
+			strs_add(i->a, &once, all.v[k]);
+	return once;
+}
+
+static void records_find(struct install *i, struct summary *s)
+{
+	struct strs domains = domains_of(i, TO_MAKE), doors = door_addresses(i);
+
+	named_records_find(i, s);
 	for (size_t k = 0; k < doors.n; k++) {
 		records_add(i, &s->records, domains, address_owners(dns_name_now(i)), "A",
 		            doors.v[k]);
@@ -185,14 +217,7 @@ static void records_find(struct install *i, struct summary *s)
 					 "or a public CA cannot issue certificates",
 					 STR_ARG(doors.v[k])));
 	}
-	EACH_LEAVER (l, i)
-		if (l->address.n && !i->dc.door.address.n && !strs_has(&doors, l->address))
-			records_add(i, &s->old_records, old_domains, had_addresses, "A",
-			            l->address);
-	for (size_t k = 0; k < i->former_addresses.n && !i->dc.door.address.n; k++)
-		if (!strs_has(&doors, i->former_addresses.v[k]))
-			records_add(i, &s->old_records, old_domains, had_addresses, "A",
-			            i->former_addresses.v[k]);
+	s->old_records = summary_old_records(i);
 }
 
 /* `triton alert list` would show only those of root. */
