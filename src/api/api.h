@@ -55,6 +55,8 @@ struct principal {
 	struct { struct str project; int64_t number, term; bool as_account; } operation; /* whose driver asks (model/operation.h); else zeros */
 	struct str access_key;                        /* id of an S3 key, if that was the proof */
 	struct tag_uses { struct tag_use *v; size_t n; } tags_used; /* api/auth/revocation.h */
+	struct strs bucket_rights;                    /* the same */
+	struct str public_path;                       /* the same */
 };
 
 struct containers { struct container *v; size_t n; };

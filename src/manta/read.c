@@ -1,6 +1,7 @@
 /* GET and HEAD of objects and directories. */
 #include "manta/manta.h"
 
+#include "api/auth/revocation.h"
 #include "api/object/archive.h"
 #include "api/object/objects.h"
 #include "base/clock.h"
@@ -286,6 +287,9 @@ int manta_get(struct manta *m, struct err *e)
 		if (manta_authorize(m->r, obj.directory ? "getdirectory" : "getobject",
 		                    m->path.text, e))
 			return -1;
+		if (object_path_in(&m->path, "public") &&
+		    (who(m->r)->user.n || !str_eq(who(m->r)->login, m->path.login)))
+			revocation_watch_public(m->r, m->path.text);
 		md5_supply(m, &obj);
 		if (manta_send(m, &obj, e) == 0)
 			return 0;

@@ -233,7 +233,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 		return -1;
 	ipc_client_arm(serve, spawn_fd("serve", 0));
 	audit_writer_start(serve);
-	if (background_start(api, api->worker ? worker_scanners : scanners, e) || revocation_start(api, *server, e))
+	if (background_start(api, api->worker ? worker_scanners : scanners, e) || revocation_start(api, *server, s3_right_is_lost, e))
 		return -1;
 	return ipc_client_event(serve, OP_READY, NULL, NULL, NULL, 0, e);
 }

@@ -288,3 +288,63 @@ test_aes256_is_accepted_on_encrypted_disks() {
 	s3_curl '/sealed/big?uploads=' -X POST -H 'Content-Length: 0'
 	has "$(s3_curl '/sealed?uploads=')" "<Initiator><ID>"
 }
+
+# It stalls after its first byte, until the file NAME.go exists.
+download_open() { # NAME PORT COMMAND...
+	("${@:3}" --local-port "$2" -o >(head -c 1 >"$1.first" && until_ok 60 test -e "$1.go" && cat >"$1.rest") &&
+		echo whole || echo cut) >"$1.end" 2>/dev/null &
+	until_ok 10 test -s "$1.first"
+}
+open_ports() { on 1 ss -Htn state established 'sport = :8444 and dport < :20000' | sed 's/.*://' | sort | xargs; }
+download_end() { touch "$1.go" && until_ok 20 test -s "$1.end" && cat "$1.end"; } # NAME
+allow_or_deny() { # BUCKET EFFECT LOGIN
+	is "$(s3_curl "/$1?policy=" -X PUT -d '{"Version": "2012-10-17", "Statement": [{"Effect": "'"$2"'", "Action": "s3:GetObject",
+		"Principal": {"AWS": "arn:aws:iam::'"$3"':root"}, "Resource": "arn:aws:s3:::'"$1"'/*"}]}')" 204
+}
+
+test_an_open_transfer_ends_with_the_right_that_admitted_it() {
+	local name eve ann
+	s3_begin
+	admin account rm eve >/dev/null 2>&1 || true
+	admin account add eve >/dev/null
+	ann=(anonymous -f --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD')
+	eve=("${ann[@]}" -H 'x-amz-expected-bucket-owner: ann'
+		-u "$(eval "$(admin accesskey add --account eve)" && echo "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY")")
+	ann+=(-u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY")
+	head -c 32M /dev/zero >big
+	put big
+	for name in open acl lent taken denied; do
+		is "$(s3_curl /$name -X PUT)" 200
+		manta /ann/stor/$name/big -f -X PUT -H 'Content-Type: application/json; type=link' -H 'Location: /ann/stor/big'
+	done
+	for name in kept gone; do
+		manta /ann/public/$name -f -X PUT -H 'Content-Type: application/json; type=link' -H 'Location: /ann/stor/big'
+	done
+	for name in open acl; do is "$(s3_curl "/$name/big?acl=" -X PUT -H 'x-amz-acl: public-read')" 200; done
+	for name in lent taken; do allow_or_deny $name Allow eve; done
+
+	download_open survivor 10000 anonymous -f "$S3_URL/open/big"
+	download_open open 10001 anonymous -f "$S3_URL/open/big"
+	download_open kept 10002 anonymous -f "$S3_URL/ann/public/kept"
+	download_open lent 10003 "${eve[@]}" "$S3_URL/lent/big"
+	download_open acl 10004 anonymous -f "$S3_URL/acl/big"
+	download_open gone 10005 anonymous -f "$S3_URL/ann/public/gone"
+	download_open taken 10006 "${eve[@]}" "$S3_URL/taken/big"
+	download_open denied 10007 "${ann[@]}" "$S3_URL/denied/big"
+	is "$(s3_curl '/acl/big?acl=' -X PUT -H 'x-amz-acl: private') $(s3_curl '/taken?policy=' -X DELETE)" "200 204"
+	manta /ann/public/gone -f -X DELETE
+	allow_or_deny denied Deny ann
+	until_is 10 "10000 10001 10002 10003" open_ports
+	is "$(download_end survivor)" whole
+
+	# An upload that is complete before its connection is closed is not stored either.
+	is "$(s3_curl /drop -X PUT -H 'x-amz-acl: public-read-write')" 200
+	{ until_ok 10 grep -qs '100 Continue' trace && s3_curl '/drop?acl=' -X PUT -H 'x-amz-acl: private' >closed && echo late; } |
+		anonymous -v -T - "$S3_URL/drop/late" 2>trace >/dev/null || true
+	is "$(cat closed) $(s3_curl /drop/late)" "200 NoSuchKey 404"
+
+	admin account suspend ann
+	until_is 10 "" open_ports
+	for name in open kept lent acl gone taken denied; do is "$(download_end $name)" cut $name; done
+	admin account resume ann
+}

@@ -42,6 +42,8 @@ struct caller {
 	struct str roles;  /* the active ones, as in struct credential */
 	struct str grants; /* see grants_of() */
 	struct tag_uses tags_used;
+	struct strs bucket_rights;
+	struct str public_path;
 	bool operator_;
 };
 
@@ -57,12 +59,15 @@ static const struct field caller_fields[] = {
 	FIELD(9, caller, operator_, "operator", 0),
 	FIELD_LIST(10, caller, tags_used, "tags_used", 0, tag_use_fields, struct tag_use),
 	FIELD(11, caller, actor, "actor", 0),
+	FIELD(12, caller, bucket_rights, "bucket_rights", 0),
+	FIELD(13, caller, public_path, "public_path", 0),
 	FIELD_END,
 };
 
 struct watcher {
-	struct view *view;
+	struct api *api;
 	struct seats *seats;
+	right_is_lost_fn *is_lost;
 };
 
 static struct str role_names(struct arena *a, const struct policy_roles *roles)
@@ -163,11 +168,13 @@ static void label_connection(struct req *r)
 	struct caller c = {
 		.login = p->login,
 		.actor = p->actor,
-		.account_id = p->account->id,
+		.account_id = p->account ? p->account->id : STR_NONE,
 		.user_id = p->user_id,
 		.key = p->key,
 		.access_key = p->access_key,
 		.tags_used = p->tags_used,
+		.bucket_rights = p->bucket_rights,
+		.public_path = p->public_path,
 		.session = p->session,
 		.roles = role_names(&r->arena, &p->roles),
 		.grants = grants_of(&r->arena, &p->roles),
@@ -220,37 +227,82 @@ void revocation_watch_object(struct req *r, const struct object_walk *w)
 	watch_tags(r, use, &w->chain[w->depth].meta.roles);
 }
 
+void revocation_watch_public(struct req *r, struct str path)
+{
+	struct principal *p = r->principal;
+
+	p->public_path = path;
+	label_connection(r);
+}
+
+void revocation_watch_bucket(struct req *r, struct str right)
+{
+	struct principal *p = r->principal;
+
+	strs_add(&r->arena, &p->bucket_rights, right);
+	label_connection(r);
+}
+
 int api_admit(struct req *r, struct err *e)
 {
 	revocation_watch(r, STR_NONE);
 	return req_owner(r, who(r)->operator_ ? STR_NONE : who(r)->login, e);
 }
 
-/* A state that cannot be read revokes nothing. */
-static bool is_revoked(struct view *view, struct str label)
+/* Sets `now` unless the caller is revoked. */
+static bool caller_is_revoked(struct view_txn *t, struct arena *a, const struct caller *c,
+                              struct principal *now)
 {
-	auto_arena a = ARENA_INIT;
-	auto_view t = { 0 };
-	struct credential proof;
-	struct principal now;
-	struct caller c = { 0 };
+	struct credential proof = credential_of(&(struct principal){
+		.login = c->login, .actor = c->actor, .user_id = c->user_id, .key = c->key });
 	struct str record;
 	struct err e;
 
-	if (rec_decode(&a, label, caller_fields, &c, &e) || view_begin(view, &t, &e))
-		return false;
-	proof = credential_of(&(struct principal){
-		.login = c.login, .actor = c.actor, .user_id = c.user_id, .key = c.key });
-	proof.roles = c.roles;
-	if (api_authenticate(&t, &a, &proof, &now, &e))
+	proof.roles = c->roles;
+	if (api_authenticate(t, a, &proof, now, &e))
 		return e.code == EACCES || e.code == EPERM;
-	if (!str_eq(now.account->id, c.account_id) || !str_eq(now.user_id, c.user_id))
+	if (!str_eq(now->account->id, c->account_id) || !str_eq(now->user_id, c->user_id))
 		return true;
-	if ((c.operator_ && !now.operator_) || lost_a_rule(&a, c.grants, &now.roles) ||
-	    lost_a_tag(&t, &a, &c) || (c.session.n && session_has_ended(&t, &a, c.session)))
+	if ((c->operator_ && !now->operator_) || lost_a_rule(a, c->grants, &now->roles) ||
+	    lost_a_tag(t, a, c) || (c->session.n && session_has_ended(t, a, c->session)))
 		return true;
-	return c.access_key.n &&
-	       view_get_raw(&t, &a, accesskey_key(&a, c.access_key), &record, &e) == 0;
+	return c->access_key.n &&
+	       view_get_raw(t, a, accesskey_key(a, c->access_key), &record, &e) == 0;
+}
+
+/* Deleting or moving an object is how one makes it private there. */
+static bool is_public_no_more(struct view_txn *t, struct arena *a, struct str path)
+{
+	struct account owner = { 0 };
+	struct object_walk w;
+	struct err e;
+	int found;
+
+	if (object_walk(object_tree_of(t, a), path, &w, &e))
+		return e.code == ENOENT || e.code == ENOTDIR;
+	found = view_get(t, a, key_make(a, KEY_ACCOUNT, w.path.login), account_fields, &owner, &e);
+	return !found || !account_is_open(&owner) || !object_walk_end(&w);
+}
+
+/* A state that cannot be read revokes nothing. */
+static bool is_revoked(const struct watcher *w, struct str label)
+{
+	auto_arena a = ARENA_INIT;
+	auto_view t = { 0 };
+	struct principal now = { 0 };
+	struct caller c = { 0 };
+	struct err e;
+
+	if (rec_decode(&a, label, caller_fields, &c, &e) || view_begin(w->api->view, &t, &e))
+		return false;
+	if ((c.login.n && caller_is_revoked(&t, &a, &c, &now)) ||
+	    (c.public_path.n && is_public_no_more(&t, &a, c.public_path)))
+		return true;
+	view_end(&t);
+	for (size_t i = 0; i < c.bucket_rights.n && str_eq(now.login, c.login); i++)
+		if (w->is_lost(w->api, &now, c.bucket_rights.v[i]))
+			return true;
+	return false;
 }
 
 static void sweep(const struct watcher *w)
@@ -260,11 +312,11 @@ static void sweep(const struct watcher *w)
 	int count = 0;
 
 	for (size_t i = 0; i < labels.n; i++)
-		if (is_revoked(w->view, labels.v[i]))
+		if (is_revoked(w, labels.v[i]))
 			strs_add(&a, &revoked, labels.v[i]);
 	clock_sleep_ms(revoked.n ? GRACE_MS : PAUSE_MS);
 	for (size_t i = 0; i < revoked.n; i++)
-		if (is_revoked(w->view, revoked.v[i]))
+		if (is_revoked(w, revoked.v[i]))
 			count += seats_disconnect(w->seats, revoked.v[i]);
 	if (count)
 		log_info("closed connections with revoked credentials", L("count", count));
@@ -275,18 +327,19 @@ static void *watcher_main(void *arg)
 	const struct watcher *w = arg;
 
 	for (;;) {
-		int64_t seen = view_newest(w->view);
+		int64_t seen = view_newest(w->api->view);
 
 		sweep(w);
-		view_wait(w->view, seen + 1, IDLE_MS);
+		view_wait(w->api->view, seen + 1, IDLE_MS);
 	}
 	return NULL;
 }
 
-int revocation_start(struct api *api, struct server *server, struct err *e)
+int revocation_start(struct api *api, struct server *server, right_is_lost_fn *is_lost,
+                     struct err *e)
 {
 	static struct watcher w;
 
-	w = (struct watcher){ api->view, server_seats(server) };
+	w = (struct watcher){ api, server_seats(server), is_lost };
 	return proc_thread(watcher_main, &w) ? err_sys(e, "start a thread") : 0;
 }

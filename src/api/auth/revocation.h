@@ -14,6 +14,15 @@ int api_admit(struct req *r, struct err *e); /* also req_owner() */
 void revocation_watch_resource(struct req *r, struct str collection, const struct resource *o);
 void revocation_watch_object(struct req *r, const struct object_walk *w);
 
-int revocation_start(struct api *api, struct server *server, struct err *e);
+/* These two are also for anonymous callers. The first ends the request when the entry below
+ * /LOGIN/public goes, or its account is no longer open. */
+void revocation_watch_public(struct req *r, struct str path);
+void revocation_watch_bucket(struct req *r, struct str right); /* a record for `is_lost` */
+
+/* `caller` is empty for an anonymous one. It is called outside of any transaction. */
+typedef bool right_is_lost_fn(struct api *api, struct principal *caller, struct str right);
+
+int revocation_start(struct api *api, struct server *server, right_is_lost_fn *is_lost,
+                     struct err *e);
 
 #endif

@@ -74,13 +74,12 @@ static struct pairs facts_of(struct s3 *s, struct arena *a)
 	return facts;
 }
 
-static enum bucket_verdict policy_judge(struct s3 *s, const char *permission, struct str key)
+static enum bucket_verdict policy_judge(struct s3 *s, const char *permission, struct str key,
+                                        struct pairs facts)
 {
 	const struct principal *p = who(s->r);
 	auto_arena a = ARENA_INIT;
 
-	if (!s->policy->n)
-		return BUCKET_SILENT;
 	return bucket_policy_judge(
 		s->policy, &(struct bucket_request){
 				   .account_id = p->account ? p->account->id : STR_NONE,
@@ -88,7 +87,7 @@ static enum bucket_verdict policy_judge(struct s3 *s, const char *permission, st
 				   .permission = str_of(permission),
 				   .resource = arena_printf(&a, "%.*s%s%.*s", STR_ARG(s->bucket),
 	                                                    key.n ? "/" : "", STR_ARG(key)),
-				   .facts = facts_of(s, &a),
+				   .facts = facts,
 			   });
 }
 
@@ -101,14 +100,20 @@ static bool own_rules_allow(struct s3 *s, const char *action, struct str path)
 	                                 &ignored) == 0;
 }
 
-static bool policy_grants(struct s3 *s, enum bucket_verdict verdict, const char *action,
-                          struct str path)
+static bool policy_grants(struct s3 *s, enum bucket_verdict verdict, bool by_own_rules)
 {
 	if (verdict == BUCKET_SILENT || s3_is_own(s))
 		return verdict == BUCKET_ALLOWS;
 	if (s3_is_blocked(s, "RestrictPublicBuckets") && bucket_policy_is_public(s->policy))
 		return false;
-	return verdict == BUCKET_ALLOWS || own_rules_allow(s, action, path);
+	return verdict == BUCKET_ALLOWS || by_own_rules;
+}
+
+/* The account can always mend its policy. */
+static bool policy_denies(struct s3 *s, enum bucket_verdict verdict, const char *permission)
+{
+	return verdict == BUCKET_DENIES && !(s3_is_own(s) && !who(s->r)->user.n &&
+	                                     str_ends(str_of(permission), STR("BucketPolicy")));
 }
 
 int s3_denied(struct s3 *s, const char *permission, struct err *e)
@@ -127,22 +132,25 @@ int s3_authorize_at(struct s3 *s, const char *permission, const char *action, st
 {
 	struct object_name name = { path, true, s->version };
 	bool own = s3_is_own(s);
-	enum bucket_verdict verdict;
+	enum bucket_verdict verdict = BUCKET_SILENT;
+	auto_arena a = ARENA_INIT;
 
 	if (s3_policy_load(s, e))
 		return -1;
-	verdict = policy_judge(s, permission, key);
-	/* The account can always mend its policy. */
-	if (verdict == BUCKET_DENIES &&
-	    !(own && !who(s->r)->user.n && str_ends(str_of(permission), STR("BucketPolicy"))))
+	if (s->policy->n)
+		verdict = policy_judge(s, permission, key, facts_of(s, &a));
+	s->by_grant = false;
+	if (policy_denies(s, verdict, permission))
 		return err_set(e, EPERM, "the policy of bucket %.*s denies s3:%s",
 		               STR_ARG(s->bucket), permission);
 	if (own && (!*action || manta_authorize_name(s->r, action, name, e) == 0))
 		return 0;
 	if (own && e->code != EPERM)
 		return -1;
-	if ((own || !s3_is_among(OWNERS_ONLY, str_of(permission))) &&
-	    (policy_grants(s, verdict, action, path) || s3_acl_grants(s, permission)))
+	s->by_grant = (own || !s3_is_among(OWNERS_ONLY, str_of(permission))) &&
+	              (policy_grants(s, verdict, !own && own_rules_allow(s, action, path)) ||
+	               s3_acl_grants(s, permission));
+	if (s->by_grant)
 		return 0;
 	return own ? -1 : s3_denied(s, permission, e);
 }
@@ -162,7 +170,38 @@ static const char *version_permission(struct s3 *s, const char *permission)
 
 int s3_authorize(struct s3 *s, const char *permission, const char *action, struct err *e)
 {
-	return s3_authorize_at(s, version_permission(s, permission), action, s->key, s->path, e);
+	permission = version_permission(s, permission);
+	if (s3_authorize_at(s, permission, action, s->key, s->path, e))
+		return -1;
+	if (!s->admitted.permission)
+		s->admitted = (typeof(s->admitted)){ permission, action, s->by_grant };
+	return 0;
+}
+
+struct s3_right s3_right_of(struct s3 *s)
+{
+	return (struct s3_right){
+		.owner = s->owner,
+		.bucket = s->bucket,
+		.key = s->key,
+		.path = s->path,
+		.version = s->version,
+		.permission = str_of(s->admitted.permission),
+		.facts = facts_of(s, s->o.a),
+		.by_grant = s->admitted.by_grant,
+		.own_rules_allow = !s3_is_own(s) && own_rules_allow(s, s->admitted.action, s->path),
+	};
+}
+
+/* The caller's key, roles and rules are watched as in every API. */
+bool s3_right_holds(struct s3 *s, const struct s3_right *right)
+{
+	const char *permission = arena_cstr(s->o.a, right->permission);
+	enum bucket_verdict verdict = policy_judge(s, permission, s->key, right->facts);
+
+	return !policy_denies(s, verdict, permission) &&
+	       (!right->by_grant || policy_grants(s, verdict, right->own_rules_allow) ||
+	        s3_acl_grants(s, permission));
 }
 
 bool s3_may_list(struct s3 *s)

@@ -42,13 +42,13 @@ static bool object_is_open(struct s3 *s)
 
 	if (object_stat_name(s->o, s3_name(s), &obj, &why) == 0)
 		return includes_caller(s, obj.meta.acl);
-	return why.code == ENOENT && !s3_is_own(s) && s3_may_list(s);
+	return why.code == ENOENT && s->route && !s3_is_own(s) && s3_may_list(s);
 }
 
 bool s3_acl_grants(struct s3 *s, const char *permission)
 {
 	struct str wanted = str_of(permission), acl;
-	bool creates = s->route->permission && str_is(STR("PutObject"), s->route->permission);
+	bool creates = s->route && str_is(str_of(s->route->permission), "PutObject");
 	struct err ignored;
 
 	if (!s->root.directory)

@@ -86,7 +86,8 @@ int s3_address_read(struct s3 *s, struct err *e)
 	return 0;
 }
 
-int s3_bucket_stat(struct s3 *s, struct str login, struct err *e)
+/* Sets s->root if the account has the bucket. */
+static int bucket_stat(struct s3 *s, struct str login, struct err *e)
 {
 	struct str path =
 		arena_printf(s->o.a, "/%.*s/stor/%.*s", STR_ARG(login), STR_ARG(s->bucket));
@@ -131,9 +132,9 @@ int s3_bucket_find(struct s3 *s, struct str caller, struct str named, struct err
 	if (sharer.login.n &&
 	    (!caller.n || str_eq(named, sharer.login) || str_eq(named, sharer.id))) {
 		s->owner_id = sharer.id;
-		return s3_bucket_stat(s, sharer.login, e);
+		return bucket_stat(s, sharer.login, e);
 	}
-	return s->owner.n ? s3_bucket_stat(s, caller, e) : 0;
+	return s->owner.n ? bucket_stat(s, caller, e) : 0;
 }
 
 /* Each of these places is covered by the signature. The headers of a form are not. */

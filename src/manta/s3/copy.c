@@ -33,6 +33,7 @@ static int source_find(struct s3 *from, struct str version, struct object *out, 
 	    s3_authorize(from, "GetObject", "getobject", e) || s3_bucket_check(from, e) ||
 	    s3_owner_check(from, S3_SOURCE_OWNER_HEADER, e) || s3_version_stat(from, out, e))
 		return -1;
+	s3_right_watch(from);
 	return s3_acl_recheck(from, out, e);
 }
 
@@ -115,7 +116,7 @@ static int copy_apply(struct s3 *s, struct s3 *from, struct object_change *c, st
 	if (!c->object.checksum.n && !source.parts_etag.n)
 		c->object.checksum = source.checksum;
 	bytes = object_open(s->o, STR_NONE, &source, 0, source.size, e);
-	return bytes ? object_put(s->o, &w, object_source(bytes), obj, e) : -1;
+	return bytes ? object_put(s->o, &w, s3_rechecked(s, object_source(bytes)), obj, e) : -1;
 }
 
 /* Has anything been decided by the source as it was found, which may since have been replaced? */

@@ -36,7 +36,7 @@ int s3_body_load(struct s3 *s, struct str *out, struct err *e)
 	if (body_open(s, &body, &w,
 	              s->route->run == s3_upload_commit ? NULL : arena_new(s->o.a, struct s3_sum),
 	              e) ||
-	    req_body(s->r, DOCUMENT_MAX, out, e))
+	    req_body(s->r, DOCUMENT_MAX, out, e) || s3_rights_recheck(s, e))
 		return -1;
 	slice = (struct source_slice){ .p = out->p ?: "", .n = out->n };
 	text = arena_alloc(s->o.a, out->n + 1);
@@ -177,6 +177,7 @@ int s3_get(struct s3 *s, struct err *e)
 	for (int i = 0; i < READ_TRIES; i++) {
 		if (s3_object_find(s, &obj, e))
 			return -1;
+		s3_right_watch(s);
 		if (send_object(s, &obj, e) == 0)
 			return 0;
 		if (e->code != ENOENT || s->r->status)
@@ -217,7 +218,7 @@ int s3_receive(struct s3 *s, struct object_write *w, struct str kind, struct err
 	if (s->form)
 		w->size = -1;
 	w->checksum = &sum.text;
-	if (object_put(s->o, w, body, &obj, e))
+	if (object_put(s->o, w, s3_rechecked(s, body), &obj, e))
 		return -1;
 	if (w->flat) /* not a part */
 		s3_reply_written(s, &obj);

@@ -162,9 +162,11 @@ static int admit(struct s3 *s, struct err *e)
 	    (s3_is_among(route->parameters, STR("versionId")) &&
 	     s3_version_select(s, req_query(s->r, "versionId"), e)) ||
 	    (route->permission && s3_authorize(s, route->permission, route->action, e)) ||
-	    (route->run != s3_bucket_put && s3_bucket_check(s, e)) ||
-	    s3_owner_check(s, S3_OWNER_HEADER, e))
+	    s3_owner_check(s, S3_OWNER_HEADER, e) ||
+	    (route->run != s3_bucket_put && s3_bucket_check(s, e)))
 		return -1;
+	if (s3_is_among("PUT POST", s->r->head.method)) /* a download, once it has its object */
+		s3_right_watch(s);
 	return s3_is_among(route->headers, STR("tagging")) ? extras_admit(s, e) : 0;
 }
 

@@ -17,6 +17,7 @@ bool s3_is_meant(struct req *r);  /* for one without any signature, after manta_
 void s3_claim(struct req *r);     /* routes it to a handler that also authenticates */
 /* For an error that the server itself answers. */
 void s3_error_body(struct req *r, int status, const struct err *e, struct buf *b);
+bool s3_right_is_lost(struct api *api, struct principal *caller, struct str record); /* rights.c */
 
 /* --- within manta/ --- */
 
@@ -45,10 +46,16 @@ struct s3 {
 	const char *code;                   /* of the error, where its errno does not tell */
 	const struct bucket_policy *policy; /* once it is loaded */
 	struct object_meta given;           /* the tags and the ACL of a new object */
-	bool by_host;                       /* the host's name has the bucket */
-	bool by_acl;                        /* only the object's ACL lets the caller read it */
-	bool by_part;                       /* the Range header stands for a partNumber */
-	bool cors;                          /* a rule allows the request */
+	struct {
+		const char *permission, *action; /* of the first s3_authorize() that passed */
+		bool by_grant;
+	} admitted;
+	bool by_grant;   /* the last authorization rested on the bucket's policy or on an ACL */
+	bool is_watched; /* see s3_right_watch() */
+	bool by_host;    /* the host's name has the bucket */
+	bool by_acl;     /* only the object's ACL lets the caller read it */
+	bool by_part;    /* the Range header stands for a partNumber */
+	bool cors;       /* a rule allows the request */
 };
 
 typedef int s3_operation(struct s3 *s, struct err *e);
@@ -94,6 +101,22 @@ int s3_owner_check(struct s3 *s, const char *header, struct err *e);
 int s3_denied(struct s3 *s, const char *permission, struct err *e); /* to somebody from outside */
 /* Replaces an error that would tell somebody from outside too much. */
 void s3_error_conceal(struct s3 *s, struct err *e);
+
+/* What admitted a request, with all that it takes to judge that again. */
+struct s3_right {
+	struct str owner, bucket, key, path, version, permission;
+	struct pairs facts;
+	bool by_grant;
+	bool own_rules_allow; /* those of the caller's account, if that is another */
+};
+struct s3_right s3_right_of(struct s3 *s);
+bool s3_right_holds(struct s3 *s, const struct s3_right *right); /* `s` has its policy loaded */
+
+/* rights.c */
+void s3_right_watch(struct s3 *s); /* the connection is closed when s->admitted is lost */
+/* For a change that follows a wait, since a connection is closed only after seconds. EPERM. */
+int s3_rights_recheck(struct s3 *s, struct err *e);
+struct source s3_rechecked(struct s3 *s, struct source from); /* does that at its end */
 
 /* settings.c: `kind` is one of model/s3_setting.h. An empty value is none. */
 int s3_setting_get(struct s3 *s, const char *kind, struct str *out, struct err *e);
@@ -181,7 +204,6 @@ int s3_address_read(struct s3 *s, struct err *e); /* the bucket, the key and the
  * owner is `named` (a login or an id) or there is no caller. `caller` is a login that need not be
  * verified yet, or empty. */
 int s3_bucket_find(struct s3 *s, struct str caller, struct str named, struct err *e);
-int s3_bucket_stat(struct s3 *s, struct str login, struct err *e); /* sets both, if it has one */
 struct str s3_named_owner(struct s3 *s);          /* empty if the request names none */
 int s3_bucket_share(struct s3 *s, struct err *e); /* EADDRINUSE */
 struct str s3_location(struct s3 *s);             /* the object's URL */
@@ -198,7 +220,7 @@ bool s3_is_blocked(struct s3 *s, const char *flag); /* of the bucket's public ac
 
 /* acl.c */
 s3_operation s3_acl_get, s3_acl_put, s3_bucket_put;
-bool s3_acl_grants(struct s3 *s, const char *permission);
+bool s3_acl_grants(struct s3 *s, const char *permission); /* `s` need not have a route */
 /* For the object that is served: it may have replaced the one whose ACL let the caller in. */
 int s3_acl_recheck(struct s3 *s, const struct object *obj, struct err *e);
 int s3_acl_parse(struct str text, struct str *out, struct err *e); /* into what is stored */

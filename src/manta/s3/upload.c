@@ -114,7 +114,9 @@ int s3_upload_copy(struct s3 *s, struct err *e)
 	sum.required = checksum_algorithm_of(kind);
 	w.checksum = &sum.text;
 	bytes = object_open(s->o, STR_NONE, &source, offset, w.size, e);
-	if (!bytes || object_put(s->o, &w, s3_summed(s->o.a, object_source(bytes), &sum), &part, e))
+	if (!bytes ||
+	    object_put(s->o, &w, s3_summed(s->o.a, s3_rechecked(s, object_source(bytes)), &sum),
+	               &part, e))
 		return -1;
 	s3_put_version(s, &part);
 	s3_put_checksum(s, part.checksum, NULL);

@@ -368,7 +368,7 @@ def urls_and_forms_mean_their_signers_bucket():
         same(fetch(url, "PUT", body=b"x", headers=header).status, 403)
         same(fetch(url + "&x-amz-expected-bucket-owner=ann", "PUT", body=b"x").status, 403)
         form = eve.generate_presigned_post("drop", "k")
-        same([post(form), post(form, headers=header)], ["404 NoSuchBucket"] * 2)
+        same([post(form), post(form, headers=header)], ["404 NoSuchBucket", "403 AccessDenied"])
         same(post({**form, "fields": {**form["fields"], **header}}), "403 AccessDenied")
 
         url = eve.generate_presigned_url("put_object", {"Key": f"url-{version}", **b, **OF_ANN})
