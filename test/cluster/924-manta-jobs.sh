@@ -58,6 +58,22 @@ test_a_job_waits_while_its_account_is_suspended() {
 	is "$(outputs) $(job .stats.errors)" "text 0"
 }
 
+test_a_task_stops_reading_a_public_object_when_its_owner_is_suspended() {
+	jobs_begin
+	ssh-keygen -q -t rsa -b 2048 -m PEM -N '' -f eve
+	admin account add eve --key eve.pub
+	head -c 32M /dev/zero >big
+	(manta_sign /eve eve rsa-sha256 && manta /eve/public/big -f -T big)
+	JOB=$(manta /ann/jobs -f -w '%header{location}' \
+		--json '{"phases":[{"type":"reduce","exec":"while head -c 100000 >/dev/null; do sleep 0.2; done"}]}')
+	manta "$JOB/live/in?end=true" -f -d /eve/public/big
+	until_ok 60 task_runs 'sleep 0.2'
+	admin account suspend eve
+	finished
+	has "$(live err)" "/eve/public/big is no longer public"
+	admin account rm eve
+}
+
 test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {
 	local id
 	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"

@@ -270,8 +270,7 @@ static bool caller_is_revoked(struct view_txn *t, struct arena *a, const struct 
 	       view_get_raw(t, a, accesskey_key(a, c->access_key), &record, &e) == 0;
 }
 
-/* Deleting or moving an object is how one makes it private there. */
-static bool is_public_no_more(struct view_txn *t, struct arena *a, struct str path)
+bool is_public_no_more(struct view_txn *t, struct arena *a, struct str path)
 {
 	struct account owner = { 0 };
 	struct object_walk w;

@@ -19,6 +19,9 @@ void revocation_watch_object(struct req *r, const struct object_walk *w);
 void revocation_watch_public(struct req *r, struct str path);
 void revocation_watch_bucket(struct req *r, struct str right); /* a record for `is_lost` */
 
+/* The test for the first. Deleting or moving an object is how one makes it private there. */
+bool is_public_no_more(struct view_txn *t, struct arena *a, struct str path);
+
 /* `caller` is empty for an anonymous one. It is called outside of any transaction. */
 typedef bool right_is_lost_fn(struct api *api, struct principal *caller, struct str right);
 

@@ -1,6 +1,7 @@
 /* The container of a job's queue, and running scripts in it. */
 #include "api/job/jobs.h"
 
+#include "api/auth/revocation.h"
 #include "api/create.h"
 #include "api/handler.h"
 #include "base/clock.h"
@@ -230,12 +231,26 @@ static int await(struct job_script *s, short events, struct err *e)
 	return p.revents;
 }
 
-int job_script_feed(struct job_script *s, const struct object *obj, struct job_range range,
-                    struct err *e)
+static int input_recheck(struct job_worker *w, struct str path, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_view t = { 0 };
+	struct object_path p;
+
+	if (object_path_parse(&a, path, &p, e) || api_view(w->r, &t, e))
+		return -1;
+	if (str_eq(p.login, w->job.account) || !is_public_no_more(&t, &a, path))
+		return 0;
+	return err_set(e, EPERM, "%.*s is no longer public; ask its owner", STR_ARG(path));
+}
+
+int job_script_feed(struct job_script *s, struct str path, const struct object *obj,
+                    struct job_range range, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct objects o = { .api = api_of(s->w->r), .a = &a };
 	auto_reader *from = object_open(o, s->w->job.account, obj, range.offset, range.length, e);
+	int64_t checked_ms = s->w->checked_ms;
 	struct str bytes = STR_NONE;
 	int rc = -1;
 
@@ -245,6 +260,10 @@ int job_script_feed(struct job_script *s, const struct object *obj, struct job_r
 
 		if (events != POLLOUT)
 			return events < 0 ? -1 : cut_short(e);
+		/* As often as await() has looked at the job. */
+		if (checked_ms != s->w->checked_ms && input_recheck(s->w, path, e))
+			return -1;
+		checked_ms = s->w->checked_ms;
 		n = send(s->fd, bytes.p, bytes.n, MSG_NOSIGNAL | MSG_DONTWAIT);
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
 			return cut_short(e);

@@ -88,8 +88,9 @@ struct job_script {
 	bool split; /* the output is that of msplit */
 };
 int job_script_start(struct job_script *s, const char *text, struct strs env, struct err *e);
-int job_script_feed(struct job_script *s, const struct object *obj, struct job_range range,
-                    struct err *e);
+/* EPERM if `path` is another account's, and ceases to be public meanwhile. */
+int job_script_feed(struct job_script *s, struct str path, const struct object *obj,
+                    struct job_range range, struct err *e);
 int job_script_wait(struct job_script *s, struct err *e);
 struct source job_script_output(struct job_script *s);
 void job_script_close(struct job_script *s);

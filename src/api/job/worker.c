@@ -109,7 +109,8 @@ static int run_on(struct job_script *s, const char *text, const struct job_item 
 
 	if ((item->path.n && item_find(s->w, o, item, &obj, e)) ||
 	    job_script_start(s, text, job_task_env(o.a, item->path), e) ||
-	    (item->path.n && job_script_feed(s, &obj, (struct job_range){ 0, obj.size }, e)))
+	    (item->path.n &&
+	     job_script_feed(s, item->path, &obj, (struct job_range){ 0, obj.size }, e)))
 		return -1;
 	return job_script_wait(s, e);
 }
@@ -147,7 +148,7 @@ static int reducer_feed(struct job_script *s, const struct job_item *task, bool 
 			return -1;
 		range.length = obj.size;
 		if ((split && partition_find(o, &s->w->job, task, &obj, &range, e)) ||
-		    (range.length && job_script_feed(s, &obj, range, e)))
+		    (range.length && job_script_feed(s, item.path, &obj, range, e)))
 			return -1;
 	}
 }
