@@ -7,7 +7,7 @@
 #include "codec/field.h"
 
 #define KEY_S3_SETTING "obj/setting" /* /<login>/<bucket>/<kind>: bytes, in the kind's format */
-#define KEY_S3_NAME    "obj/name"    /* /<bucket>: the login that has the setting S3_SHARED */
+#define KEY_S3_NAME    "obj/name"    /* /<bucket>: the login with S3_SHARED, or a removed one */
 
 #define S3_SETTING_MAX (64 << 10)
 

@@ -289,6 +289,19 @@ test_aes256_is_accepted_on_encrypted_disks() {
 	has "$(s3_curl '/sealed?uploads=')" "<Initiator><ID>"
 }
 
+test_no_bucket_answers_for_the_public_objects_of_a_removed_account() {
+	local publish=(/ann -X PUT -H 'x-amz-acl: public-read')
+	s3_begin
+	manta /ann/public/install.sh -f -X PUT -d text
+	admin account rm ann
+	admin account add mallory
+	eval "$(admin accesskey add --account mallory)"
+	is "$(s3_curl "${publish[@]}")" "BucketAlreadyExists 409"
+	admin account rm mallory
+	s3_begin
+	is "$(s3_curl "${publish[@]}")" 200
+}
+
 # It stalls after its first byte, until the file NAME.go exists.
 download_open() { # NAME PORT COMMAND...
 	("${@:3}" --local-port "$2" -o >(head -c 1 >"$1.first" && until_ok 60 test -e "$1.go" && cat >"$1.rest") &&

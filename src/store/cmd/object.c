@@ -247,7 +247,8 @@ int objects_forget_account(struct command_env *c, struct str login, struct err *
 	struct strs keys;
 
 	x.forgetting = true;
-	if (more < 0 || txn_keys(c->t, c->a, prefix, FORGET_STEP, &keys, e))
+	if (more < 0 || s3_login_retire(&x, e) ||
+	    txn_keys(c->t, c->a, prefix, FORGET_STEP, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++)
 		if (edit_delete(&x, keys.v[i], e))

@@ -100,6 +100,9 @@ int s3_setting_load(struct edit *x, struct str bucket, const char *kind, struct 
                     struct err *e);
 /* Removes at most so many of a bucket, or with STR_NONE of the account. 1: there may be more. */
 int s3_settings_forget(struct edit *x, struct str bucket, size_t most, struct err *e);
+/* Keeps the login of an account that is being removed from becoming the name of a shared bucket, if
+ * it has public objects: that bucket would answer for their URLs. */
+int s3_login_retire(struct edit *x, struct err *e);
 
 /* --- blobs (cmd/blob.c) --- */
 

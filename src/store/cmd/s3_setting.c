@@ -9,12 +9,14 @@
 
 static int name_claim(struct edit *x, const struct s3_setting *q, struct str old, struct err *e)
 {
-	struct str key = s3_name_key(x->c->a, q->bucket);
+	struct str key = s3_name_key(x->c->a, q->bucket), holder = STR_NONE;
 
 	if (!q->value.n)
 		return old.n ? txn_del(x->c->t, key, e) : 0;
+	if (txn_get_raw(x->c->t, key, &holder, e) < 0)
+		return -1;
 	/* /LOGIN/public is an address too. */
-	if (!old.n && (txn_has(x->c->t, key) ||
+	if (!old.n && ((holder.n && !str_eq(holder, x->login)) ||
 	               (!str_eq(q->bucket, x->login) &&
 	                txn_has(x->c->t, key_make(x->c->a, KEY_ACCOUNT, q->bucket)))))
 		return err_set(e, EADDRINUSE,
@@ -120,4 +122,19 @@ int s3_settings_forget(struct edit *x, struct str bucket, size_t most, struct er
 			return -1;
 	}
 	return keys.n == most;
+}
+
+int s3_login_retire(struct edit *x, struct err *e)
+{
+	struct command_env *c = x->c;
+	struct str key = s3_name_key(c->a, x->login);
+	const struct object *public;
+	struct object_walk w;
+
+	if (!records_known(c, RECORDS_0_9) || txn_has(c->t, key))
+		return 0;
+	if (object_walk(x->tree, arena_printf(c->a, "/%.*s/public", STR_ARG(x->login)), &w, e))
+		return -1;
+	public = object_walk_end(&w);
+	return public && public->size ? txn_put_raw(c->t, key, x->login, e) : 0;
 }
