@@ -137,6 +137,18 @@ test_a_new_laptop_restores_a_backup() {
 	is "$(jq -c .done <<<"$result")" '[]'
 }
 
+test_a_restore_names_the_old_delegation() {
+	local out
+	world_create 1 2
+	triton_install --yes --domain example.test --dns --backup $BUCKET $N1
+	servers_lose 1
+	out=$(triton_install --yes --json --restore $BUCKET $N2)
+	is "$(jq -r '.dns_records_to_delete[]' <<<"$out" | xargs)" \
+		"door.dc1.example.test. NS ns-198-51-100-1.dc1.example.test. ns-198-51-100-1.dc1.example.test. A 198.51.100.1 example.test. A 198.51.100.1"
+	has "$(jq -r '.dns_records[]' <<<"$out")" "door.dc1.example.test. NS ns-198-51-100-2.dc1.example.test."
+	is "$(triton_install --yes --json --restore $BUCKET $N2 | jq -c .dns_records_to_delete)" "$(jq -c .dns_records_to_delete <<<"$out")"
+}
+
 test_a_kept_snapshot_is_given_up_only_when_told() {
 	local out RELEASE
 	world_create 1 2 3
