@@ -108,6 +108,16 @@ int s3_bucket_check(struct s3 *s, struct err *e)
 		STR_ARG(s->owner), STR_ARG(s->bucket));
 }
 
+/* A preflight tells only that the request will name an owner, and so is for the shared bucket. */
+static struct str claimed_login(struct s3 *s)
+{
+	if (str_is(s->r->head.method, "OPTIONS") &&
+	    str_contains(arena_lower(s->o.a, req_header(s->r, "Access-Control-Request-Headers")),
+	                 S3_OWNER_HEADER))
+		return STR_NONE;
+	return accesskey_login(s->sig.key_id);
+}
+
 /* The bucket is found by the key that the request claims, so that a page can also read why its
  * signature was rejected. */
 static int request_read(struct s3 *s, struct err *e)
@@ -119,8 +129,7 @@ static int request_read(struct s3 *s, struct err *e)
 	    (s3_is_form(s) && s3_form_read(s, e)))
 		return -1;
 	rc = s3_signature_read(s, &unusable);
-	if (s3_bucket_find(s, accesskey_login(s->sig.key_id), s3_named_owner(s), e) ||
-	    s3_cors_apply(s, e))
+	if (s3_bucket_find(s, claimed_login(s), s3_named_owner(s), e) || s3_cors_apply(s, e))
 		return -1;
 	if (str_is(s->r->head.method, "OPTIONS"))
 		return s3_preflight(s, e);

@@ -259,8 +259,10 @@ def cors_rules_answer_pages():
     rejected = fetch(v4.generate_presigned_url("get_object", {"Key": "k", **b}) + "0",
                     headers={"Origin": ORIGIN})
     same((rejected.status, rejected.headers["Access-Control-Allow-Origin"]), (403, ORIGIN))
+    url = other.generate_presigned_url("put_object", {"Key": "k", **b})
+    same([preflight(url), preflight(url, headers="x-amz-expected-bucket-owner")], [403, 200])
     other.create_bucket(**b)
-    same(preflight(other.generate_presigned_url("put_object", {"Key": "k", **b})), 403)
+    same(preflight(url), 403)
     s3.delete_bucket(**b)
     s3.create_bucket(**b)
     same(preflight("cors/k"), 403)
