@@ -21,6 +21,7 @@ static void tenancy_show(const struct tenancy *t, const struct nodes *nodes,
 	out->tenants = t->on ? STR("on") : STR("off");
 	out->block_outgoing = tenancy_block(t);
 	out->public_only = tenancy_is_public_only(t) ? STR("on") : STR("off");
+	out->emulated_vms = tenancy_allows_emulation(t) ? STR("on") : STR("off");
 	out->price = t->price.n ? t->price : STR("none");
 	out->default_limits = LIMITS_UNSTATED;
 	tenancy_limits_fill(t, nodes, &out->default_limits);
@@ -83,6 +84,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	    (in.default_snapshot.n && dc.records < RECORDS_DEFAULT_SNAPSHOTS) ||
 	    (in.track_writes.n && dc.records < RECORDS_PATCHES) ||
 	    (settings_are_for_tenants(&in) && dc.records < RECORDS_TENANTS) ||
+	    (in.emulated_vms.n && dc.records < RECORDS_0_9) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
 		return err_set(e, EPERM, "this setting " MSG_UPGRADE_UNFINISHED);
 	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))

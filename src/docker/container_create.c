@@ -27,7 +27,7 @@ int container_create(struct req *r, struct err *e)
 	done.warnings = q.warnings;
 	container_warnings(r, out.node, &q.host, &done.warnings);
 	if (str_is(out.vm.accelerator, "emulated"))
-		strs_add(&r->arena, &done.warnings, STR("No node has KVM, so this VM is emulated and about ten times slower"));
+		strs_add(&r->arena, &done.warnings, STR("No node has KVM, so this VM is emulated: about ten times slower, and only as isolated as a container"));
 	served_warnings(r, &out, &done.warnings);
 	clamp_warnings(r, &q.host, &out, &done.warnings);
 	return reply(r, 201, created_fields, &done, e);

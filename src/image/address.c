@@ -156,7 +156,7 @@ int address_find(struct arena *a, struct str host, enum address_class most, bool
 		struct ip ip = { 0 };
 		enum address_class class = ip_parse(all.v[i], &ip) ? address_class_of_ip(ip) : ADDRESS_FORBIDDEN;
 
-		if (class > most || (!own && is_own(ip)))
+		if (class > most || (!own && class != ADDRESS_LOOPBACK && is_own(ip)))
 			continue;
 		*found = allowed.n && *found < class ? *found : class;
 		strs_add(a, &allowed, all.v[i]);

@@ -22,7 +22,7 @@ void        address_nodes_set(struct strs all);
 struct strs address_nodes(void);                      /* until they are set again */
 
 /* The addresses of `host` whose class is at most `most`, as text in the arena, a blank between two: for http_client.address. *found is the
- * most public class among them. `own`: also those of this machine and the other nodes, whatever their class; what listens there takes us for one of its own.
+ * most public class among them. `own`: also those of this machine and the other nodes, loopback apart; what listens there takes us for one of its own.
  * EACCES when there is none. */
 int address_find(struct arena *a, struct str host, enum address_class most, bool own, struct str *address, enum address_class *found,
                  struct err *e);

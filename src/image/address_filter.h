@@ -1,8 +1,9 @@
-/* Applies block-outgoing to the requests that a node makes for a tenant. The kernel's rules see
- * only the connections of containers, and a closed destination may well have a public address. */
+/* Where the requests that a node makes for an account may go. The kernel's rules see only the
+ * connections of containers, and a closed destination may well have a public address. */
 #ifndef IMAGE_ADDRESS_FILTER_H
 #define IMAGE_ADDRESS_FILTER_H
 
+#include "image/address.h"
 #include "model/outgoing.h"
 
 /* It is copied. It belongs to the process, and is set before that has threads. */
@@ -11,8 +12,15 @@ const struct outgoing_filter *address_filter(void); /* valid until it is set aga
 /* Grows with each change; 0 until a filter is set. */
 int64_t address_filter_version(void);
 
-/* Takes the closed ones out of a result of address_find(). EACCES if none is left. */
-int address_filter_apply(struct arena *a, struct str host, int port, bool udp,
-                         struct str *addresses, struct err *e);
+struct address_scope {
+	enum address_class most; /* as for address_find() */
+	bool own;                /* likewise */
+	bool is_filtered; /* the filter holds, and a private address must be among its exceptions */
+	const struct localhost *localhost; /* set: loopback stands for these ports and no others */
+};
+
+/* address_find() for a connection to `port`. EACCES if the scope has none of the addresses. */
+int address_choose(struct arena *a, const struct address_scope *scope, struct str host, int port,
+                   bool udp, struct str *addresses, enum address_class *found, struct err *e);
 
 #endif

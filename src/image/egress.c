@@ -3,7 +3,6 @@
 #include "base/domain.h"
 #include "base/version.h"
 #include "codec/rec.h"
-#include "image/address_filter.h"
 #include "os/fd.h"
 
 #include <ctype.h>
@@ -133,7 +132,7 @@ static bool is_remote_name(struct str host)
 	       !host_in_domain(host, STR("localhost"));
 }
 
-int egress_route(struct arena *a, const struct egress *settings, enum address_class most, bool own,
+int egress_route(struct arena *a, const struct egress *settings, const struct address_scope *scope,
                  struct egress_route *route, struct err *e)
 {
 	const struct url url = route->url;
@@ -143,12 +142,10 @@ int egress_route(struct arena *a, const struct egress *settings, enum address_cl
 	struct err lookup;
 
 	*route = (struct egress_route){ .url = url, .class = ADDRESS_PUBLIC };
-	if (address_find(a, url.host, most, own, &route->addresses, &route->class, &lookup) &&
+	if (address_choose(a, scope, url.host, url.port, false, &route->addresses, &route->class,
+	                   &lookup) &&
 	    (!is_proxied || lookup.code == EACCES || !is_remote_name(url.host)))
 		return err_set(e, lookup.code, "%s", lookup.msg);
-	if (most == ADDRESS_PUBLIC && !own && route->addresses.n &&
-	    address_filter_apply(a, url.host, url.port, false, &route->addresses, e))
-		return -1;
 	for (size_t i = 0; i < settings->insecure.n; i++)
 		route->is_insecure |= insecure_matches(a, settings->insecure.v[i], route);
 	if (is_proxied && route->class != ADDRESS_LOOPBACK &&

@@ -3,7 +3,7 @@
 #define IMAGE_EGRESS_H
 
 #include "http/client.h"
-#include "image/address.h"
+#include "image/address_filter.h"
 #include "model/egress.h"
 
 #define EGRESS_LIST_MAX 64 /* mirrors, and insecure registries */
@@ -28,15 +28,15 @@ int mirror_parse(struct arena *a, struct str setting, struct mirror *out, struct
 /* The way to one origin. */
 struct egress_route {
 	struct url url;
-	struct str addresses; /* as address_find gives them; empty when only the proxy knows them */
+	struct str addresses; /* from address_choose(); empty when only the proxy knows them */
 	enum address_class class;
 	struct http_proxy proxy;
 	bool is_insecure; /* named by --insecure-registry */
 };
 
-/* Resolves route->url and fills in the rest. `most` and `own` are those of address_find, and also
- * hold behind a proxy for every host that this node can resolve. Blocks. */
-int egress_route(struct arena *a, const struct egress *settings, enum address_class most, bool own,
+/* Resolves route->url and fills in the rest. The scope also holds behind a proxy, for every host
+ * that this node can resolve. Blocks. */
+int egress_route(struct arena *a, const struct egress *settings, const struct address_scope *scope,
                  struct egress_route *route, struct err *e);
 
 /* A client for the route, which borrows from it. The caller adds whom to trust. */

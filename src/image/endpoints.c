@@ -59,6 +59,7 @@ static int configure(struct pull *p, struct str host, struct registry_config *c,
 {
 	c->egress = p->start.egress;
 	c->is_private_ok = p->start.is_private_ok;
+	c->localhost = p->start.localhost;
 	return read_certs(p, host, c, e) ? err_wrap(e, "certs.d") : 0;
 }
 

@@ -17,15 +17,17 @@
 #define REDIRECTS 10
 #define CHUNK     (64 << 10)
 
-/* One request. The answer's head; its body is read from `c`. */
-static int ask(struct pull *p, struct http_client *c, const struct url *url, struct http_head *h, struct err *e)
+/* One request. The answer's head; its body is read from `c`. Only the account itself, or one of its ports, may name localhost: *most says so. */
+static int ask(struct pull *p, struct http_client *c, const struct url *url, enum address_class *most, struct http_head *h, struct err *e)
 {
 	/* Never a node: what listens there takes us for one of its own. */
-	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC;
+	const struct address_scope scope = { .most = *most, .is_filtered = !p->start.is_private_ok, .localhost = &p->start.localhost };
 	struct egress_route route = { .url = *url };
 
-	if (egress_route(p->arena, &p->start.egress, most, false, &route, e))
+	if (egress_route(p->arena, &p->start.egress, &scope, &route, e))
 		return e->code == EACCES ? err_set(e, EACCES, "downloads from the address of %.*s are not allowed", STR_ARG(url->host)) : -1;
+	if (route.class != ADDRESS_LOOPBACK)
+		*most = ADDRESS_PRIVATE;
 	http_client_release(c);
 	*c = egress_client(&route);
 	c->trust.ca_pem = p->ca_pem;
@@ -72,12 +74,13 @@ static int hand_on(struct pull *p, int fd, int64_t size, int64_t mtime_ns, struc
 
 static int fetch(struct pull *p, struct http_client *c, struct str text, struct http_head *h, struct err *e)
 {
+	enum address_class most = ADDRESS_LOOPBACK;
 	struct url url;
 
 	if (url_parse(p->arena, text, &url, e))
 		return -1;
 	for (int hops = 0; hops <= REDIRECTS; hops++) {
-		if (ask(p, c, &url, h, e))
+		if (ask(p, c, &url, &most, h, e))
 			return -1;
 		if (h->status == 200)
 			return 0;

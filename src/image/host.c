@@ -392,6 +392,7 @@ struct image_op *image_host_start(struct image_host *h, const struct image_job *
 	rec_copy(&op->arena, pull_call_fields, &op->call, job->call);
 	op->known_id = arena_str(&op->arena, job->known_id);
 	op->is_private_ok = job->is_private_ok;
+	rec_copy(&op->arena, localhost_fields, &op->localhost, &job->localhost);
 	op->done = job->done;
 	op->ctx = job->ctx;
 	op->dir = op->blobs = op->layers = op->pull.pidfd = -1;

@@ -18,6 +18,7 @@
 
 #include "model/command.h"
 #include "model/op.h"
+#include "model/outgoing.h"
 #include "os/cgroup/cgroup.h"
 
 #include <sys/types.h>
@@ -64,6 +65,7 @@ struct image_job {
 	struct pairs known_manifests;                 /* pull: the account's digests of that repository -> the manifest taken from each; copied */
 	struct strs  known_configs;                   /* pull: the ids of these images. Neither is fetched again; copied */
 	bool   is_private_ok;                         /* registries at private and loopback addresses are allowed */
+	struct localhost localhost;                   /* copied */
 	/* Once, from image_host_run(). The result lives until image_op_answer(). */
 	void (*done)(void *ctx, struct image_op *op, const struct image_result *result);
 	void  *ctx;

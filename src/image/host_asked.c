@@ -120,7 +120,7 @@ static int on_start(struct ipc_req *r, void *in, struct err *e)
 	struct image_op *op = r->ctx;
 	struct pull_start s = { .kind = op->kind, .call = op->call, .known_id = op->known_id, .is_private_ok = op->is_private_ok,
 		.nodes = address_nodes(), .egress = op->host->config.egress, .known_manifests = op->known_manifests,
-		.filter = *address_filter() };
+		.filter = *address_filter(), .localhost = op->localhost };
 
 	(void)in, (void)e;
 	return ipc_reply(r, pull_start_fields, &s, NULL, 0);

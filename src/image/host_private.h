@@ -30,6 +30,7 @@ struct image_op {
 	struct str  known_id;
 	struct pairs known_manifests;
 	bool        is_private_ok;
+	struct localhost localhost;
 	struct push_items push;
 	struct map  lent;                             /* digests of the blobs that a push or pull may read */
 	void      (*done)(void *ctx, struct image_op *op, const struct image_result *result);

@@ -9,6 +9,7 @@ const struct field pull_start_fields[] = {
 	FIELD_OBJ(6, pull_start, egress,    "egress",        0, egress_fields),
 	FIELD(7, pull_start, known_manifests, "known_manifests", 0),
 	FIELD_OBJ(8, pull_start, filter,    "filter",        0, outgoing_filter_fields),
+	FIELD_OBJ(9, pull_start, localhost, "localhost",     0, localhost_fields),
 	FIELD_END
 };
 

@@ -22,6 +22,7 @@ struct pull_start {
 	struct pull_call call;
 	struct str known_id;
 	bool    is_private_ok;
+	struct localhost localhost;
 	struct strs nodes;                            /* address_nodes() */
 	struct egress egress;
 	struct pairs known_manifests;                 /* see image_job */

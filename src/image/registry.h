@@ -19,6 +19,7 @@ struct registry_config {
 	bool        is_push;                          /* ask for the right to push as well, and to pull from `sources` */
 	struct strs sources;                          /* paths of repositories whose blobs may be mounted */
 	bool        is_private_ok;                    /* the registry itself may be at a private or loopback address */
+	struct localhost localhost;                   /* without is_private_ok it counts as confined */
 	int         connect_ms, stall_ms;             /* 0: 10 s, 30 s without a byte. An answer may take ten times stall_ms to begin */
 	int         slow_ms;                          /* over so long at least slow_bytes must come; 0: 60 s */
 	int64_t     slow_bytes;                       /* 0: 4096 */

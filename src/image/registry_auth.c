@@ -137,7 +137,8 @@ static struct http_client *token_client(struct registry *r, const struct url *ur
 	enum address_class class;
 	struct err ignored;
 
-	if (!to || r->route.class != ADDRESS_LOOPBACK || url->port == r->route.url.port || r->route.is_insecure || r->c.mirror.n || !to->address.n)
+	if (!to || r->route.class != ADDRESS_LOOPBACK || url->port == r->route.url.port || r->route.is_insecure || r->c.mirror.n || !to->address.n ||
+	    r->other_is_published)
 		return to;
 	http_client_release(to);                      /* a redirect may have left it open to such an address */
 	if (address_find(&r->other_arena, to->host, ADDRESS_PRIVATE, false, &to->address, &class, &ignored))

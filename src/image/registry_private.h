@@ -26,6 +26,7 @@ struct registry {
 	struct registry_auth_state auth;
 	struct http_client api, other;                /* the registry itself; redirect targets and token servers */
 	struct url other_origin;                      /* of `other`, in other_arena */
+	bool       other_is_published;                /* it is one of the account's own ports */
 	struct url answered_by;                       /* where the last registry_ask ended, in request_arena */
 	struct arena other_arena, request_arena;
 	struct url session;                           /* where the next upload may go, in `arena`; without a host: none is open */

@@ -89,6 +89,26 @@ static int explain_tls_error(struct err *e)
 	return -1;
 }
 
+/* A mirror is the operator's choice. */
+static bool is_confined(const struct registry *r)
+{
+	return !r->c.mirror.n && (r->c.localhost.is_confined || !r->c.is_private_ok);
+}
+
+static int route_find(const struct registry *r, struct arena *a, enum address_class most,
+                      struct egress_route *route, struct err *e)
+{
+	bool anywhere = r->c.is_private_ok || r->c.mirror.n;
+	const struct address_scope scope = {
+		.most = most,
+		.own = anywhere,
+		.is_filtered = !anywhere,
+		.localhost = is_confined(r) ? &r->c.localhost : NULL,
+	};
+
+	return egress_route(a, &r->c.egress, &scope, route, e);
+}
+
 static int route_to_registry(struct registry *r, const char *scheme, struct err *e)
 {
 	struct str host =
@@ -96,11 +116,9 @@ static int route_to_registry(struct registry *r, const char *scheme, struct err 
 	struct str url = r->c.mirror.n
 	                         ? r->c.mirror
 	                         : arena_printf(&r->arena, "%s://%.*s", scheme, STR_ARG(host));
-	bool anywhere = r->c.is_private_ok || r->c.mirror.n;
 
 	if (url_parse(&r->arena, url, &r->route.url, e) ||
-	    egress_route(&r->arena, &r->c.egress, anywhere ? ADDRESS_LOOPBACK : ADDRESS_PUBLIC,
-	                 anywhere, &r->route, e))
+	    route_find(r, &r->arena, ADDRESS_LOOPBACK, &r->route, e))
 		return -1;
 	while (str_ends(r->route.url.path, STR("/")))
 		r->route.url.path.n--;
@@ -167,8 +185,7 @@ struct http_client *registry_client(struct registry *r, const struct url *url, s
 	r->other_origin = (struct url){ 0 };
 	arena_release(&r->other_arena);
 	route.url.host = arena_str(&r->other_arena, url->host);
-	if (egress_route(&r->other_arena, &r->c.egress, r->route.class,
-	                 r->c.is_private_ok || r->c.mirror.n, &route, e))
+	if (route_find(r, &r->other_arena, r->route.class, &route, e))
 		return NULL;
 	if (str_is(url->scheme, "http") && !is_insecure(r, &route))
 		return err_set_null(
@@ -177,6 +194,7 @@ struct http_client *registry_client(struct registry *r, const struct url *url, s
 			STR_ARG(url->host));
 	set_up(r, &r->other, &route);
 	r->other_origin = route.url;
+	r->other_is_published = route.class == ADDRESS_LOOPBACK && is_confined(r);
 	return &r->other;
 }
 

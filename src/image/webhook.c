@@ -16,7 +16,8 @@
 
 int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 {
-	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC;
+	const struct address_scope scope = { .most = ADDRESS_PRIVATE,
+		                             .is_filtered = !p->start.is_private_ok };
 	const char *allowed = p->start.is_private_ok
 	                              ? "a machine outside the data center"
 	                              : "a public one that block-outgoing leaves open";
@@ -28,7 +29,7 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 
 	if (url_parse_with_login(p->arena, p->start.call.ref, &route.url, &login, e))
 		return err_set(e, EINVAL, "the URL is malformed");
-	if (egress_route(p->arena, &p->start.egress, most, false, &route, e)) {
+	if (egress_route(p->arena, &p->start.egress, &scope, &route, e)) {
 		if (e->code != EACCES)
 			return -1;
 		return err_set(e, EACCES, "alerts may not go to the address of %.*s; use %s",

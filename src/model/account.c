@@ -22,6 +22,7 @@ const struct field account_fields[] = {
 	FIELD(268, account, nesting, "nesting", FIELD_OMIT_EMPTY),
 	FIELD(75, account, overcommit, "overcommit", FIELD_OMIT_EMPTY),
 	FIELD(155, account, unfiltered, "unfiltered", FIELD_OMIT_EMPTY),
+	FIELD(156, account, own_localhost, "own_localhost", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
 	FIELD(4, account, created,   "created",  0),
 	FIELD(20, account, updated,  "updated",  FIELD_OMIT_EMPTY),
 	FIELD(21, account, contact,  "contact",  FIELD_OMIT_EMPTY),

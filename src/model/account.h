@@ -17,6 +17,7 @@ struct account {
 	bool       suspended;                         /* keys are refused, and nothing runs (model/suspension.h) */
 	bool       usage_by_id;                       /* all its containers carry its id, so usage without an id is a former account's */
 	bool       net_admin, nesting, overcommit, unfiltered; /* grants (model/grant.h) */
+	bool       own_localhost;                     /* unless it is unfiltered, no request for it goes to a node's loopback; false in one of an earlier release */
 	struct field_time created;
 	struct field_time updated;                    /* of the next two; 0: never */
 	struct pairs contact;                         /* CloudAPI's email, companyName... */

@@ -25,6 +25,7 @@ const struct field datacenter_settings_fields[] = {
 	FIELD(252, datacenter_settings, block_outgoing, "block_outgoing", FIELD_OMIT_EMPTY),
 	FIELD(253, datacenter_settings, public_only, "public_registries_only", FIELD_OMIT_EMPTY),
 	FIELD(254, datacenter_settings, price, "price", FIELD_OMIT_EMPTY),
+	FIELD(260, datacenter_settings, emulated_vms, "emulated_vms", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(255, datacenter_settings, default_limits, "default_limits", 0, limits_fields),
 	FIELD_END,
 };

@@ -51,14 +51,15 @@ struct datacenter_settings {
 	struct str track_writes;          /* likewise */
 	struct str default_snapshot;      /* model/volume_default.h; to set, "": as it is */
 	/* model/tenancy.h; to set, "": as it is */
-	struct str tenants, block_outgoing, public_only, price;
+	struct str tenants, block_outgoing, public_only, price, emulated_vms;
 	struct limits default_limits; /* shown */
 };
 extern const struct field datacenter_settings_fields[];
 
 static inline bool settings_are_for_tenants(const struct datacenter_settings *s)
 {
-	return s->tenants.n || s->block_outgoing.n || s->public_only.n || s->price.n;
+	return s->tenants.n || s->block_outgoing.n || s->public_only.n || s->price.n ||
+	       s->emulated_vms.n;
 }
 
 /* Key O/<node>/<container>: addresses that an instance on a lost node may still be using. */

@@ -1,7 +1,8 @@
 /* Grants: what an operator allows an ordinary account beyond the default, all of it inside the
  * container's own namespaces. net-admin gives NET_ADMIN, /dev/net/tun and more sysctls. nesting
  * gives that and what a container runtime needs (runtime/nesting.h). overcommit is about sizes
- * instead: see model/sizing.h. unfiltered lifts what model/tenancy.h closes. */
+ * instead: see model/sizing.h. unfiltered lifts what model/tenancy.h closes, and makes localhost
+ * the node's own loopback in pulls and pushes. */
 #ifndef MODEL_GRANT_H
 #define MODEL_GRANT_H
 

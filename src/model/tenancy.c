@@ -1,7 +1,9 @@
 #include "model/tenancy.h"
 
+#include "base/version.h"
 #include "model/outgoing.h"
 
+#include <errno.h>
 #include <sys/param.h>
 
 #define GIB (INT64_C(1) << 30)
@@ -12,6 +14,8 @@ const struct field tenancy_fields[] = {
 	FIELD(3, tenancy, block_outgoing, "block_outgoing", 0),
 	FIELD(4, tenancy, public_only, "public_only", 0),
 	FIELD(5, tenancy, price, "price", 0),
+	FIELD(6, tenancy, emulated_vms, "emulated_vms", FIELD_OMIT_EMPTY),
+	FIELD(7, tenancy, private_closed, "private_closed", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(tenancy, unknown),
 	FIELD_END,
 };
@@ -31,6 +35,24 @@ bool tenancy_is_public_only(const struct tenancy *t)
 bool account_is_unfiltered(const struct account *a)
 {
 	return a->operator_ || a->unfiltered;
+}
+
+bool tenancy_allows_emulation(const struct tenancy *t)
+{
+	return t->emulated_vms.n ? str_is(t->emulated_vms, "on") : !t->on;
+}
+
+/* Until an upgrade is finished, the operator could not allow it. */
+int tenancy_check_vm(const struct tenancy *t, int64_t records, const struct container *c,
+                     struct err *e)
+{
+	if (!str_is(c->vm.accelerator, "emulated") || tenancy_allows_emulation(t) ||
+	    records < RECORDS_0_9)
+		return 0;
+	return err_set(e, EPERM,
+	               "this VM has no KVM, and emulated it is only as isolated as a container; "
+	               "create it when a node has KVM, or an operator can run `triton datacenter "
+	               "set emulated-vms on`");
 }
 
 static int64_t changed(int64_t stated, int64_t change)

@@ -16,6 +16,9 @@ struct tenancy {
 	struct str block_outgoing; /* model/outgoing.h; "": not stated */
 	struct str public_only;    /* "on", "off" or "": see tenancy_is_public_only() */
 	struct str price;          /* of a GiB-hour, for every new package; "": none */
+	struct str emulated_vms;   /* "on", "off" or "": see tenancy_allows_emulation() */
+	struct field_time
+		private_closed; /* when an upgrade closed the private ranges; 0: none has */
 	struct str unknown;
 };
 extern const struct field tenancy_fields[];
@@ -27,6 +30,12 @@ struct str tenancy_block(const struct tenancy *t);
 bool tenancy_is_public_only(const struct tenancy *t);
 /* Neither of those two holds for this account. */
 bool account_is_unfiltered(const struct account *a);
+
+/* An emulator is no barrier, so an emulated VM is only as isolated as a container. */
+bool tenancy_allows_emulation(const struct tenancy *t);
+/* EPERM if `c` is an emulated VM that may not run. `records` is the data center's format. */
+int tenancy_check_vm(const struct tenancy *t, int64_t records, const struct container *c,
+                     struct err *e);
 
 /* In `change`, 0 lifts a limit and a negative one stays as it is, as in struct account_limit. */
 void tenancy_limits_change(struct tenancy *t, const struct limits *change);

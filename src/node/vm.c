@@ -9,6 +9,7 @@
 #include "node/image/fetch.h"
 #include "os/net/tap.h"
 #include "os/path.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -176,7 +177,8 @@ int vm_spec(struct node_role *n, struct view_txn *t, struct arena *a, const stru
 	struct runtime_mount *disk = arena_new(a, struct runtime_mount);
 	struct image vmm = { 0 };
 
-	if (vmm_image(t, a, &vmm, e) || pin_layers(n, a, c->id, &vmm.layers, e))
+	if (tenancy_admit_vm_here(t, a, c, e) || vmm_image(t, a, &vmm, e) ||
+	    pin_layers(n, a, c->id, &vmm.layers, e))
 		return -1;
 	*disk = (struct runtime_mount){
 		.kind = MOUNT_IMAGE,

@@ -155,3 +155,38 @@ int overlay_outgoing_set(struct overlay *o, struct overlay_outgoing *want, bool 
 	o->outgoing_seen = digest;
 	return 0;
 }
+
+static bool is_loopback(struct ip ip)
+{
+	return ip.family == 4 ? ip.b[0] == 127 : ip_eq(ip, (struct ip){ 6, { [15] = 1 } });
+}
+
+void overlay_localhost_add(struct overlay *o, struct arena *a, struct str network,
+                           struct localhost *out)
+{
+	const struct net *n = net_get(o, network);
+	struct plan_ports all;
+	char text[IP_TEXT_MAX];
+
+	if (!n || !n->present || n->want.internal)
+		return;
+	all = plan_ports_of(&o->planned, network);
+	/* IPv4 comes first, since many servers listen on that alone. */
+	for (size_t f = 0; f < (n->v6 ? 2 : 1); f++) {
+		struct ip uplink = f ? plan_uplink6(n->uplink_net) : n->uplink_net;
+		struct str address = arena_str(a, ip_format(uplink, text));
+
+		for (size_t i = 0; i < all.n; i++) {
+			const struct overlay_port *p = &all.v[i].p;
+			struct localhost_port port = { .port = p->host_port, .address = address };
+
+			if (p->proto != IPPROTO_TCP || p->ip.family != families[f].ip ||
+			    (p->host_ip.family && !is_loopback(p->host_ip)))
+				continue;
+			port.bound = arena_str(a, ip_format(p->host_ip, text));
+			/* It differs only if two addresses give one number two meanings. */
+			if (all.v[i].uplink_port == p->host_port)
+				ARENA_APPEND(a, &out->ports, port);
+		}
+	}
+}

@@ -20,4 +20,8 @@ struct overlay_outgoing {
 int overlay_outgoing_set(struct overlay *o, struct overlay_outgoing *want, bool repair,
                          struct err *e);
 
+/* Adds the ports that this node's loopback leads into the network, at the address of its uplink. */
+void overlay_localhost_add(struct overlay *o, struct arena *a, struct str network,
+                           struct localhost *out);
+
 #endif

@@ -2,6 +2,7 @@
 #include "store/cmd.h"
 
 #include "codec/rec.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 
@@ -58,6 +59,8 @@ int records_raise(struct command_env *c, struct err *e)
 		return -1;
 	if (l.records == INT64_MAX || l.records <= all.records)
 		return 0;
+	if (all.records < RECORDS_0_9 && l.records >= RECORDS_0_9 && tenancy_close_private(c, e))
+		return -1;
 	all.records = l.records;
 	return cluster_save(c, &all, e) || reserves_apply(c, e) ? -1 : 0;
 }

@@ -1,9 +1,11 @@
 #include "store/tenancy.h"
 
 #include "base/clock.h"
+#include "base/version.h"
 #include "billing/money.h"
 #include "model/encryption.h"
 #include "model/outgoing.h"
+#include "model/vm.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -96,6 +98,17 @@ static int encrypt_if_possible(struct command_env *c, struct err *e)
 	return encryption_set(c, STR("on"), e);
 }
 
+static int block_check(struct command_env *c, struct str text, struct err *e)
+{
+	struct outgoing_block b;
+
+	if (outgoing_parse(c->a, text, &b, e))
+		return -1;
+	if (b.private_ranges || b.exceptions.n)
+		return records_require(c, RECORDS_0_9, "private or except: in block-outgoing", e);
+	return 0;
+}
+
 int tenancy_set(struct command_env *c, const struct datacenter_settings *q, struct err *e)
 {
 	struct tenancy t;
@@ -104,8 +117,9 @@ int tenancy_set(struct command_env *c, const struct datacenter_settings *q, stru
 		return 0;
 	if (tenancy_load(c, &t, e) || switch_check("tenants", q->tenants, e) ||
 	    switch_check("public-registries-only", q->public_only, e) ||
-	    (q->block_outgoing.n &&
-	     outgoing_parse(c->a, q->block_outgoing, &(struct outgoing_block){ 0 }, e)) ||
+	    switch_check("emulated-vms", q->emulated_vms, e) ||
+	    (q->emulated_vms.n && records_require(c, RECORDS_0_9, "emulated-vms", e)) ||
+	    (q->block_outgoing.n && block_check(c, q->block_outgoing, e)) ||
 	    (q->price.n && price_set(c, &t, q->price, e)))
 		return -1;
 	if (!t.on && str_is(q->tenants, "on") && !q->encryption.n && encrypt_if_possible(c, e))
@@ -116,7 +130,49 @@ int tenancy_set(struct command_env *c, const struct datacenter_settings *q, stru
 		t.block_outgoing = q->block_outgoing;
 	if (q->public_only.n)
 		t.public_only = q->public_only;
+	if (q->emulated_vms.n)
+		t.emulated_vms = q->emulated_vms;
 	return tenancy_save(c, &t, e);
+}
+
+int tenancy_close_private(struct command_env *c, struct err *e)
+{
+	struct tenancy t;
+
+	if (tenancy_load(c, &t, e))
+		return -1;
+	if (!t.on || str_is(t.block_outgoing, OUTGOING_NONE))
+		return 0;
+	if (t.block_outgoing.n)
+		t.block_outgoing =
+			arena_printf(c->a, OUTGOING_PRIVATE ",%.*s", STR_ARG(t.block_outgoing));
+	t.private_closed.ns = c->now_ns;
+	return tenancy_save(c, &t, e);
+}
+
+/* --- virtual machines --- */
+
+int tenancy_admit_vm(struct command_env *c, const struct container *ct, struct err *e)
+{
+	struct cluster dc = { 0 };
+	struct tenancy t;
+
+	if (!container_is_vm(ct))
+		return 0;
+	if (tenancy_load(c, &t, e) || cluster_load(c, &dc, e))
+		return -1;
+	return tenancy_check_vm(&t, dc.records, ct, e);
+}
+
+int tenancy_admit_vm_here(struct view_txn *t, struct arena *a, const struct container *ct,
+                          struct err *e)
+{
+	struct cluster dc = { 0 };
+	struct tenancy tenancy;
+
+	if (tenancy_read(t, a, &tenancy, e) || view_cluster(t, a, &dc, e) < 0)
+		return -1;
+	return tenancy_check_vm(&tenancy, dc.records, ct, e);
 }
 
 /* --- limits --- */

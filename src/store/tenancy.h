@@ -17,6 +17,14 @@ int tenancy_read(struct view_txn *t, struct arena *a, struct tenancy *out, struc
 int tenancy_set(struct command_env *c, const struct datacenter_settings *q, struct err *e);
 int tenancy_set_limits(struct command_env *c, const struct limits *change, struct err *e);
 
+/* Once, when the data center reaches RECORDS_0_9: closes the private ranges to its tenants. */
+int tenancy_close_private(struct command_env *c, struct err *e);
+
+/* tenancy_check_vm() by the present settings: for a create or a start, and for a node's restart. */
+int tenancy_admit_vm(struct command_env *c, const struct container *ct, struct err *e);
+int tenancy_admit_vm_here(struct view_txn *t, struct arena *a, const struct container *ct,
+                          struct err *e);
+
 /* Replaces the negative limits of a new account. An operator's are lifted. */
 int tenancy_limit_account(struct command_env *c, struct account *a, struct err *e);
 /* Gives a new package the data center's price, if there is one. */

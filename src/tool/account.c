@@ -1,5 +1,6 @@
 /* `triton account`: the tenants of the data center. */
 #include "tool/admin.h"
+#include "model/outgoing.h"
 #include "tool/commands.h"
 #include "tool/invite.h"
 #include "tool/verbs.h"
@@ -33,7 +34,7 @@ const char account_usage[] =
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
 	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
 	"       triton account allow LOGIN overcommit  as with Docker, a limit reserves nothing, and without one a container may use its whole node\n"
-	"       triton account allow LOGIN unfiltered  the settings block-outgoing and public-registries-only do not hold for it\n"
+	"       triton account allow LOGIN unfiltered  block-outgoing and public-registries-only do not hold for it, and it may pull from a node's loopback\n"
 	"       triton account deny LOGIN GRANT        containers lose it at their next start; those that nest are killed\n"
 	"       triton account domain add LOGIN DOMAIN   the door serves this name, and those below it, for the account\n"
 	"       triton account domain remove LOGIN DOMAIN\n"
@@ -99,6 +100,25 @@ static void limits_print(struct admin *c, const char *heading, const struct limi
 	       limit_shown(c, l->storage, table_size), limit_shown(c, l->objects ?: OBJECTS_PER_ACCOUNT, count_text));
 }
 
+/* Says only what is true: limits and closed destinations can be set without the switch. The account is there, whatever fails here. */
+static void openness_print(struct admin *c, const struct account *a)
+{
+	const struct limits *l = &a->limits;
+	const char *limits = field_all_zero(limits_fields, l) ? "has no limits" : l->containers && l->memory && l->disk ? "" : "lacks some limits";
+	struct datacenter_settings now = { 0 };
+	struct outgoing_block b;
+	struct err ignored;
+	bool reaches;
+
+	if (admin_do(c, "GET", STR("/triton/v1/datacenter"), &ignored) || admin_decode(c, datacenter_settings_fields, &now, &ignored) ||
+	    outgoing_parse(&c->arena, now.block_outgoing, &b, &ignored))
+		return;
+	reaches = !b.servers && !b.addresses[0].n && !b.addresses[1].n;
+	if (*limits || reaches)
+		printf("It %s%s%s. To host strangers, run `triton datacenter set tenants on`.\n", limits, *limits && reaches ? " and " : "",
+		       reaches ? "reaches the LAN" : "");
+}
+
 /* A node says how to connect only in a data center for tenants. */
 static int tenant_print(struct admin *c, struct str answer, struct err *e)
 {
@@ -107,8 +127,10 @@ static int tenant_print(struct admin *c, struct str answer, struct err *e)
 
 	if (json_decode(&c->arena, answer, account_fields, &a, e) || json_decode(&c->arena, answer, keys_added_fields, &k, e))
 		return -1;
-	if (!k.cloudapi.n || a.operator_)
+	if (a.operator_)
 		return 0;
+	if (!k.cloudapi.n)
+		return openness_print(c, &a), 0;
 	limits_print(c, "Its limits", &a.limits);
 	if (k.domain.n)
 		printf("Its sites may use %.*s and the names below it.\n", STR_ARG(table_clean(&c->arena, k.domain)));

@@ -21,6 +21,7 @@ const char datacenter_usage[] =
 	"       triton datacenter set tenants on|off\n"
 	"       triton datacenter set block-outgoing LIST|none\n"
 	"       triton datacenter set public-registries-only on|off\n"
+	"       triton datacenter set emulated-vms on|off\n"
 	"       triton datacenter set price AMOUNT|none\n"
 	"       triton datacenter set on-partition keep|stop\n"
 	"       triton datacenter set encryption on|off\n"
@@ -37,18 +38,25 @@ const char datacenter_usage[] =
 	"@set tenants\n"
 	"tenants: the data center hosts strangers. New accounts get limits, encryption is turned\n"
 	"on if all nodes can, and the status says which promise to tenants does not hold. Until\n"
-	"you set them yourself, block-outgoing and public-registries-only follow it.\n"
+	"you set them yourself, block-outgoing, public-registries-only and emulated-vms\n"
+	"follow it.\n"
 	"\n"
 	"@set block-outgoing\n"
-	"block-outgoing: to what containers cannot connect: servers (the nodes' own subnets),\n"
-	"subnets, and ports. With tenants it is " OUTGOING_DEFAULT ".\n"
+	"block-outgoing: to what containers cannot connect: private (all private ranges),\n"
+	"servers (the nodes' own subnets), subnets, and ports. The entry except:SUBNET opens a\n"
+	"part of a closed range. With tenants it is " OUTGOING_DEFAULT ".\n"
 	"\n"
 	"@set public-registries-only\n"
-	"public-registries-only: pulls, log drivers and alerts go only to public addresses.\n"
+	"public-registries-only: pulls, log drivers and alerts go only to public addresses,\n"
+	"and to the exceptions of block-outgoing.\n"
 	"\n"
 	"@set block-outgoing, set public-registries-only\n"
 	"Neither block-outgoing nor public-registries-only holds for operators, or for accounts\n"
 	"with the grant unfiltered.\n"
+	"\n"
+	"@set emulated-vms\n"
+	"emulated-vms: VMs may run without KVM, although they are then only as isolated as\n"
+	"containers. With tenants it is off.\n"
 	"\n"
 	"@set price\n"
 	"price: for one GiB of memory and hour. It prices every package, also those that are\n"
@@ -135,6 +143,8 @@ static void tenancy_print(struct arena *a, const struct datacenter_settings *now
 	printf("tenants       %.*s\n", STR_ARG(now->tenants));
 	printf("block-outgoing %.*s\n", STR_ARG(table_clean(a, now->block_outgoing)));
 	printf("public-registries-only %.*s\n", STR_ARG(now->public_only));
+	if (now->emulated_vms.n)
+		printf("emulated-vms  %.*s\n", STR_ARG(now->emulated_vms));
 	printf("price         %.*s\n", STR_ARG(now->price));
 }
 
@@ -192,6 +202,7 @@ static struct str *tenancy_setting(const char *name, struct datacenter_settings 
 	return strcmp(name, "tenants") == 0                  ? &in->tenants
 	       : strcmp(name, "block-outgoing") == 0         ? &in->block_outgoing
 	       : strcmp(name, "public-registries-only") == 0 ? &in->public_only
+	       : strcmp(name, "emulated-vms") == 0           ? &in->emulated_vms
 	       : strcmp(name, "price") == 0                  ? &in->price
 	                                                     : NULL;
 }
@@ -236,9 +247,9 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 	if (strcmp(word[0], "cloudapi-port") != 0)
 		return err_set(
 			e, EINVAL,
-			"there is no setting \"%.40s\"; use on-partition, encryption, door-source, "
+			"there is no setting \"%.24s\"; use on-partition, encryption, door-source, "
 			"rebalance, keep-removed, track-writes, tenants, block-outgoing, "
-			"public-registries-only, price, "
+			"public-registries-only, emulated-vms, price, "
 			"default-snapshot, cloudapi-port, audit-syslog or certificate",
 			word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||

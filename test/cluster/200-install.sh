@@ -20,6 +20,7 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
 	refused "not an operator" laptop "$TRITON" node list --as deploy
+	has "$(server 1 triton account show deploy)" "overcommit, unfiltered"
 	is "$(server 2 stat -c %a /etc/default/triton)" 600
 	is "$(server 2 cat /etc/default/triton)" 'TRITON_SERVE="--peer 10.77.0.2:2377"'
 	site_deploy

@@ -1,18 +1,28 @@
 # shellcheck shell=bash disable=SC2016
 # The switch for tenants on three nodes. Place 6 is a machine of their LAN, and their router to an
-# address outside. It answers at the ports 25 and 80, over IPv6 too, and collects logs at 514.
+# address outside and to private networks. It answers at the ports 25 and 80, over IPv6 too, and collects logs at 514.
 
 OUTSIDE=203.0.113.10
+PRIVATE='192.168.5.6 172.20.0.6 100.64.0.6 fd12:3456::6'
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
 
 neighbour_start() {
-	local i port
+	local i port address
 	place_create 6
 	on 6 ip addr add $OUTSIDE/32 dev e0
 	on 6 ip addr add 2001:db8:77::6/64 dev e0 nodad
 	for i in 1 2 3; do
 		on $i ip route add $OUTSIDE via 10.77.0.6
 		on $i ip addr add "2001:db8:77::$i/64" dev e0 nodad
+	done
+	for address in $PRIVATE; do
+		if [[ $address == *:* ]]; then
+			on 6 ip addr add "$address" dev e0 nodad
+			for i in 1 2 3; do on $i ip route add "$address" via 2001:db8:77::6; done
+		else
+			on 6 ip addr add "$address" dev e0
+			for i in 1 2 3; do on $i ip route add "$address" via 10.77.0.6; done
+		fi
 	done
 	mkdir "$C/site" && echo outside >"$C/site/index.html"
 	for port in 25 80; do
@@ -28,12 +38,35 @@ while True: print(s.recv(2000))' >"$C/collected" 2>/dev/null &
 	until_ok 10 on 1 curl -sf $OUTSIDE:25
 }
 
-# Prints a word for each of the LAN, the LAN over IPv6, port 25 outside, and port 80 outside.
-reach() { # LOGIN CONTAINER
+# Prints a word for each address.
+reach_these() { # LOGIN CONTAINER ADDRESS...
 	as "$1" exec "$2" sh -c 'for to; do
 		said=$(busybox timeout 5 wget -qO- "http://$to/" 2>&1) && echo open && continue
 		case $said in *refused*) echo refused ;; *) echo "$said" ;; esac
-	done' sh 10.77.0.6 '[2001:db8:77::6]' $OUTSIDE:25 $OUTSIDE 2>&1 | paste -s -d ' '
+	done' sh "${@:3}" 2>&1 | paste -s -d ' '
+}
+
+# The LAN, the LAN over IPv6, port 25 outside, and port 80 outside.
+reach() { reach_these "$1" "$2" 10.77.0.6 '[2001:db8:77::6]' $OUTSIDE:25 $OUTSIDE; }
+reach_private() { reach_these ann web 192.168.5.6 172.20.0.6 100.64.0.6 '[fd12:3456::6]'; }
+
+private_ranges_are_closed_until_one_is_opened() {
+	local node
+	is "$(reach_private)" 'refused refused refused refused'
+	refused "not allowed" as ann import http://192.168.5.6/
+	for node in 1 2; do
+		is "$(on 6 curl -s -m 5 --interface 192.168.5.6 10.77.0.$node:8080)" ann "a private client"
+		is "$(as ann exec web wget -qO- 10.77.0.$node:8080)" ann
+	done
+	as ann run -d --name files -m 128m -e constraint:node==n3 -p 8081:80 -v /www bb:1 \
+		sh -c 'tar -cf /www/root.tar /etc/hosts; exec httpd -f -h /www'
+	until_ok 10 as ann import http://localhost:8081/root.tar
+	as ann rm -fv files
+	operator datacenter set block-outgoing private,servers,tcp/25,except:192.168.5.0/24
+	until_is 10 'open refused refused refused' reach_private
+	is "$(reach_these ann web 192.168.5.6:25)" refused
+	until_ok 10 eval '[[ $(as ann import http://192.168.5.6/none 2>&1) == *"status 404"* ]]'
+	refused "not allowed" as ann import http://172.20.0.6/
 }
 
 # Whether ann's container `talker` is heard within half a second.
@@ -55,13 +88,14 @@ test_tenants_are_limited_and_kept_off_the_lan() {
 	neighbour_start
 	accounts_begin
 	account ann
-	site ann n2
+	site ann n2 -p 8080:80
 	until_is 10 "$open" reach ann web
+	is "$(reach_private)" "$open"
 	has "$(operator account limit ann --disk 20g 2>&1)" "Warning" "without disk quotas: n1 n2 n3"
 	has "$(operator package price t4-standard-1G 1 2>&1)" "cost nothing: t4-standard-128M"
 	is "$(operator status --json | jq -c '[.problems[].type] - ["images"]')" '[]'
 
-	has "$(operator datacenter set tenants on 2>&1)" "block-outgoing servers,tcp/25" \
+	has "$(operator datacenter set tenants on 2>&1)" "block-outgoing private,servers,tcp/25" \
 		"Account ann: it lacks limits" "Package t4-standard-128M: tenants use it for free" "Pool: there is none"
 	sweep_now
 	until_is 10 "$closed" reach ann web
@@ -72,6 +106,7 @@ test_tenants_are_limited_and_kept_off_the_lan() {
 	operator alert add "http://$OUTSIDE:25/" --name mail --account ann
 	refused "block-outgoing" operator alert test mail --account ann
 	operator alert rm mail --account ann
+	private_ranges_are_closed_until_one_is_opened
 
 	operator network add lan --subnet 10.77.0.0/24 --range 10.77.0.100-10.77.0.109
 	certificate "$A/bob" bob

@@ -9,10 +9,10 @@ test_a_tenant_and_an_operator_work_in_a_browser() {
 	NODES=2 cluster_create
 	place_create 3
 	PATIENCE=0 serve_start 3 --join 10.77.0.1:2377 >/dev/null &
-	[ -z "${TEST_LONG:-}" ] || registry_on_node_1
 	laptop_create
 	laptop_account ann
 	laptop_account bob
+	[ -z "${TEST_LONG:-}" ] || registry_on_node_1
 	ssh-keygen -q -t ed25519 -N '' -f "$C/home/dev"
 	browse journey.js
 }

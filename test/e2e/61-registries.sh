@@ -169,3 +169,69 @@ test_import_from_a_url() {
 	docker rm from-url
 	refused "status 404" docker import http://$FAR:25600/missing.tar
 }
+
+published_mock() { # FLAG...: in a container of the account newcomer, at its ports 25600 and 25601
+	local pid
+	as newcomer docker run -d --name registry "$@" busybox sleep 600
+	pid=$(as newcomer docker inspect -f '{{.State.Pid}}' registry)
+	: >"$TMP/own"
+	nsenter -n -t "$pid" python3 -u test/e2e/lib/quirky-registry.py 0.0.0.0 25600 >>"$TMP/own" 2>/dev/null &
+	mocks+=($!)
+	wait_for 10 grep -q ready "$TMP/own"
+}
+
+localhost_is_only_the_accounts_own() {
+	local host
+	for host in localhost 127.0.0.1 127.8.9.10; do
+		as newcomer docker pull -q $host:25600/app
+		refused "no container of this account publishes it" as newcomer docker pull $host:25601/app
+	done
+	for host in 127.1 0x7f.0.0.1 0.0.0.0; do
+		refused "not allowed" as newcomer docker pull $host:25601/app
+	done
+	as newcomer docker tag localhost:25600/app localhost:25600/pushed
+	as newcomer docker push -q localhost:25600/pushed
+	as newcomer docker import http://localhost:25600/root.tgz
+	as newcomer docker tag localhost:25600/app localhost:25601/pushed
+	refused "not allowed" as newcomer docker push localhost:25601/pushed
+	refused "not allowed" as newcomer docker login -u u -p p localhost:25601
+	refused "not allowed" as newcomer docker import 'http://[::ffff:127.0.0.1]:25601/root.tgz'
+	refused "not allowed" as newcomer docker pull localhost:25600/moved/app
+	refused "not allowed" as newcomer docker pull localhost:25600/auth/far/app
+	refused "not allowed" as newcomer docker pull localhost:25610/app
+	is "$(requests 25601 /)" 0
+}
+
+test_localhost_leads_a_new_account_only_to_its_published_ports() {
+	root() { "$TRITON" "$@" --run-dir "$RUN"; }
+	has "$(account_create newcomer ed25519)" \
+		"It has no limits and reaches the LAN. To host strangers, run \`triton datacenter set tenants on\`."
+	has "$(root account add bounded --containers 1 --memory 1g --disk 1g)" "It reaches the LAN."
+	is "$(root account add scripted --json | jq -r .login)" scripted
+	setup_account newcomer
+	as newcomer docker import "$E2E/busybox.tar" busybox
+	mock 127.0.0.1 25601
+	trap 'root datacenter set tenants off; docker rm -f neighbour
+		for login in newcomer bounded scripted; do root account rm $login --force; done
+		root network remove lan || :; mocks_end' EXIT
+	docker run -d --name neighbour -p 127.0.0.1:25610:80 busybox httpd -f
+	published_mock -p 25600:25600
+	localhost_is_only_the_accounts_own
+	root datacenter set tenants on
+	localhost_is_only_the_accounts_own
+
+	as newcomer docker rm -f registry
+	published_mock -p 127.0.0.1:25600:25600
+	as newcomer docker pull -q localhost:25600/app
+	as newcomer docker rm -f registry
+	refused "not allowed" as newcomer docker pull localhost:25600/app
+	root network add lan --subnet 192.0.2.0/24 --range 192.0.2.100-192.0.2.109
+	published_mock -p 25600:25600 -p 25601:25601
+	as newcomer docker pull -q localhost:25600/moved/app
+	as newcomer docker pull -q localhost:25600/auth/far/app
+	is "$(requests 25601 /)" 0
+
+	root account allow newcomer unfiltered
+	as newcomer docker pull -q localhost:25601/app
+	[ "$(requests 25601 /)" -gt 0 ]
+}

@@ -52,6 +52,7 @@ static const struct problem_type {
 	{ "price", .find = find_unpriced_packages, .for_tenants = true },
 	{ "memory", .find = find_reserved_memory, .for_tenants = true },
 	{ "clear-text", .find = find_clear_text, .for_tenants = true },
+	{ "private-ranges", .find = find_newly_closed_ranges, .for_tenants = true },
 	{ "pool", .find = find_missing_pool, .for_tenants = true },
 	{ "full", .find = find_full_quotas, .for_accounts = true },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },

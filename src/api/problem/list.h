@@ -95,7 +95,7 @@ problem_finder find_label_problems;
 /* tenants.c */
 node_check check_node_quotas, check_node_io_shares;
 problem_finder find_unlimited_accounts, find_unpriced_packages, find_reserved_memory,
-	find_missing_pool, find_clear_text;
+	find_missing_pool, find_clear_text, find_newly_closed_ranges;
 /* door.c */
 problem_finder find_certificate_problems, find_failing_sites, find_closed_doors,
 	find_silent_name_servers, find_old_door_image, find_expiring_ca;

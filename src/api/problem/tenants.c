@@ -3,15 +3,18 @@
 
 #include "billing/money.h"
 #include "model/oom.h"
+#include "model/outgoing.h"
 #include "model/pool.h"
 #include "model/sizing.h"
 #include "sched/place.h"
+#include "store/tenancy.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 #define HOLDERS_NAMED 5
+#define NEWS_NS       (7 * NS_PER_DAY)
 
 void check_node_quotas(struct arena *a, const struct node_status *n, struct problem *p)
 {
@@ -42,6 +45,24 @@ int find_clear_text(struct problem_search *s, struct err *e)
 			s, (struct problem){ .kind = STR("encryption"), .level = PROBLEM_NOTICE },
 			"it is off, so tenants' traffic between nodes is clear text; give every "
 			"kernel WireGuard, and run `triton datacenter set encryption on`");
+	return 0;
+}
+
+int find_newly_closed_ranges(struct problem_search *s, struct err *e)
+{
+	struct outgoing_block block;
+	struct tenancy t;
+
+	if (tenancy_read(s->t, s->a, &t, e))
+		return -1;
+	if (!t.private_closed.ns || s->now_ns - t.private_closed.ns >= NEWS_NS ||
+	    outgoing_parse(s->a, tenancy_block(&t), &block, NULL) || !block.private_ranges)
+		return 0;
+	problem_reportf(s, (struct problem){ .kind = STR("tenants"), .level = PROBLEM_NOTICE },
+	                "since the upgrade, all private address ranges are closed to them; open "
+	                "one with `triton datacenter set block-outgoing %.*s," OUTGOING_EXCEPT
+	                "CIDR`",
+	                STR_ARG(tenancy_block(&t).n < 1000 ? tenancy_block(&t) : STR("LIST")));
 	return 0;
 }
 

@@ -245,6 +245,8 @@ static int start_job(struct node_role *n, struct image_job *job, struct err *e)
 	j->made = job->kind == IMAGE_LOAD || job->kind == IMAGE_IMPORT || job->kind == IMAGE_COMMIT;
 	job->owned = &layers;
 	job->is_private_ok = outgoing_allows_private(n, job->call->account);
+	if (job->kind != IMAGE_LOAD && job->kind != IMAGE_COMMIT)
+		job->localhost = outgoing_localhost(n, &a, job->call->account);
 	job->done = job_done;
 	job->ctx = j;
 	if (image_host_start(n->images, job, e)) {

@@ -84,6 +84,7 @@ static int pull(struct repull *p, struct view_txn *t, struct err *e)
 		.input = -1,
 		.owned = &image.layers,
 		.is_private_ok = outgoing_allows_private(p->n, p->tag.account),
+		.localhost = outgoing_localhost(p->n, a, p->tag.account),
 		.done = pulled,
 		.ctx = p,
 	};

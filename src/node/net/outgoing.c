@@ -41,8 +41,7 @@ static int nodes_add(struct view_txn *t, struct arena *a, struct overlay_outgoin
 			open_add(a, want, n.other_ips.v[i]);
 		for (size_t i = 0; i < n.subnets.n && want->block.servers; i++)
 			if (cidr_parse(n.subnets.v[i], &lan) && outgoing_is_lan(lan))
-				range_set_add(a, &want->block.addresses[lan.ip.family == 6],
-				              range_of_cidr(cidr_network(lan)));
+				outgoing_close(a, &want->block, lan);
 	}
 	return all.failed ? -1 : 0;
 }
@@ -100,19 +99,28 @@ static int want_read(struct view_txn *t, struct arena *a, struct overlay_outgoin
 	if (outgoing_parse(a, tenancy_block(&tenancy), &want->block, e) ||
 	    nodes_add(t, a, want, e) || pools_add(t, a, want, e))
 		return -1;
+	for (size_t f = 0; f < 2; f++)
+		range_set_merge(&want->block.addresses[f]);
 	return unfiltered_add(t, a, &want->unfiltered, e);
 }
 
 static void requests_filter(struct arena *a, struct overlay_outgoing want)
 {
+	struct range_set excepted[2] = { 0 };
 	struct outgoing_filter filter;
 
+	for (size_t i = 0; i < want.block.exceptions.n; i++) {
+		struct cidr subnet = want.block.exceptions.v[i];
+
+		range_set_add(a, &excepted[subnet.ip.family == 6], range_of_cidr(subnet));
+	}
 	if (want.door.family)
 		range_set_add(a, &want.open[want.door.family == 6], range_of_ip(want.door));
 	for (size_t i = 0; i < 2; i++) {
 		filter.closed[i] = range_set_bytes(want.block.addresses[i]);
 		filter.ports[i] = range_set_bytes(want.block.ports[i]);
 		filter.open[i] = range_set_bytes(want.open[i]);
+		filter.excepted[i] = range_set_bytes(excepted[i]);
 	}
 	address_filter_set(&filter);
 }
@@ -207,4 +215,46 @@ bool outgoing_allows_private(const struct node_role *n, struct str account)
 		return true;
 	view_get(&t, &a, key_make(&a, KEY_ACCOUNT, account), account_fields, &owner, NULL);
 	return account_is_unfiltered(&owner);
+}
+
+/* A container with a pool address publishes its ports there, and not on the nodes. */
+static void pool_ports_add(struct view_txn *t, struct arena *a, struct str account,
+                           struct localhost *out)
+{
+	auto_records all = view_records(t, key_prefix(a, KEY_CONTAINER, account),
+	                                container_listed_fields, NULL);
+	struct container c;
+
+	while (RECORDS_NEXT(&all, &c)) {
+		struct localhost_port port = { 0 };
+
+		if (!container_is_running(&c) || !c.own.pool.n)
+			continue;
+		port.address = arena_str(a, c.own.ip.n ? c.own.ip : c.own.ip6);
+		for (size_t i = 0; i < c.ports.n; i++) {
+			port.port = c.ports.v[i].host_port;
+			if (c.ports.v[i].own && str_is(c.ports.v[i].proto, "tcp"))
+				ARENA_APPEND(a, &out->ports, port);
+		}
+	}
+}
+
+struct localhost outgoing_localhost(const struct node_role *n, struct arena *a, struct str account)
+{
+	auto_view t = { 0 };
+	struct localhost out = { .is_confined = true };
+	struct account owner = { 0 };
+	struct strs networks = { 0 };
+	struct err ignored;
+
+	if (!n->private_registries || view_begin(n->view, &t, NULL) ||
+	    view_get(&t, a, key_make(a, KEY_ACCOUNT, account), account_fields, &owner, NULL) != 1 ||
+	    networks_add(&t, a, account, &networks, &ignored))
+		return out;
+	out.is_confined = owner.own_localhost && !account_is_unfiltered(&owner);
+	for (size_t i = 0; i < networks.n; i++)
+		overlay_localhost_add(n->overlay, a, networks.v[i], &out);
+	if (view_count(&t, STR(KEY_POOL "/")))
+		pool_ports_add(&t, a, account, &out);
+	return out;
 }

@@ -4,6 +4,7 @@
 #ifndef NODE_NET_OUTGOING_H
 #define NODE_NET_OUTGOING_H
 
+#include "model/outgoing.h"
 #include "node/node.h"
 
 /* For each look at the state. It postpones itself if it would take much of the role's time. */
@@ -18,5 +19,7 @@ int outgoing_prepare(struct node_role *n, struct view_txn *t, struct err *e);
 /* Whether a pull, a webhook or a log driver of this account may go to a private address. If not,
  * the address filter decides, which this call loads if need be. */
 bool outgoing_allows_private(const struct node_role *n, struct str account);
+/* What localhost is for this account now. If the state cannot be read, it is nothing. */
+struct localhost outgoing_localhost(const struct node_role *n, struct arena *a, struct str account);
 
 #endif

@@ -36,6 +36,8 @@ struct sender {
 	int dir, file, sock;
 };
 
+static const struct address_scope anywhere = { .most = ADDRESS_LOOPBACK, .own = true };
+
 static bool is_closed(const struct sender *s)
 {
 	struct pollfd p = { .fd = s->sock, .events = POLLRDHUP };
@@ -53,7 +55,7 @@ static int send_line(void *ctx, struct str text, struct err *e)
 		return 0;
 	if (s->sock >= 0 && is_closed(s))
 		fd_close(&s->sock);
-	if (s->sock < 0 && (s->sock = logs_connect(&s->dest, ADDRESS_LOOPBACK, true, e)) < 0)
+	if (s->sock < 0 && (s->sock = logs_connect(&s->dest, &anywhere, e)) < 0)
 		return -1;
 	s->message.n = 0;
 	log_message(&s->message, &s->dest, &s->speaker, &line);

@@ -55,7 +55,7 @@ struct sender {
 	bool     private_ok;
 };
 
-int logs_connect(const struct log_dest *dest, enum address_class most, bool own, struct err *e)
+int logs_connect(const struct log_dest *dest, const struct address_scope *scope, struct err *e)
 {
 	enum address_class class;
 	struct addrinfo want = { .ai_socktype = dest->udp ? SOCK_DGRAM : SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV }, *list = NULL;
@@ -67,9 +67,7 @@ int logs_connect(const struct log_dest *dest, enum address_class most, bool own,
 	int bad = 0;
 	socklen_t n = sizeof bad;
 
-	if (address_find(&a, dest->host, most, own, &all, &class, e)) /* own: a collector may be a container, published here */
-		return -1;
-	if (most == ADDRESS_PUBLIC && !own && address_filter_apply(&a, dest->host, dest->port, dest->udp, &all, e))
+	if (address_choose(&a, scope, dest->host, dest->port, dest->udp, &all, &class, e))
 		return -1;
 	str_next(&all, ' ', &address);
 	if (getaddrinfo(arena_cstr(&a, address), arena_printf(&a, "%d", dest->port).p, &want, &list))
@@ -159,7 +157,8 @@ static bool send_message(struct sender *s, const char *p, size_t n)
 		if (!dropping && s->failing_ms)
 			clock_sleep_ms(AGAIN_MS);
 		s->tried_ms = clock_mono_ms();
-		s->sock = logs_connect(&s->dest, s->private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC, s->private_ok, &e);
+		/* own: a collector may be a container, published here */
+		s->sock = logs_connect(&s->dest, &(struct address_scope){ .most = ADDRESS_PRIVATE, .own = s->private_ok, .is_filtered = !s->private_ok }, &e);
 		if (s->sock >= 0) {
 			s->failing_ms = 0;
 			continue;

@@ -3,7 +3,7 @@
 #ifndef NODE_TELEMETRY_TELEMETRY_H
 #define NODE_TELEMETRY_TELEMETRY_H
 
-#include "image/address.h"
+#include "image/address_filter.h"
 #include "model/logdest.h"
 #include "node/node.h"
 
@@ -16,8 +16,8 @@ int op_role_metrics(struct ipc_req *r, void *in, struct err *e);
 
 /* --- what the log drivers share with the audit log's sender (logs.c) --- */
 
-/* A blocking socket whose sends time out. `most` and `own` are address_find()'s. Blocks. */
-int logs_connect(const struct log_dest *dest, enum address_class most, bool own, struct err *e);
+/* A blocking socket whose sends time out. Blocks. */
+int logs_connect(const struct log_dest *dest, const struct address_scope *scope, struct err *e);
 
 /* In each scan (load.c). With `urgent`, it does not wait for the next sample. */
 void load_sync(struct node_role *n, struct view_txn *t, bool urgent);

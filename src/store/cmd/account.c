@@ -57,6 +57,7 @@ COMMAND(cmd_account_put)
 		return err_set(e, EEXIST, "account %.*s exists", STR_ARG(a->login));
 	a->created.ns = c->now_ns;
 	a->counts_standbys = true;
+	a->own_localhost = true;
 	a->usage_by_id = records_known(c, RECORDS_SUSPENSION);
 	if (!a->id.n)
 		a->id = alloc_uuid(c);

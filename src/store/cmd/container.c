@@ -14,6 +14,7 @@
 #include "store/node_volume.h"
 #include "store/pool.h"
 #include "store/service/task.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 
@@ -274,7 +275,7 @@ COMMAND(cmd_container_create)
 	struct container_create *q = in;
 	struct container *ct = &q->c;
 
-	if (failover_check_label(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
+	if (failover_check_label(c, ct, e) || tenancy_admit_vm(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
 		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);

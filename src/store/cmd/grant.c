@@ -131,6 +131,7 @@ COMMAND(cmd_account_grant)
 	                STR_ARG(str_head(q->login, 64))))
 		return -1;
 	*grant->held = q->allow;
+	a.own_localhost |= grant->held == &a.unfiltered;
 	if (txn_put(c->t, key, account_fields, &a, e))
 		return -1;
 	if (!q->allow &&

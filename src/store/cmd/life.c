@@ -10,6 +10,7 @@
 #include "store/sites.h"
 #include "store/suspension.h"
 #include "store/service/task.h"
+#include "store/tenancy.h"
 
 #include <errno.h>
 
@@ -49,6 +50,8 @@ static int begin_start(struct command_env *c, struct container *ct, bool waits, 
 	bool keeps = container_is_running(ct) && has_ports(c, ct); /* else it was stopped before it ran, and has not ended yet */
 	struct reach reach;
 
+	if (tenancy_admit_vm(c, ct, e))
+		return -1;
 	if (suspension_refuse(c, "nothing can start", e) || grant_check(c, ct, e) || reach_read(command_state(c), ct, ct->node, &reach, e))
 		return -1;
 	if (reach.home_is_down && !waits)

@@ -76,7 +76,7 @@ static int key_send(struct install *i, const struct step *step, struct err *e)
 		                 NULL, e);
 	return host_call(i, i->manager,
 	                 ARGV(l->is_operator              ? "operator_add"
-	                      : install_is_for_tenants(i) ? "tenant_add"
+	                      : install_is_for_tenants(i) ? "owner_add"
 	                                                  : "account_add",
 	                      l->name, key),
 	                 NULL, e);
@@ -118,11 +118,14 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 		                            : "delete its file to get a new one");
 	if (!has)
 		plan_add(i, (struct step){ .run = account_add, .login = l },
-		         there ? "give the %s account %s the key %s"
-		         : l->is_operator || install_is_for_tenants(i)
-		                 ? "add the %s account %s, with the key %s"
+		         there            ? "give the %s account %s the key %s"
+		         : l->is_operator ? "add the %s account %s, with the key %s"
+		         : install_is_for_tenants(i)
+		                 ? "add the %s account %s, with the key %s, and allow it to reach "
+		                   "your own networks"
 		                 : "add the %s account %s, with the key %s, and allow it "
-		                   "to overcommit memory, as Docker does",
+		                   "to overcommit memory, as Docker does, and always to reach your "
+		                   "own networks",
 		         kind, l->name, key_exists ? l->setup.key.shown.p : l->key);
 	return 0;
 }

@@ -60,8 +60,8 @@ status() { triton status --json | grep .; } # also without a quorum
 unreadable_objects() { triton storage check --json | grep .; }
 
 operator_add() { with_input "$2" account add "$1" --key - --operator; } # LOGIN KEY
-tenant_add() { with_input "$2" account add "$1" --key -; }
-account_add() { tenant_add "$@" && triton account allow "$1" overcommit; }
+owner_add() { with_input "$2" account add "$1" --key - && triton account allow "$1" unfiltered; }
+account_add() { owner_add "$@" && triton account allow "$1" overcommit; }
 
 # survey() prints the notes among its facts. They go with the node's data.
 note() { [ ! -e "$DATA/ca/cert.pem" ] || echo "$1" >>"$DATA/install-notes"; } # NAME=VALUE

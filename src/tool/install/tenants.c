@@ -221,10 +221,9 @@ static int plan_price(struct install *i, struct err *e)
 int plan_tenants(struct install *i, struct err *e)
 {
 	if (i->flags.tenants && !i->dc.status.tenants)
-		plan_add(
-			i, (struct step){ .run = switch_on },
-			"host tenants: limit new accounts, and close the servers' subnets, port 25 "
-			"and private registries to all but operators");
+		plan_add(i, (struct step){ .run = switch_on },
+		         "host tenants: limit new accounts, and close private networks and port 25 "
+		         "to tenants");
 	if (i->flags.price && plan_price(i, e))
 		return -1;
 	return i->flags.pool ? plan_pool(i, e) : 0;

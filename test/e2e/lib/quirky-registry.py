@@ -19,6 +19,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import urlsplit
 
 HOST, PORT = sys.argv[1], int(sys.argv[2])
+NAME = "localhost" if HOST == "0.0.0.0" else HOST  # in redirects
 OCI = "application/vnd.oci.image."
 objects, limited = {}, set()
 
@@ -97,7 +98,7 @@ class Handler(BaseHTTPRequestHandler):
         if path == "/old/token":
             return self.answer(307, Location="../token?" + urlsplit(self.path).query)
         if path == "/far/token":
-            return self.answer(302, Location=f"//{HOST}:{PORT + 1}/token")
+            return self.answer(302, Location=f"//{NAME}:{PORT + 1}/token")
         if path == "/token":
             token = {"token": f"from-{self.server.server_port}",
                      "expires_in": 1 if "expiring" in self.path else 300}
@@ -106,7 +107,7 @@ class Handler(BaseHTTPRequestHandler):
             realm = f"http://{self.headers['Host']}/{'far' if '/far/' in path else 'old'}/token"
             return self.answer(401, WWW_Authenticate=f'Bearer realm="{realm}",service="s"')
         if "/moved/" in path and is_first:
-            return self.answer(307, Location=f"//{HOST}:{PORT + 1}{path}")
+            return self.answer(307, Location=f"//{NAME}:{PORT + 1}{path}")
         if "/renamed/" in path:
             return self.answer(308, Location="../../new/" + path.split("/renamed/")[1])
         if "/expiring/manifests/latest" in path:

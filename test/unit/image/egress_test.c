@@ -23,13 +23,14 @@ TEST(malformed_flags_are_refused_by_name)
 TEST(loopback_is_never_proxied)
 {
 	struct egress settings = { .https_proxy = STR("proxy.test:3128") };
+	const struct address_scope anywhere = { .most = ADDRESS_LOOPBACK, .own = true };
 	struct egress_route route;
 	auto_arena a = ARENA_INIT;
 
 	REQUIRE_OK(url_parse(&a, STR("https://127.0.0.1"), &route.url, &e), e);
-	CHECK_OK(egress_route(&a, &settings, ADDRESS_LOOPBACK, true, &route, &e), e);
+	CHECK_OK(egress_route(&a, &settings, &anywhere, &route, &e), e);
 	CHECK_STR(route.proxy.host, "");
 	route.url.host = STR("192.0.2.1");
-	CHECK_OK(egress_route(&a, &settings, ADDRESS_LOOPBACK, true, &route, &e), e);
+	CHECK_OK(egress_route(&a, &settings, &anywhere, &route, &e), e);
 	CHECK_STR(route.proxy.host, "proxy.test");
 }

@@ -397,7 +397,7 @@ TEST(private_addresses_can_be_refused)
 	REQUIRE(image_host_start(n.host, &job, &e));
 	close(fds[1]);
 	run(&n, &j, 1);
-	CHECK_HAS(&j, "registries are not allowed");
+	CHECK_HAS(&j, "port 1 of 127.0.0.1 are not allowed");
 	image_host_free(n.host);
 }
 

@@ -50,6 +50,7 @@ TEST(a_bad_item_is_named_and_a_long_list_is_refused)
 	for (int i = 1; i < OUTGOING_ITEMS_MAX; i++)
 		list = arena_printf(&a, "%s,tcp/%d", list.p, i);
 	CHECK_INT(parse(list.p), 0);
+	CHECK_INT(parse(arena_printf(&a, "private,%s", list.p).p), 0);
 	CHECK_ERR(parse(arena_printf(&a, "%s,servers", list.p).p), e, "at most 100");
 }
 
@@ -89,4 +90,34 @@ TEST(a_request_for_a_tenant_is_refused_where_its_container_would_be)
 	CHECK(refuses("2001:db8::1", 80, false));
 	CHECK(refuses("::ffff:c633:6409", 80, false) && refuses("64:ff9b::c633:6409", 80, false));
 	CHECK(!refuses("2001:db9::c633:6409", 80, false));
+}
+
+TEST(the_default_closes_every_private_range_and_no_public_one)
+{
+	static const char *const closed[] = {
+		"10.0.0.0",    "10.255.255.255", "172.16.0.1",      "172.31.255.255",
+		"192.168.3.1", "100.64.0.1",     "100.127.255.255", "169.254.1.1",
+		"192.0.0.192", "240.0.0.1",      "fc00::1",         "fdff::1",
+		"fe80::1",     "fec0::1",        "64:ff9b::a00:1",  "64:ff9b:1::1",
+	};
+	static const char *const open[] = { "9.255.255.255",     "11.0.0.0",    "172.32.0.0",
+		                            "100.128.0.0",       "192.169.0.0", "2001:db8::1",
+		                            "64:ff9b::cb00:7101" };
+
+	REQUIRE_OK(parse(OUTGOING_DEFAULT), e);
+	for (size_t i = 0; i < sizeof closed / sizeof *closed; i++)
+		CHECK(refuses(closed[i], 443, false));
+	for (size_t i = 0; i < sizeof open / sizeof *open; i++)
+		CHECK(!refuses(open[i], 443, false));
+}
+
+TEST(an_exception_opens_its_addresses_but_no_port_and_no_smaller_subnet)
+{
+	REQUIRE_OK(parse("except:10.1.0.32/27,private,tcp/25,10.1.0.40/30,except:fd00::7"), e);
+	for (int last = 0; last < 256; last++)
+		CHECK(refuses(arena_printf(&a, "10.1.0.%d", last).p, 80, false) ==
+		      (last < 32 || last > 63 || last / 4 == 10));
+	CHECK(refuses("10.1.0.33", 25, false));
+	CHECK(!refuses("fd00::7", 80, false) && refuses("fd00::6", 80, false));
+	CHECK_ERR(parse("except:lan"), e, "\"except:lan\"");
 }

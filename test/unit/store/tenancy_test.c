@@ -5,7 +5,9 @@
 #include "base/version.h"
 #include "billing/money.h"
 #include "model/admin.h"
+#include "model/outgoing.h"
 #include "model/pool.h"
+#include "model/vm.h"
 #include "unit/api/problem/reader.h"
 #include "unit/store/fixture.h"
 
@@ -16,11 +18,8 @@ static struct fixture f;
 
 #define SET(...) RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { __VA_ARGS__ })
 
-static void open_datacenter(int64_t records)
+static void node_has(int64_t records)
 {
-	fixture_open(&f);
-	f.now_ns = clock_wall_ns();
-	f.operator_ = true;
 	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
 	               { .id = STR("node1"),
 	                 .name = STR("n1"),
@@ -30,6 +29,14 @@ static void open_datacenter(int64_t records)
 	                 .server = 1,
 	                 .records = records }),
 	           f.e);
+}
+
+static void open_datacenter(int64_t records)
+{
+	fixture_open(&f);
+	f.now_ns = clock_wall_ns();
+	f.operator_ = true;
+	node_has(records);
 }
 
 static struct limits account_add(const char *login, struct account a)
@@ -231,5 +238,109 @@ TEST(each_promise_that_does_not_hold_is_a_problem)
 	           f.e);
 	CHECK_STR(reader_all_problems(view, &f.a, &dc), "");
 	view_close(view);
+	fixture_close(&f);
+}
+
+static struct tenancy tenancy_now(void)
+{
+	struct tenancy t = { 0 };
+
+	fixture_get(&f, STR(KEY_TENANCY), tenancy_fields, &t);
+	return t;
+}
+
+static void upgrade_with(const char *tenants, const char *block, int64_t days_ago)
+{
+	open_datacenter(RECORDS_0_9 - 1);
+	f.now_ns -= days_ago * NS_PER_DAY;
+	REQUIRE_OK(SET(.tenants = str_of(tenants), .block_outgoing = str_of(block)), f.e);
+	CHECK_INT(SET(.block_outgoing = STR("private")), -1);
+	CHECK_INT(SET(.block_outgoing = STR("servers,except:10.0.0.1")), -1);
+	node_has(RECORDS_0_9);
+}
+
+static bool status_tells_how_to_open(void)
+{
+	struct status dc = { .tenants = true };
+	struct view *view;
+	bool tells;
+
+	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e), f.e);
+	REQUIRE_OK(db_ready(&f.db, &f.e), f.e);
+	REQUIRE((view = view_open(test_dir(), 1000, &f.e)));
+	tells = strstr(reader_all_problems(view, &f.a, &dc),
+	               "set block-outgoing private,servers,tcp/25,except:CIDR`");
+	view_close(view);
+	return tells;
+}
+
+TEST(an_upgrade_closes_the_private_ranges_and_the_status_says_so)
+{
+	upgrade_with("on", "", 6);
+	CHECK(status_tells_how_to_open());
+	fixture_close(&f);
+}
+
+TEST(an_upgrade_adds_to_a_stated_list_once_and_is_news_for_a_week)
+{
+	upgrade_with("on", "servers,tcp/25", 8);
+	CHECK_STR(tenancy_now().block_outgoing, "private,servers,tcp/25");
+	CHECK(!status_tells_how_to_open());
+	REQUIRE_OK(SET(.block_outgoing = STR("servers")), f.e);
+	node_has(RECORDS_0_9 + 1);
+	CHECK_STR(tenancy_now().block_outgoing, "servers");
+	fixture_close(&f);
+}
+
+TEST(an_upgrade_leaves_the_list_none)
+{
+	upgrade_with("on", "none", 0);
+	CHECK_STR(tenancy_now().block_outgoing, "none");
+	CHECK(!tenancy_now().private_closed.ns);
+	fixture_close(&f);
+}
+
+TEST(an_upgrade_closes_nothing_without_tenants)
+{
+	upgrade_with("off", "tcp/25", 0);
+	CHECK_STR(tenancy_now().block_outgoing, "tcp/25");
+	fixture_close(&f);
+}
+
+static int vm_create(const char *accelerator, struct container *out)
+{
+	struct container_create q = { .c = { .image_id = f.image_id,
+		                             .host.memory = GIB,
+		                             .vm = { str_of(accelerator), STR("q35") } } };
+
+	*out = (struct container){ 0 };
+	return fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q, container_fields,
+	                   out);
+}
+
+TEST(with_tenants_a_vm_needs_kvm_unless_emulation_is_allowed)
+{
+	struct container earlier, c;
+	struct view_txn t = { 0 };
+	struct view *view;
+
+	open_datacenter(triton_records);
+	REQUIRE_OK(vm_create("emulated", &earlier), f.e);
+	REQUIRE_OK(SET(.tenants = STR("on")), f.e);
+	CHECK_ERR(vm_create("emulated", &c), f.e, "set emulated-vms on");
+	CHECK_ERR(RUN(&f, CMD_CONTAINER_START, by_id, { earlier.id }), f.e, "no KVM");
+	CHECK_OK(vm_create("kvm", &c), f.e);
+
+	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e), f.e);
+	REQUIRE_OK(db_ready(&f.db, &f.e), f.e);
+	REQUIRE((view = view_open(test_dir(), 1000, &f.e)));
+	REQUIRE_OK(view_begin(view, &t, &f.e), f.e);
+	CHECK_ERR(tenancy_admit_vm_here(&t, &f.a, &earlier, &f.e), f.e, "no KVM");
+	view_end(&t);
+	view_close(view);
+
+	REQUIRE_OK(SET(.emulated_vms = STR("on")), f.e);
+	CHECK_OK(vm_create("emulated", &c), f.e);
+	CHECK_OK(RUN(&f, CMD_CONTAINER_START, by_id, { earlier.id }), f.e);
 	fixture_close(&f);
 }
