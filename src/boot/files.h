@@ -26,12 +26,13 @@
 #define REPAIRED_FILE INIT_DIR "/repaired" /* this boot has repaired the file system */
 #define READY_FILE    INIT_DIR "/ready"
 
-#define STORED_CONF    SYSTEM_DIR "/triton.conf"
-#define FIRST_CONF     SYSTEM_DIR "/first.conf"   /* until then, if the installer was overwritten */
-#define RECOVERY_KEY   SYSTEM_DIR "/recovery-key" /* of the encrypted data partition */
-#define STORED_MAC     SYSTEM_DIR "/mac"          /* of the link that last had the address */
-#define STORED_ADDRESS SYSTEM_DIR "/address"      /* that it had, with its prefix length */
-#define STORED_RECORDS SYSTEM_DIR "/records"      /* the format of the system before an upgrade */
+#define STORED_CONF      SYSTEM_DIR "/triton.conf"
+#define FIRST_CONF       SYSTEM_DIR "/first.conf" /* until then, if the installer was overwritten */
+#define RECOVERY_KEY     SYSTEM_DIR "/recovery-key"  /* of the encrypted data partition */
+#define STORED_OPERATORS SYSTEM_DIR "/operator-keys" /* the last known, for when serve is down */
+#define STORED_MAC       SYSTEM_DIR "/mac"           /* of the link that last had the address */
+#define STORED_ADDRESS   SYSTEM_DIR "/address"       /* that it had, with its prefix length */
+#define STORED_RECORDS   SYSTEM_DIR "/records" /* the format of the system before an upgrade */
 
 bool file_exists(const char *path);
 int file_load(struct arena *a, const char *path, struct str *out,

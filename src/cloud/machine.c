@@ -9,6 +9,7 @@
 #include "model/firewall.h"
 #include "model/pool.h"
 #include "model/vm.h"
+#include "store/root_keys.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -30,6 +31,7 @@ int machine_load(struct view_txn *t, struct arena *a, struct str key, struct mac
 	if (view_get(t, a, key, container_fields, c, e) < 0 ||
 	    view_get(t, a, key_make(a, KEY_INSTANCE, c->account, c->id), instance_fields, &m->i,
 	             e) < 0 ||
+	    root_keys_read(t, a, c, &m->i, &m->root_keys, e) ||
 	    view_get(t, a, key_make(a, KEY_NODE, c->node), node_fields, &node, e) < 0)
 		return -1;
 	if (c->own.pool.n &&

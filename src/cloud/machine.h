@@ -12,7 +12,8 @@
 struct machine {
 	struct container c;
 	struct instance i;
-	struct str zone; /* of DNS; empty in lists, which have no dns_names */
+	struct str root_keys; /* model/root_keys.h */
+	struct str zone;      /* of DNS; empty in lists, which have no dns_names */
 	struct str node_name;
 	struct str pool_id; /* of its own address */
 	bool deleted;       /* `c` is a tombstone */

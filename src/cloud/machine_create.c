@@ -157,8 +157,9 @@ static int image_take(struct req *r, struct params *p, struct create_request *q,
 	                     &(struct image_clone){ .owner = l.account, .image_id = image.id }, e);
 }
 
-static int ssh_keys_add(struct req *r, struct pairs *metadata, struct err *e)
+static int ssh_keys_add(struct req *r, struct instance_create *in, struct err *e)
 {
+	struct pairs *metadata = &in->change.metadata.set;
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct account_keys keys = { 0 };
@@ -176,6 +177,7 @@ static int ssh_keys_add(struct req *r, struct pairs *metadata, struct err *e)
 		strs_add(a, &lines, keys.v[i].line);
 	if (caller.user.n && api_key_find(&t, a, &caller, &own, e) == 1)
 		strs_add(a, &lines, own.line);
+	in->has_copied_keys = true;
 	pairs_add(a, metadata, STR("root_authorized_keys"),
 	          scalar_quote(a, strs_join(a, &lines, '\n')));
 	return 0;
@@ -203,7 +205,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 		pairs_set(p.a, &q.config.labels, STR(LABEL_FIREWALL), STR("on"));
 	if (package_read(r, &p, &q.config.labels, e) || networks_read(r, &p, &q, e) ||
 	    cloud_affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
-	    cloud_volumes_read(&p, &q.host, e) || ssh_keys_add(r, &in.change.metadata.set, e) ||
+	    cloud_volumes_read(&p, &q.host, e) || ssh_keys_add(r, &in, e) ||
 	    image_take(r, &p, &q, e))
 		return -1;
 	if (records_need(r, RECORDS_CLOUDAPI, "creating an instance", e) ||

@@ -1,5 +1,5 @@
-/* What the metadata socket of a system container answers (guest/mdata.c is its client). The socket
- * identifies the instance, which reaches nothing but its own metadata. */
+/* What the metadata socket of an instance answers (guest/mdata.c and vm/keys.c are its clients).
+ * The socket identifies the instance, which reaches nothing but its own metadata. */
 #include "cloud/machine.h"
 
 #include "base/clock.h"
@@ -65,6 +65,14 @@ static int get(struct req *r, struct err *e)
 	if (!json && !text.p)
 		return err_set(e, ENOENT, "No metadata for '%.*s'", STR_ARG(str_head(key, 64)));
 	return reply_text(r, 200, "text/plain", text, e);
+}
+
+static int root_keys(struct req *r, struct err *e)
+{
+	struct machine m;
+
+	return machine_find(r, r->origin, &m, e)
+	               ?: reply_text(r, 200, "text/plain", m.root_keys, e);
 }
 
 static int list(struct req *r, struct err *e)
@@ -144,6 +152,7 @@ struct door *metadata_service_door(struct api *api)
 		{ .method = GET, .path = "/metadata", .fn = get, .options = "key" },
 		{ .method = PUT | DELETE, .path = "/metadata", .fn = change, .options = "key" },
 		{ .method = GET, .path = "/keys", .fn = list, .options = "" },
+		{ .method = GET, .path = "/root-keys", .fn = root_keys, .options = "" },
 		{ .method = POST, .path = "/booted", .fn = booted, .options = "" },
 		{ 0 },
 	};

@@ -14,6 +14,8 @@
 #define GUEST_PRIVATE GUEST_DIR "/private" /* only root enters it */
 #define GUEST_SOCKET  GUEST_PRIVATE "/metadata.sock"
 
+#define GUEST_KEYS_POLL_S 5 /* between two looks at root's keys */
+
 #define GUEST_SSHD     "/usr/sbin/sshd"
 #define GUEST_DROPBEAR "/usr/sbin/dropbear"
 

@@ -114,8 +114,6 @@ int guest_init(void)
 	prepare_ssh();
 	if (guest_fork() == 0) {
 		guest_provision(kind == INIT_SYSTEMD);
-		if (kind != INIT_OURS)
-			pause(); /* the log ends when nobody has the console open */
 		return 0;
 	}
 	if (sigpending(&pending) == 0 && sigismember(&pending, SIGPWR))

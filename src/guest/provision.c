@@ -1,5 +1,5 @@
 /* What happens beside init at every boot: root's SSH keys, the report that the instance is up, and
- * the user-script. */
+ * the user-script. One process stays, and keeps the keys up to date. */
 #include "guest/guest.h"
 
 #include <err.h>
@@ -53,6 +53,27 @@ static bool write_keys(struct guest_text keys)
 	return !fclose(out) && ok && !rename(KEYS ".new", KEYS);
 }
 
+static struct guest_text keys_ask(void)
+{
+	return insist("GET", "/metadata?key=", "root_authorized_keys");
+}
+
+/* It also holds the console open, without which the instance's log would end. */
+static _Noreturn void follow_keys(struct guest_text written, bool is_written)
+{
+	for (;;) {
+		struct guest_text now;
+
+		sleep(GUEST_KEYS_POLL_S);
+		now = keys_ask();
+		if (!is_written || now.n != written.n ||
+		    (now.n && memcmp(now.p, written.p, now.n) != 0))
+			is_written = write_keys(now);
+		free(written.p);
+		written = now;
+	}
+}
+
 static bool ssh_listens(void)
 {
 	const struct sockaddr_in to = {
@@ -103,11 +124,14 @@ static void run_script(struct guest_text script, bool systemd)
 
 void guest_provision(bool systemd)
 {
-	struct guest_text keys = insist("GET", "/metadata?key=", "root_authorized_keys");
+	struct guest_text keys = keys_ask();
 	struct guest_text script = insist("GET", "/metadata?key=", "user-script");
+	bool is_written = write_keys(keys);
 
-	if (!write_keys(keys))
+	if (!is_written)
 		warn(KEYS);
+	if (guest_fork() == 0)
+		follow_keys(keys, is_written);
 	if (systemd)
 		wait_until(systemd_listens, "systemd");
 	if (guest_has_program(GUEST_SSHD) || guest_has_program(GUEST_DROPBEAR))

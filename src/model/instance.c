@@ -22,6 +22,13 @@ const struct field instance_snapshot_fields[] = {
 	FIELD_END,
 };
 
+static const struct field root_key_ties_fields[] = {
+	FIELD(1, root_key_ties, are_known, "are_known", 0),
+	FIELD(2, root_key_ties, takes_new, "takes_new", 0),
+	FIELD(3, root_key_ties, digests, "digests", 0),
+	FIELD_END,
+};
+
 const struct field instance_fields[] = {
 	FIELD(1, instance, tags, "tags", 0),
 	FIELD(2, instance, metadata, "metadata", FIELD_SECRET),
@@ -30,6 +37,7 @@ const struct field instance_fields[] = {
 	FIELD(120, instance, booted, "booted", 0),
 	FIELD_LIST(121, instance, snapshots, "snapshots", 0, instance_snapshot_fields,
 	           struct instance_snapshot),
+	FIELD_OBJ(122, instance, key_ties, "key_ties", FIELD_OMIT_EMPTY, root_key_ties_fields),
 	FIELD(5, instance, changed, "changed", 0),
 	FIELD_LIST(6, instance, audit, "audit", 0, audit_entry_fields, struct audit_entry),
 	FIELD_KEEP_UNKNOWN(instance, unknown),
@@ -57,6 +65,7 @@ const struct field instance_create_fields[] = {
 	FIELD_OBJ(2, instance_create, change, "change", 0, instance_change_fields),
 	FIELD(3, instance_create, name, "name", 0),
 	FIELD(120, instance_create, is_system, "system", 0),
+	FIELD(121, instance_create, has_copied_keys, "has_copied_keys", 0),
 	FIELD_END,
 };
 

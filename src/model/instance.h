@@ -36,12 +36,20 @@ extern const struct field instance_snapshot_fields[];
 
 DEFINE_LIST(instance_snapshots, struct instance_snapshot); /* oldest first */
 
+/* How root's SSH keys depend on the account's (model/root_keys.h). */
+struct root_key_ties {
+	bool are_known;      /* false in a record of an earlier release */
+	bool takes_new;      /* the account's later keys count too */
+	struct strs digests; /* of the keys that count only while the account or a user has them */
+};
+
 struct instance {
 	struct pairs tags, metadata; /* values are JSON scalars */
 	bool protected;
 	bool provisioned; /* created through CloudAPI */
 	bool booted;      /* a system container has finished its first boot */
 	struct instance_snapshots snapshots;
+	struct root_key_ties key_ties;
 	struct field_time changed;
 	struct audit_trail audit;
 	struct str unknown;
@@ -65,8 +73,9 @@ extern const struct field instance_change_fields[];
 struct instance_create {
 	struct container_create container;
 	struct instance_change change;
-	struct str name; /* may contain {{shortId}} */
-	bool is_system;  /* a system container */
+	struct str name;      /* may contain {{shortId}} */
+	bool is_system;       /* a system container */
+	bool has_copied_keys; /* the keys in its metadata are the account's, not the client's */
 };
 extern const struct field instance_create_fields[];
 

@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/map_values.h"
+#include "model/vm.h"
 #include "node/ask.h"
 #include "node/spec.h"
 #include "os/fd.h"
@@ -15,6 +16,8 @@ static bool has_sockets(const struct container *c)
 	auto_arena a = ARENA_INIT;
 	struct runtime_spec s;
 
+	if (container_is_vm(c))
+		return true;
 	spec_make(&a, c, &s);
 	for (size_t i = 0; i < s.mounts.n; i++)
 		if (s.mounts.v[i].kind == MOUNT_SOCKET)

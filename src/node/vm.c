@@ -9,6 +9,8 @@
 #include "node/image/fetch.h"
 #include "os/net/tap.h"
 #include "os/path.h"
+#include "runtime/guest.h"
+#include "store/root_keys.h"
 #include "store/tenancy.h"
 
 #include <errno.h>
@@ -119,15 +121,13 @@ static int describe(struct view_txn *t, struct arena *a, const struct container 
 	};
 	auto_buf json = BUF_INIT(8 << 20);
 	struct instance instance = { 0 };
-	struct account_keys keys = { 0 };
+	struct str keys;
 
 	if (view_get(t, a, key_make(a, KEY_INSTANCE, c->account, c->id), instance_fields, &instance,
 	             e) < 0 ||
-	    view_list(t, a, key_prefix(a, KEY_ACCOUNT_KEY, c->account), account_key_fields,
-	              sizeof *keys.v, &keys, e))
+	    root_keys_read(t, a, c, &instance, &keys, e))
 		return -1;
-	for (size_t i = 0; i < keys.n; i++)
-		strs_add(a, &config.keys, keys.v[i].line);
+	pairs_set(a, &instance.metadata, STR(VM_KEYS), scalar_quote(a, keys));
 	config.metadata = instance.metadata;
 	config.settings.root_size = vm_root_size(c);
 	describe_network(a, c, &config);
@@ -174,20 +174,21 @@ int vm_spec(struct node_role *n, struct view_txn *t, struct arena *a, const stru
 		{ STR("/dev/net/tun"), STR("/dev/net/tun"), STR("rw") },
 		{ STR("/dev/kvm"), STR("/dev/kvm"), STR("rw") },
 	};
-	struct runtime_mount *disk = arena_new(a, struct runtime_mount);
+	struct runtime_mount *mounts = arena_new_n(a, struct runtime_mount, 2);
 	struct image vmm = { 0 };
 
 	if (tenancy_admit_vm_here(t, a, c, e) || vmm_image(t, a, &vmm, e) ||
 	    pin_layers(n, a, c->id, &vmm.layers, e))
 		return -1;
-	*disk = (struct runtime_mount){
+	mounts[0] = guest_metadata_mount();
+	mounts[1] = (struct runtime_mount){
 		.kind = MOUNT_IMAGE,
 		.source = c->config.image,
 		.target = STR("/image"),
 		.layers = s->layers,
 		.read_only = true,
 	};
-	s->mounts = (struct runtime_mounts){ disk, 1 };
+	s->mounts = (struct runtime_mounts){ mounts, 2 };
 	s->layers = s->env = (struct strs){ 0 };
 	for (size_t i = 0; i < vmm.layers.n; i++)
 		strs_add(a, &s->layers, digest_hex(vmm.layers.v[i]));

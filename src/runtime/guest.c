@@ -41,14 +41,17 @@ static void add_tmpfs(struct arena *a, struct runtime_spec *s, const char *path,
 	add_mount(a, s, m);
 }
 
-void guest_spec(struct arena *a, struct runtime_spec *s)
+struct runtime_mount guest_metadata_mount(void)
 {
-	const struct runtime_mount metadata = {
+	return (struct runtime_mount){
 		.kind = MOUNT_SOCKET,
 		.source = STR("metadata"),
 		.target = STR(GUEST_SOCKET),
 	};
+}
 
+void guest_spec(struct arena *a, struct runtime_spec *s)
+{
 	s->is_system = true;
 	s->user = s->cwd = STR_NONE;
 	s->args = (struct strs){ 0 };
@@ -58,7 +61,7 @@ void guest_spec(struct arena *a, struct runtime_spec *s)
 	add_tmpfs(a, s, "/run", 0755);
 	add_tmpfs(a, s, "/run/lock", 01777);
 	add_tmpfs(a, s, "/tmp", 01777);
-	add_mount(a, s, metadata);
+	add_mount(a, s, guest_metadata_mount());
 }
 
 int guest_install(struct err *e)

@@ -4,6 +4,9 @@
 
 #include "runtime/runtime.h"
 
+/* The socket of the metadata service, which the container of a VM has too. */
+struct runtime_mount guest_metadata_mount(void);
+
 /* Makes `s` the spec of a system container. */
 void guest_spec(struct arena *a, struct runtime_spec *s);
 

@@ -23,7 +23,7 @@
 #define DOCKER_DIAL   "docker system dial-stdio" /* what docker runs for DOCKER_HOST=ssh://... */
 
 const char ssh_keys_usage[] =
-	"usage: triton ssh-keys\n"
+	"usage: triton ssh-keys [--operators]\n"
 	"\n"
 	"Prints an authorized_keys line for each key of each enabled account, restricted to\n"
 	"`triton ssh-command`. For OpenSSH, in sshd_config:\n"
@@ -48,7 +48,12 @@ const char ssh_command_usage[] =
 	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR", \
 	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
 
-const struct option ssh_keys_options[] = { RUN_DIR_OPTION, OPTION_END };
+const struct option ssh_keys_options[] = {
+	OPTION_SWITCH(admin, operator_, "operators", 0,
+	              "only the keys of operators, unrestricted, each with its fingerprint"),
+	RUN_DIR_OPTION,
+	OPTION_END,
+};
 const struct option ssh_command_options[] = {
 	OPTION_VALUE(admin, key, "key", 0, "FINGERPRINT",
 	             "grant the rights of this key's account (default: an operator's)"),
@@ -99,7 +104,11 @@ static int print_keys(struct admin *c, struct err *e)
 	for (size_t i = 0; i < access.keys.n; i++) {
 		const struct access_key *k = &access.keys.v[i];
 
-		if (is_plain(k->sha256, ":+/") && is_plain(k->line, "+/=@ "))
+		if (!is_plain(k->sha256, ":+/") || !is_plain(k->line, "+/=@ "))
+			continue;
+		if (c->operator_ && k->operator_)
+			printf("%.*s %.*s\n", STR_ARG(k->line), STR_ARG(k->sha256));
+		else if (!c->operator_)
 			printf("command=\"'%s' ssh-command --run-dir '%s' --key %.*s\","
 			       "no-port-forwarding,no-X11-forwarding,no-pty %.*s\n",
 			       program, run_dir, STR_ARG(k->sha256), STR_ARG(k->line));

@@ -6,6 +6,7 @@
 
 #define SEED_PCI_SLOT (VM_DISK_PCI_SLOT + VM_DISKS_MAX + 1)
 #define NIC_PCI_SLOT  (SEED_PCI_SLOT + 1)
+#define KEYS_PCI_SLOT 30 /* the last that the chipset leaves */
 
 struct arguments {
 	struct arena *arena;
@@ -93,7 +94,7 @@ static void add_disks(struct arguments *args, const struct vmm *v)
 	add(args, "-device", "virtio-blk-pci,drive=seed,serial=seed,addr=%x", SEED_PCI_SLOT);
 }
 
-struct strs vmm_qemu_arguments(struct vmm *v, int qmp)
+struct strs vmm_qemu_arguments(struct vmm *v, int qmp, int keys)
 {
 	struct arguments args = { .arena = &v->arena };
 
@@ -102,6 +103,9 @@ struct strs vmm_qemu_arguments(struct vmm *v, int qmp)
 	strs_add(args.arena, &args.words, STR("-no-user-config"));
 	add_machine(&args, &v->config);
 	add_consoles(&args, qmp);
+	add(&args, "-chardev", "socket,id=keys,fd=%d", keys);
+	add(&args, "-device", "virtio-serial-pci,max_ports=2,addr=%x", KEYS_PCI_SLOT);
+	add(&args, "-device", "virtserialport,chardev=keys,name=" VMM_KEYS_PORT);
 	add_disks(&args, v);
 	for (size_t i = 0; i < v->config.nics.n; i++) {
 		const struct vm_nic *nic = &v->config.nics.v[i];

@@ -36,14 +36,21 @@ static void write_list(struct buf *b, const char *name, const struct str *items,
 	buf_char(b, ']');
 }
 
-static struct str meta_data(struct arena *a, const struct vm_config *c)
+struct strs vmm_seed_keys(struct arena *a, const struct vm_config *c)
 {
-	auto_buf b = BUF_INIT(FILE_MAX);
 	struct str given = setting(a, c, VM_KEYS), line;
 	struct strs keys = given.p ? (struct strs){ 0 } : c->keys;
 
 	while (given.n && str_next(&given, '\n', &line))
 		strs_add(a, &keys, str_trim(line));
+	return keys;
+}
+
+static struct str meta_data(struct arena *a, const struct vm_config *c)
+{
+	auto_buf b = BUF_INIT(FILE_MAX);
+	struct strs keys = vmm_seed_keys(a, c);
+
 	json_printf(&b, "{'instance-id': '%.*s', 'local-hostname': '%.*s', ", STR_ARG(c->id),
 	            STR_ARG(c->hostname));
 	write_list(&b, "public-keys", keys.v, keys.n);
@@ -91,8 +98,8 @@ static struct str vendor_data(struct arena *a, const struct vm_config *c)
 	                   "#cloud-config-archive\n"
 	                   "[{'type': 'text/cloud-config', 'content': "
 	                   "'disable_root: false\nupdates: {network: {when: [boot]}}\n'},\n"
-	                   " {'type': 'text/cloud-boothook', 'content': '#!/bin/sh\n%s%s\n'}]\n",
-	                   routes.p,
+	                   " {'type': 'text/cloud-boothook', 'content': '#!/bin/sh\n%s%s%s\n'}]\n",
+	                   routes.p, vmm_keys_commands(a, c).p,
 	                   script.n ? install_command(a, script).p : "rm -f " SCRIPT_PATH);
 }
 

@@ -93,14 +93,20 @@ static void qmp_execute(int qmp, const char *command)
 
 static pid_t qemu_start(struct vmm *v, int *qmp, struct err *e)
 {
-	auto_fd theirs = -1;
-	struct subprocess qemu = { .keep = &theirs, .keep_count = 1 };
+	auto_fd their_qmp = -1, their_keys = -1;
+	int theirs[2], keys;
+	struct subprocess qemu = { .keep = theirs, .keep_count = 2 };
+	pid_t pid;
 
-	if (fd_socket_pair(SOCK_STREAM, qmp, &theirs, e))
+	if (fd_socket_pair(SOCK_STREAM, qmp, &their_qmp, e) ||
+	    fd_socket_pair(SOCK_STREAM, &keys, &their_keys, e))
 		return -1;
-	qemu.argv = subprocess_argv(&v->arena, vmm_qemu_arguments(v, theirs));
+	theirs[0] = their_qmp;
+	theirs[1] = their_keys;
+	qemu.argv = subprocess_argv(&v->arena, vmm_qemu_arguments(v, their_qmp, their_keys));
 	qmp_execute(*qmp, "qmp_capabilities");
-	return subprocess_start(&qemu, e);
+	pid = subprocess_start(&qemu, e);
+	return pid < 0 || vmm_keys_serve(&v->config, keys, e) ? -1 : pid;
 }
 
 /* Returns qemu's exit code. */

@@ -8,6 +8,7 @@
 #define VMM_DISKS      "/vm" /* in the writable layer */
 #define VMM_SEED       "/dev/shm/seed"
 #define VMM_VNC_SOCKET "/dev/shm/vnc"
+#define VMM_KEYS_PORT  "triton-keys" /* a virtio serial port */
 
 struct vmm {
 	struct arena arena;
@@ -25,8 +26,15 @@ int vmm_prepare_disks(struct vmm *v, struct err *e);
 
 /* The files of cloud-init's NoCloud source, by name. Pure. */
 struct pairs vmm_seed(struct arena *a, const struct vm_config *c);
+struct strs vmm_seed_keys(struct arena *a, const struct vm_config *c); /* root's, at the start */
 
-/* qemu's command line, with its monitor on the descriptor `qmp`. Pure. */
-struct strs vmm_qemu_arguments(struct vmm *v, int qmp);
+/* Starts a thread that answers each line on `port`, which it takes, with root's keys of now. */
+int vmm_keys_serve(const struct vm_config *c, int port, struct err *e);
+/* Shell commands for each boot of the guest, after which it follows those answers. Pure. */
+struct str vmm_keys_commands(struct arena *a, const struct vm_config *c);
+
+/* qemu's command line, with its monitor on the descriptor `qmp` and VMM_KEYS_PORT on `keys`. Pure.
+ */
+struct strs vmm_qemu_arguments(struct vmm *v, int qmp, int keys);
 
 #endif

@@ -112,6 +112,34 @@ test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
 	as ann rm -f vm peer
 }
 
+# The guest has no cloud-init, so the test does its part: it installs the keys and runs the boothook.
+test_a_guest_follows_the_keys_of_the_account() {
+	local name
+	vms_begin
+	for name in lost later; do ssh-keygen -q -t ed25519 -N '' -C $name -f "$C/$name"; done
+	"$TRITON" key add ann "$C/lost.pub" --run-dir "$RUN/1"
+	as ann run -d --name vm --network net --runtime=vm -m 256m -p 8080:80 guest
+	vm_await vm "guest: ready"
+	mkdir "$C/hook"
+	vm_file /seed/vendor-data | tail -n +2 | jq -r '.[1].content' >"$C/hook/boot"
+	{ vm_file /seed/meta-data | jq -r '."public-keys"[]'; echo "ssh-ed25519 AAAAbyhand me"; } >"$C/hook/keys"
+	as ann run -d --name peer --network net -v /hook bb:1 httpd -f -h /hook
+	as ann cp "$C/hook/." peer:/hook
+	vm_type vm 'mkdir -p /root/.ssh; echo root:x:0:0::/root:/bin/sh >/etc/passwd; wget -q peer/boot peer/keys; mv keys /root/.ssh/authorized_keys; sh boot'
+	"$TRITON" key rm ann lost --run-dir "$RUN/1"
+	"$TRITON" key add ann "$C/later.pub" --run-dir "$RUN/1"
+	until_is 60 "$({ cut -d' ' -f2 "$A/ann/line" "$C/later.pub"; echo AAAAbyhand; } | sort | xargs)" \
+		eval 'vm_file /root/.ssh/authorized_keys | grep -o "AAAA[^ ]*" | sort | xargs'
+	"$TRITON" key rm ann later --run-dir "$RUN/1"
+
+	if [ -z "${VM_KVM:-}" ]; then
+		"$TRITON" datacenter set tenants on --run-dir "$RUN/1"
+		refused "emulated-vms on" as ann create --runtime=vm -m 256m guest
+		"$TRITON" datacenter set tenants off --run-dir "$RUN/1"
+	fi
+	as ann rm -fv vm peer
+}
+
 test_cloudapi_makes_a_vm_of_a_disk_image() {
 	[ -d build/cache/cloudapi/node_modules ] || skip "npm's triton is missing; run packaging/deps"
 	vms_begin

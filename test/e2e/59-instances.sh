@@ -45,3 +45,30 @@ test_it_boots_again_with_its_node() {
 	wait_for 30 serves ""
 	is "$(docker exec box wget -qO- 127.0.0.1:8000/boots)" xxx
 }
+
+root_keys() { docker exec box sh -c 'grep -v ^# /root/.ssh/authorized_keys' | cut -d' ' -f2 | sort; }
+keys_are() { # FILE...: besides those that the account always has
+	[ "$(root_keys)" = "$(cat "$TMP/usual" "$@" | cut -d' ' -f2 | sort)" ]
+}
+
+test_root_follows_the_keys_of_the_account() {
+	local name
+	"$TRITON" key list me --json --run-dir "$RUN" | jq -r '.[].key' >"$TMP/before"
+	instances_begin
+	cat "$TMP/before" "$TMP/key.pub" >"$TMP/usual"
+	for name in lost later by-hand; do ssh-keygen -q -t ed25519 -N '' -C $name -f "$TMP/$name"; done
+	"$TRITON" key add me "$TMP/lost.pub" --run-dir "$RUN"
+	cloud 'provision({"name": "box", "image": "busybox"}, 0.1)'
+	docker exec -i box sh -c 'cat >>/root/.ssh/authorized_keys' <"$TMP/by-hand.pub"
+	keys_are "$TMP"/{lost,by-hand}.pub
+	"$TRITON" key rm me lost --run-dir "$RUN"
+	"$TRITON" key add me "$TMP/later.pub" --run-dir "$RUN"
+	wait_for 20 keys_are "$TMP"/{later,by-hand}.pub
+	docker stop box
+	"$TRITON" key rm me later --run-dir "$RUN"
+	docker start box
+	wait_for 20 keys_are "$TMP/by-hand.pub"
+
+	is "$("$TRITON" ssh-keys --operators --run-dir "$RUN")" \
+		"$(cut -d' ' -f1,2 "$E2E/keys/boss.pub") $(ssh-keygen -lf "$E2E/keys/boss.pub" | cut -d' ' -f2)"
+}

@@ -3,6 +3,7 @@
 
 #include "model/instance.h"
 #include "model/vm.h"
+#include "store/root_keys.h"
 
 #include <errno.h>
 
@@ -85,8 +86,13 @@ COMMAND(cmd_instance_create)
 	i.booted = container_is_vm(ct); /* a guest does not report */
 	q->container.name = at < 0 ? q->name : STR_NONE;
 	if (instance_edit(c->a, &i, &ct->config.labels, &q->change, e) ||
-	    cmd_container_create(c, &q->container, result, e) ||
-	    save(c, ct, &i, &q->change.audit, e))
+	    cmd_container_create(c, &q->container, result, e))
+		return -1;
+	if (q->has_copied_keys)
+		i.key_ties = root_keys_tie_all(c->a, root_keys_stated(c->a, ct, &i));
+	else if (root_keys_note(c, ct, &i, e))
+		return -1;
+	if (save(c, ct, &i, &q->change.audit, e))
 		return -1;
 	if (at >= 0) {
 		struct str before = str_head(q->name, (size_t)at);
@@ -110,8 +116,13 @@ COMMAND(cmd_instance_edit)
 	struct pair edited = { STR(INSTANCE_EDITED), str_of(tags ? "tags" : "customer_metadata") };
 	struct container ct = { 0 };
 	struct instance i = { 0 };
+	struct str keys;
 
-	if (load(c, q->id, &ct, &i, e) || instance_edit(c->a, &i, &ct.config.labels, q, e) ||
+	if (load(c, q->id, &ct, &i, e))
+		return -1;
+	keys = root_keys_stated(c->a, &ct, &i);
+	if (instance_edit(c->a, &i, &ct.config.labels, q, e) ||
+	    (!str_eq(keys, root_keys_stated(c->a, &ct, &i)) && root_keys_note(c, &ct, &i, e)) ||
 	    container_save(c, &ct, e) ||
 	    event_container(c, &ct, "update", &(struct pairs){ &edited, 1 }, e))
 		return -1;

@@ -90,7 +90,7 @@ TEST(qemu_never_falls_back_to_emulation)
 
 	v.config.settings =
 		(struct vm_settings){ .accelerator = STR("kvm"), .machine = STR("q35") };
-	words = vmm_qemu_arguments(&v, 3);
+	words = vmm_qemu_arguments(&v, 3, 4);
 	CHECK(strs_has(&words, STR("kvm")));
 	CHECK(str_find_str(strs_join(&v.arena, &words, ' '), STR("tcg")) < 0);
 	arena_release(&v.arena);
