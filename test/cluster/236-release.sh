@@ -1,4 +1,5 @@
-# The two promises of a release: what it stored opens whole, and its interface is still there.
+# The two promises: what any release has stored opens whole, and what the last one has documented
+# is still there.
 # nodes 0
 
 . test/compat/lib.sh
@@ -15,7 +16,7 @@ interface_is_there() {
 	# A key that was null may have any type now.
 	# The fixtures' machine had no disk quotas, and so a warning. Without one, Warnings has always been null.
 	interface build/apitable "$ROOT" | sed -E 's,^json /info Warnings$,& array,; /^json/{p; s/ [a-z]+$//}' | LC_ALL=C sort -u >"$C/interface"
-	is "$(LC_ALL=C comm -23 "$FIXTURES/interface" "$C/interface")" '' "these are gone"
+	is "$(LC_ALL=C comm -23 test/compat/interface "$C/interface")" '' "these are gone"
 }
 
 stack_is_served() {
@@ -40,7 +41,6 @@ the_same_stack_file_changes_nothing() {
 data_directory_opens() { # COMMIT
 	unpack "$1" && fixture_serve
 	since_bca0cb5 worker_and_stack_return
-	interface_is_there
 	diff "$FIXTURES/records" <(records)
 	diff "$FIXTURES/contents" <(contents)
 	is "$(client boss docker start -a job | xargs)" "x x y y"
@@ -54,11 +54,11 @@ backup_opens() { # COMMIT
 	diff "$FIXTURES/records" <(records)
 }
 
-test_the_data_and_interface_of_fa1a50a_are_whole() { data_directory_opens fa1a50a; }
+test_the_data_of_fa1a50a_are_whole() { data_directory_opens fa1a50a; }
 
 test_the_backup_of_fa1a50a_opens_whole() { backup_opens fa1a50a; }
 
-test_the_data_and_interface_of_cdd0c31_are_whole() {
+test_the_data_of_cdd0c31_are_whole() {
 	data_directory_opens cdd0c31
 	diff "$FIXTURES/objects" <(object_contents)
 }
@@ -69,7 +69,7 @@ test_the_backup_of_cdd0c31_opens_whole() {
 	diff "$FIXTURES/objects" <(object_contents)
 }
 
-test_the_data_and_interface_of_bca0cb5_are_whole() {
+test_the_data_of_bca0cb5_are_whole() {
 	data_directory_opens bca0cb5
 	the_same_stack_file_changes_nothing
 	diff "$FIXTURES/objects" <(object_contents)
@@ -114,7 +114,7 @@ backup_with_data_opens() { # COMMIT
 
 test_the_backup_with_data_of_bca0cb5_opens_whole() { backup_with_data_opens bca0cb5; }
 
-test_the_data_and_interface_of_dc2e7c4_are_whole() {
+test_the_data_of_dc2e7c4_are_whole() {
 	data_directory_opens dc2e7c4
 	until_is 20 "shop_more_report" client ann docker ps -a -f volume=shop_more_reports --format '{{.Label "com.docker.swarm.service.name"}}'
 	has "$(client ann docker volume rm shop_more_naps 2>&1)" "volume is in use"
@@ -150,7 +150,7 @@ test_the_kept_logs_of_dc2e7c4_are_read() {
 
 test_the_backup_with_data_of_dc2e7c4_opens_whole() { backup_with_data_opens dc2e7c4; }
 
-test_the_data_and_interface_of_44c8dfe_are_whole() {
+test_the_data_of_44c8dfe_are_whole() {
 	data_directory_opens 44c8dfe
 	diff "$FIXTURES/objects" <(object_contents)
 	standby_is_current
@@ -176,7 +176,7 @@ test_the_removed_volumes_and_kept_logs_of_44c8dfe_come_back() {
 
 test_the_backup_with_data_of_44c8dfe_opens_whole() { backup_with_data_opens 44c8dfe; }
 
-test_the_data_and_interface_of_b4716d2_are_whole() {
+test_the_data_of_b4716d2_are_whole() {
 	data_directory_opens b4716d2
 	diff "$FIXTURES/objects" <(object_contents)
 	standby_is_current
@@ -213,8 +213,7 @@ test_the_backup_with_data_of_b4716d2_opens_whole() {
 	project_serves wiki 1
 }
 
-test_the_data_and_interface_of_156f5c1_are_whole() {
-	data_directory_opens 156f5c1
+pages_are_whole() {
 	diff "$FIXTURES/objects" <(object_contents)
 	standby_is_current
 	table_snapshots_are_whole 0 1 2
@@ -227,8 +226,8 @@ test_the_data_and_interface_of_156f5c1_are_whole() {
 	cmp "$(table_file)" <(table_after 2)
 }
 
-test_the_releases_snapshot_and_copy_of_156f5c1_work() {
-	unpack 156f5c1 && serve_on_the_next_day
+releases_work() { # COMMIT
+	unpack "$1" && serve_on_the_next_day
 	mv "$C/1/worker" "$C/2/data"
 	TRITON=$(clock_of 1) worker_serve
 	copy_serves 2
@@ -247,8 +246,8 @@ test_the_releases_snapshot_and_copy_of_156f5c1_work() {
 	project_serves wiki 2
 }
 
-test_the_backup_with_data_of_156f5c1_opens_whole() {
-	backup_with_data_opens 156f5c1
+backup_with_projects_opens() { # COMMIT
+	backup_with_data_opens "$1"
 	project_serves blog 2
 	project_serves wiki 1
 	table_snapshots_are_whole 0 1 2
@@ -256,4 +255,57 @@ test_the_backup_with_data_of_156f5c1_opens_whole() {
 	as_ann project restore blog kept --yes
 	project_serves blog 2
 	is "$(as_ann project list --json | jq -r 'map(.name) | join(" ")')" "blog wiki"
+}
+
+test_the_data_of_156f5c1_are_whole() {
+	data_directory_opens 156f5c1
+	pages_are_whole
+}
+test_the_releases_snapshot_and_copy_of_156f5c1_work() { releases_work 156f5c1; }
+test_the_backup_with_data_of_156f5c1_opens_whole() { backup_with_projects_opens 156f5c1; }
+
+test_the_data_and_interface_of_8c67e3e_are_whole() {
+	data_directory_opens 8c67e3e
+	interface_is_there
+	pages_are_whole
+}
+test_the_releases_snapshot_and_copy_of_8c67e3e_work() { releases_work 8c67e3e; }
+test_the_backup_with_aliases_of_8c67e3e_opens_whole() { backup_with_projects_opens 8c67e3e; }
+
+# Losses are listed for a week, so the managers live an hour after they were stored.
+managers_unpack() { # COMMIT
+	local node
+	unpack "$1"
+	[ -e "/run/netns/$NS-3" ] || place_create 3
+	rm -rf "$C"/[123]/* "$RUN/.home"
+	tar -C "$C" --xattrs --xattrs-include '*' --numeric-owner -xf "$FIXTURES/managers.tar.xz"
+	mv "$C/.home" "$RUN"
+	for node in 1 2 3; do
+		cp build/triton-clock "$(clock_of $node)"
+		clock_set $node $(($(<"$FIXTURES/managers-written") + 3600 - EPOCHSECONDS)) 1000
+		TRITON=$(clock_of $node) manager_launch $node
+	done
+	for node in 1 2 3; do serve_await $node; done
+}
+
+test_the_failover_losses_and_suspension_of_8c67e3e_go_on() {
+	local rescue
+	managers_unpack 8c67e3e
+	trap 'node_halt 3' EXIT
+	project_serves news 2
+	diff "$FIXTURES/managers" <(managers_records)
+	until_is 60 "up to date" news_listed .copies
+
+	news_write 3
+	rescue=$(as_ann status --json | jq -r '.losses[0].recovery')
+	project_deploy news
+	project_serves news 3
+	# shellcheck disable=SC2086
+	project_deploy news ${rescue#triton deploy}
+	until_is 30 "news settings 3 page 3 sent written in news written in news" project_page rescue-news
+
+	refused "suspended" client sue docker start app
+	admin account resume sue
+	until_is 30 true client sue docker inspect -f '{{.State.Running}}' app
+	is "$(client sue docker cp app:/data/row - | tar -xO)" "of sue"
 }

@@ -6,6 +6,7 @@
 . "$ROOT/test/compat/since-44c8dfe.sh"
 . "$ROOT/test/compat/since-b4716d2.sh"
 . "$ROOT/test/compat/since-156f5c1.sh"
+. "$ROOT/test/compat/managers.sh"
 
 use_release() { RELEASE=$1 FIXTURES=$ROOT/test/compat/$1; } # COMMIT
 since_cdd0c31() { [ "$RELEASE" = fa1a50a ] || "$@"; }       # COMMAND...
@@ -86,11 +87,11 @@ interface() { # APITABLE SOURCE-TREE
 		TRITON_BINARY=$TRITON packaging/reference words | cut -f 1-3 | tr '\t' ' '
 		"$1" | jq -r '.[] | "route \(.method) \(.path)" + ("", " ?" + .options[],
 			(.body[] | select(.fate != "refused") | " " + .path))'
-		since_cdd0c31 routes_more "$2"
-		since_bca0cb5 labels "$2"
+		routes_more "$2"
+		labels "$2"
 		{
 			for one in status token usage {account,node,package}' list' 'account show ann' \
-				'key list ann' 'node show n1' 'state dump a/ann'; do
+				'key list ann' 'node show n1'; do
 				echo "\"$one\"" && admin $one --json
 			done
 			echo '"version"' && "$TRITON" version --json
@@ -101,12 +102,12 @@ interface() { # APITABLE SOURCE-TREE
 					curl -sSf --noproxy "*" --cacert ca.pem --cert cert.pem --key key.pem "$0"' \
 					"https://10.77.0.1:2376/$one"
 			done
-			since_cdd0c31 documents_more
-			since_bca0cb5 documents_services
-			since_dc2e7c4 documents_unattended
-			since_44c8dfe documents_kept
-			since_b4716d2 documents_projects
-			since_156f5c1 documents_releases
+			documents_more
+			documents_services
+			documents_unattended
+			documents_kept
+			documents_projects
+			documents_releases
 		} | json_keys | without_unsteady_keys
 	} | LC_ALL=C sort -u
 }
