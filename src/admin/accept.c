@@ -4,7 +4,6 @@
 #include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/text.h"
 #include "model/admin.h"
 #include "model/node_kind.h"
@@ -45,8 +44,7 @@ static int ask_all(struct req *r, struct waiting_list *out, struct err *e)
 {
 	struct nodes nodes = { 0 };
 
-	if (records_need(r, RECORDS_TOKENS, "joining without a token", e) ||
-	    api_nodes(r, &nodes, e))
+	if (api_nodes(r, &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n; i++)
 		if (!node_is_lost(&nodes.v[i]) && node_is_manager(&nodes.v[i]))
@@ -123,8 +121,6 @@ int admin_accept(struct req *r, struct err *e)
 	struct join_token token = { .for_key = true, .created.ns = agreed_now_ns() };
 
 	token.role = req_query(r, "role");
-	if (str_is(token.role, "worker") && records_need(r, RECORDS_WORKERS, "a worker", e))
-		return -1;
 	if (find_machine(r, text_value(req_var(r, "code")), &w, e))
 		return -1;
 	token.hash = w.key;

@@ -8,7 +8,6 @@
 #include "api/handler.h"
 #include "base/clock.h"
 #include "base/size.h"
-#include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "model/admin.h"
@@ -77,12 +76,9 @@ static int limit_read(struct str s, const char *what, bool is_size, int64_t *out
 }
 
 /* What is not said stays as it is in `out`. */
-static int limits_read(struct req *r, const struct limits_request *q, struct limits *out, struct err *e)
+static int limits_read(const struct limits_request *q, struct limits *out, struct err *e)
 {
-	if (q->addresses.n && records_need(r, RECORDS_POOLS, "a limit of addresses", e))
-		return -1;
-	if ((q->storage.n || q->objects.n) && (records_need(r, RECORDS_OBJECTS, "a limit of the object store", e) ||
-	    limit_read(q->storage, "storage", true, &out->storage, e) || limit_read(q->objects, "objects", false, &out->objects, e)))
+	if ((q->storage.n || q->objects.n) && (limit_read(q->storage, "storage", true, &out->storage, e) || limit_read(q->objects, "objects", false, &out->objects, e)))
 		return -1;
 	return limit_read(q->containers, "containers", false, &out->containers, e) || limit_read(q->memory, "memory", true, &out->memory, e) ||
 	       limit_read(q->disk, "disk", true, &out->disk, e) || limit_read(q->addresses, "addresses", false, &out->addresses, e) ? -1 : 0;
@@ -99,9 +95,8 @@ int admin_account_add(struct req *r, struct err *e)
 	    (q.key.n && admin_keys_parse(r, q.login, q.key, &keys, e)))
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
-	if (records_need(r, RECORDS_TENANTS, "", &(struct err){ 0 }) == 0) /* the leader then fills in what is not stated */
-		in.account.limits = LIMITS_UNSTATED;
-	if (limits_read(r, &q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) ||
+	in.account.limits = LIMITS_UNSTATED; /* the leader fills those in */
+	if (limits_read(&q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) ||
 	    api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
 	if (q.key.n && admin_keys_add(r, &keys, e)) {
@@ -204,12 +199,12 @@ int admin_account_enable(struct req *r, struct err *e)
 
 int admin_account_promote(struct req *r, struct err *e)
 {
-	return records_need(r, RECORDS_OPERATORS, "changing who is an operator", e) ? -1 : account_command(r, CMD_ACCOUNT_PROMOTE, e);
+	return account_command(r, CMD_ACCOUNT_PROMOTE, e);
 }
 
 int admin_account_demote(struct req *r, struct err *e)
 {
-	return records_need(r, RECORDS_OPERATORS, "changing who is an operator", e) ? -1 : account_command(r, CMD_ACCOUNT_DEMOTE, e);
+	return account_command(r, CMD_ACCOUNT_DEMOTE, e);
 }
 
 int admin_account_grant(struct req *r, struct err *e)
@@ -222,7 +217,7 @@ int admin_account_grant(struct req *r, struct err *e)
 		return -1;
 	view_end(&t);
 	in.login = account.login;
-	if (records_need(r, RECORDS_NET_ADMIN, "a grant", e) || api_command(r, CMD_ACCOUNT_GRANT, grant_change_fields, &in, grant_change_fields, &out, e))
+	if (api_command(r, CMD_ACCOUNT_GRANT, grant_change_fields, &in, grant_change_fields, &out, e))
 		return -1;
 	return reply(r, 200, grant_change_fields, &out, e);
 }
@@ -234,7 +229,7 @@ int admin_account_limit(struct req *r, struct err *e)
 	struct account_limit in = { .limits = { -1, -1, -1, -1, -1, -1 } };
 	struct account was = { 0 }, now = { 0 };
 
-	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || api_view(r, &t, e) || admin_account_of(r, &t, &was, e))
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_view(r, &t, e) || admin_account_of(r, &t, &was, e))
 		return -1;
 	view_end(&t);
 	in.login = was.login;
@@ -248,8 +243,7 @@ int admin_default_limits(struct req *r, struct err *e)
 	struct limits_request q = { 0 };
 	struct account_limit in = { .limits = LIMITS_UNSTATED };
 
-	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || records_need(r, RECORDS_TENANTS, "a default limit", e) ||
-	    api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, NULL, NULL, e))
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_datacenter_show(r, e);
 }

@@ -1,7 +1,6 @@
 /* The routes of alerts and silences, which are for every account. */
 #include "api/problem/alerts.h"
 #include "admin/admin.h"
-#include "base/version.h"
 #include "http/basic_auth.h"
 #include "http/client.h"
 #include "model/secrets_key.h"
@@ -43,7 +42,7 @@ static int change_begin(struct req *r, struct err *e)
 	/* A receiver or a silence would outlive the container whose socket this is. */
 	if (r->origin.n)
 		return err_set(e, EPERM, "a container cannot change the account's alerts");
-	return admin_choose_account(r, e) ?: records_need(r, RECORDS_ALERTS, "an alert", e);
+	return admin_choose_account(r, e);
 }
 
 int admin_alert_add(struct req *r, struct err *e)
@@ -60,8 +59,6 @@ int admin_alert_add(struct req *r, struct err *e)
 		               "a receiver needs an http or https URL of at most %d bytes, without "
 		               "spaces; in USER:PASSWORD@, percent-encode the characters %%/?#",
 		               ALERT_URL_MAX);
-	if (login.n && records_need(r, RECORDS_RECEIVER_LOGIN, "a receiver's password", e))
-		return -1;
 	to = (struct alert_receiver){ .name = q.name.n ? q.name : url.host,
 		                      .host = url.host,
 		                      .heartbeat = q.heartbeat,

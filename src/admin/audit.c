@@ -6,7 +6,6 @@
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
-#include "base/version.h"
 #include "codec/json.h"
 
 #include <errno.h>
@@ -92,8 +91,6 @@ static int source_open(struct req *r, struct source *s, const struct node *n, st
 	if (!str_eq(n->id, api_of(r)->node_id)) {
 		if (node_is_lost(n))
 			return err_set(e, EAGAIN, "it is lost");
-		if (n->records < RECORDS_AUDIT) /* an unknown operation would close its channel */
-			return err_set(e, ENOTSUP, "it runs an older release of triton");
 	}
 	s->in = arena_alloc(&r->arena, AUDIT_LINE_MAX);
 	s->fd = api_stream(r, n->id, OP_AUDIT, audit_query_fields, &s->query, ASK_MS, e);
@@ -238,7 +235,6 @@ int admin_audit_syslog(struct req *r, struct err *e)
 	struct audit_syslog in = { 0 };
 
 	if (req_json(r, audit_syslog_fields, &in, e) ||
-	    records_need(r, RECORDS_AUDIT, "audit-syslog", e) ||
 	    api_command(r, CMD_AUDIT_SYSLOG, by_name_fields, &(struct by_name){ in.url }, NULL,
 	                NULL, e))
 		return -1;

@@ -5,7 +5,6 @@
 #include "admin/routes.h"
 #include "api/handler.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/crypto/pem.h"
 #include "codec/crypto/seal.h"
 #include "codec/crypto/x509.h"
@@ -91,16 +90,13 @@ static int list_managers(struct req *r, struct view_txn *t, struct pairs *out, s
 static int rotation_prepare(struct req *r, struct authority_rotation *q, struct err *e)
 {
 	struct arena *a = &r->arena;
-	struct cluster dc = { 0 };
 	auto_view t = { 0 };
 	struct authority now;
 	struct str der;
 
 	if (api_view(r, &t, e) || authority_read(&t, a, &now, e) ||
-	    view_cluster(&t, a, &dc, e) < 0 || x509_from_pem(a, api_of(r)->ca_pem, &der, e))
+	    x509_from_pem(a, api_of(r)->ca_pem, &der, e))
 		return -1;
-	if (dc.records < RECORDS_ROTATION)
-		return err_set(e, EPERM, "a rotation " MSG_UPGRADE_UNFINISHED);
 	if (strs_has(&now.former, q->replaces))
 		return 1;
 	if (!str_eq(q->replaces, now.fingerprint.n ? now.fingerprint : x509_fingerprint(a, der)))

@@ -4,7 +4,6 @@
 #include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "model/backup.h"
 
 #include <errno.h>
@@ -30,7 +29,6 @@ int admin_backup_step(struct req *r, struct err *e)
 	struct backup_status before = { 0 };
 
 	if (req_json(r, backup_step_fields, &q, e) ||
-	    records_need(r, RECORDS_BACKUP, "a backup with data", e) ||
 	    api_command(r, CMD_BACKUP_STEP, backup_step_fields, &q, backup_status_fields, &before,
 	                e))
 		return -1;

@@ -6,7 +6,6 @@
 #include "api/transfer/volume_archive.h"
 #include "base/clock.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "model/backup.h"
@@ -166,9 +165,7 @@ int admin_backup_disk_put(struct req *r, struct err *e)
 	auto_buf line = BUF_INIT(4096);
 	struct err why;
 
-	if (admin_choose_account(r, e) ||
-	    records_need(r, RECORDS_BACKUP_TREES, "the restore of a disk", e) ||
-	    (disk_step(r, &q, "place", e) && e->code != ENOENT))
+	if (admin_choose_account(r, e) || (disk_step(r, &q, "place", e) && e->code != ENOENT))
 		return -1;
 	answer.kept = !q.node.n;
 	if (answer.kept || !req_query(r, "from").n)

@@ -6,7 +6,6 @@
 #include "api/transfer/restores.h"
 #include "base/clock.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/json_format.h"
 #include "model/backup.h"
@@ -303,8 +302,7 @@ static int setup_read(struct req *r, struct setup *s, struct err *e)
 	int rc;
 
 	*s = (struct setup){ .secret = secret.name };
-	if (req_json(r, backup_schedule_fields, &s->in, e) ||
-	    records_need(r, RECORDS_JOB_SCHEDULES, "a schedule of backups", e))
+	if (req_json(r, backup_schedule_fields, &s->in, e))
 		return -1;
 	s->is_directory = str_starts(s->in.dest, STR("/"));
 	s->schedule = arena_printf(a, EVERY "%.*s", STR_ARG(str_head(s->in.every, CRON_TEXT_MAX)));

@@ -2,13 +2,13 @@
 #include "admin/backup_data.h"
 
 #include "admin/admin.h"
+#include "api/client_release.h"
 #include "api/object/archive.h"
 #include "api/sizes.h"
 #include "api/transfer/packing.h"
 #include "api/transfer/snapshot_base.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "codec/tar.h"
 #include "volume/copy/pack.h"
@@ -124,11 +124,8 @@ static int base_choose(struct req *r, struct sender *s, struct err *e)
 
 	if (!req_query(r, "snapshot_after").n || p->transfer.call.kind != TRANSFER_PACK)
 		return 0;
-	if (req_query_i64(r, "snapshot_after", 0, &after_ns, e) ||
-	    records_need(r, RECORDS_OPERATIONS, "a backup that builds on a snapshot", e))
+	if (req_query_i64(r, "snapshot_after", 0, &after_ns, e))
 		return -1;
-	if (p->without_patches)
-		return err_set(e, EINVAL, "snapshot_after needs patches=1");
 	if (api_volume_snapshots(r, p->transfer.call.volume, &all, &(struct err){ 0 }))
 		return 0;
 	for (size_t i = 0; i < all.n; i++)
@@ -173,13 +170,12 @@ int admin_backup_tree_read(struct req *r, struct err *e)
 	};
 
 	s.packing.audits = true;
-	s.packing.without_patches = !str_is(req_query(r, "patches"), "1");
+	if (!str_is(req_query(r, "patches"), "1"))
+		return api_refuse_client(r, e);
 	tar_writer_init(&s.tar, backup_reply_write, r);
-	if (admin_choose_account(r, e) ||
-	    records_need(r, RECORDS_BACKUP_TREES, "a backup of volumes and disks", e) ||
-	    choose_tree(r, &s.packing.transfer, e) || available_read(r, &s.packing, e) ||
-	    base_choose(r, &s, e) || reply_begin(r, 200, "application/x-tar", e) ||
-	    base_announce(r, &s, e))
+	if (admin_choose_account(r, e) || choose_tree(r, &s.packing.transfer, e) ||
+	    available_read(r, &s.packing, e) || base_choose(r, &s, e) ||
+	    reply_begin(r, 200, "application/x-tar", e) || base_announce(r, &s, e))
 		return -1;
 	if (packing_run(&s.packing, e) &&
 	    (s.tar.left || tar_write_file(&s.tar, "error", 0, str_of(e->msg), &(struct err){ 0 })))

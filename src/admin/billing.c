@@ -2,7 +2,6 @@
 #include "admin/routes.h"
 
 #include "api/bill.h"
-#include "base/version.h"
 #include "billing/money.h"
 #include "billing/statement.h"
 
@@ -44,7 +43,6 @@ int admin_price_set(struct req *r, struct err *e)
 	struct price_text in = { 0 }, out = { 0 };
 
 	if (req_json(r, price_text_fields, &in, e) ||
-	    records_need(r, RECORDS_BILLING, "billing", e) ||
 	    api_command(r, CMD_BILLING_PRICE, price_text_fields, &in, price_text_fields, &out, e))
 		return -1;
 	return reply(r, 200, price_text_fields, &out, e);
@@ -54,8 +52,7 @@ int admin_currency_set(struct req *r, struct err *e)
 {
 	struct by_name in = { req_query(r, "code") };
 
-	if (records_need(r, RECORDS_BILLING, "billing", e) ||
-	    api_command(r, CMD_BILLING_CURRENCY, by_name_fields, &in, NULL, NULL, e))
+	if (api_command(r, CMD_BILLING_CURRENCY, by_name_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_prices(r, e);
 }

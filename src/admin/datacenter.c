@@ -71,23 +71,10 @@ int admin_datacenter_show(struct req *r, struct err *e)
 int admin_datacenter_set(struct req *r, struct err *e)
 {
 	struct datacenter_settings in = { 0 };
-	struct cluster dc = { 0 };
 
 	if (req_json(r, datacenter_settings_fields, &in, e) ||
-	    api_get(r, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
-		return -1;
-	/* An older leader would only say "unknown command", or skip the port. */
-	if (dc.records < (in.cloudapi_port ? RECORDS_CLOUDAPI_PORT : RECORDS_FAILOVER) ||
-	    (in.door_source.n && dc.records < RECORDS_DOOR_SOURCE) ||
-	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
-	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
-	    (in.default_snapshot.n && dc.records < RECORDS_DEFAULT_SNAPSHOTS) ||
-	    (in.track_writes.n && dc.records < RECORDS_PATCHES) ||
-	    (settings_are_for_tenants(&in) && dc.records < RECORDS_TENANTS) ||
-	    (in.emulated_vms.n && dc.records < RECORDS_0_9) ||
-	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
-		return err_set(e, EPERM, "this setting " MSG_UPGRADE_UNFINISHED);
-	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))
+	    (in.emulated_vms.n && records_need(r, RECORDS_0_9, "emulated-vms", e)) ||
+	    api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_datacenter_show(r, e);
 }

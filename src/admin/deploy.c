@@ -10,7 +10,6 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
-#include "base/version.h"
 #include "model/cns.h"
 #include "model/deploy.h"
 #include "model/route_labels.h"
@@ -125,7 +124,7 @@ static int spec_labels_check(struct req *r, struct service_request *q, struct er
 	    labels_admit(&r->arena, &q->create.config.labels, ON_TASK, &none, e))
 		return -1;
 	service_labels_warn(&r->arena, q);
-	return service_schedule_read(r, q, e);
+	return service_schedule_read(q, e);
 }
 
 static int claims_check(struct req *r, struct service_request *q, const struct container *c,
@@ -271,7 +270,7 @@ int admin_service_check(struct req *r, struct err *e)
 		strs_add(&r->arena, &verdict.refusals, arena_str(&r->arena, str_of(why.msg)));
 	if (action_check(r, "deleteservice", q.spec.name, &why))
 		verdict.removal_refusal = arena_str(&r->arena, str_of(why.msg));
-	verdict.compose = !records_need(r, RECORDS_PROJECTS, "a project", &why);
+	verdict.compose = true;
 	routed = labelled(r, &q);
 	container_hosts_add(&r->arena, &routed, &verdict.hosts);
 	verdict.warnings = q.create.warnings;

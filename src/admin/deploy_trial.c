@@ -123,7 +123,7 @@ int admin_spec_try(struct req *r, struct str spec_json, const struct pairs *task
 
 	if (service_decode(&r->arena, spec_json, &q, e) ||
 	    service_decode(&r->arena, spec_json, &planned, e) ||
-	    service_schedule_read(r, &planned, e) || service_roles_relax(r, &planned, e))
+	    service_schedule_read(&planned, e) || service_roles_relax(r, &planned, e))
 		return -1;
 	admin_spec_without_image(r, &planned, &planned.create);
 	if (service_container_plan(r, &planned, c, e) || api_view(r, &t, e))

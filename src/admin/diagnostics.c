@@ -2,15 +2,13 @@
 #include "admin/admin.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "ipc/rundir.h"
 
 #include <errno.h>
 
-#define ASK_MS        10000
-#define RECORDS_FACTS 9 /* nodes from then on know OP_NODE_FACTS */
+#define ASK_MS 10000
 
-static int find_node(struct req *r, int64_t records, struct node *n, struct err *e)
+static int find_node(struct req *r, struct node *n, struct err *e)
 {
 	struct str ref = req_query(r, "node");
 
@@ -18,9 +16,6 @@ static int find_node(struct req *r, int64_t records, struct node *n, struct err 
 		return 0;
 	if (admin_node_named(r, ref, n, e))
 		return -1;
-	if (n->records < records) /* an unknown operation would close its channel */
-		return err_set(e, ENOTSUP, "node %.*s runs an older release of triton; upgrade it",
-		               STR_ARG(n->name));
 	return 0;
 }
 
@@ -41,7 +36,7 @@ int admin_roles(struct req *r, struct err *e)
 		                 .out_fields = role_report_fields,
 		                 .out = &out };
 
-	if (find_node(r, RECORDS_OPERATORS, &n, e) || ask(r, &r->arena, &n, &call, e))
+	if (find_node(r, &n, e) || ask(r, &r->arena, &n, &call, e))
 		return -1;
 	return reply(r, 200, role_report_fields, &out, e);
 }
@@ -54,7 +49,7 @@ int admin_machine(struct req *r, struct err *e)
 		                 .out_fields = text_reply_fields,
 		                 .out = &out };
 
-	if (find_node(r, RECORDS_FACTS, &n, e) || ask(r, &r->arena, &n, &call, e))
+	if (find_node(r, &n, e) || ask(r, &r->arena, &n, &call, e))
 		return -1;
 	return reply_text(r, 200, "text/plain", out.text, e);
 }
@@ -64,7 +59,7 @@ int admin_log(struct req *r, struct err *e)
 	struct node n = { 0 };
 	struct log_cursor at = { 0 };
 
-	if (req_query_i64(r, "tail", -1, &at.tail, e) || find_node(r, RECORDS_OPERATORS, &n, e))
+	if (req_query_i64(r, "tail", -1, &at.tail, e) || find_node(r, &n, e))
 		return -1;
 	for (;;) {
 		auto_arena a = ARENA_INIT;

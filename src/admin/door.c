@@ -5,7 +5,6 @@
 #include "api/network_request.h"
 #include "api/service/services.h"
 #include "base/ip.h"
-#include "base/version.h"
 #include "codec/base64.h"
 #include "codec/crypto/sha256.h"
 #include "codec/crypto/x509.h"
@@ -62,7 +61,7 @@ static int act_as_operator(struct req *r, struct door *door, struct err *e)
 
 	*p = (struct principal){ .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
 	r->principal = p;
-	if (records_need(r, RECORDS_DOOR, "the door", e) || api_view(r, &t, e))
+	if (api_view(r, &t, e))
 		return -1;
 	return door_read(&t, &r->arena, door, e);
 }
@@ -119,8 +118,7 @@ static int binding_seal(struct req *r, struct str given, struct str *out, struct
 		text.n--;
 	if (!is_word(text) || !str_cut(text, ':', &id, &key) || !id.n || !key.n)
 		return err_set(e, EINVAL, "--acme-eab takes a file with one line, KEYID:KEY");
-	return records_need(r, RECORDS_ACME, "--acme-eab", e)
-	               ?: secret_seal(&r->arena, api_of(r)->sealer, text, out, e);
+	return secret_seal(&r->arena, api_of(r)->sealer, text, out, e);
 }
 
 static bool is_of_containers(struct cidr subnet)
@@ -167,7 +165,7 @@ static int proxies_merge(struct req *r, struct str given, struct str *out, struc
 		return err_set(e, EINVAL,
 		               "--trusted-proxy takes up to %d characters of subnets, or none",
 		               DOOR_PROXIES_MAX);
-	return records_need(r, RECORDS_SITES, "--trusted-proxy", e);
+	return 0;
 }
 
 static int settings_merge(struct req *r, const struct door_request *in, struct door *door,
@@ -198,8 +196,6 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 		return err_wrap(e, "--domain");
 	if (door->dns_name.n && door_dns_name_parse(&r->arena, door->dns_name, &door->dns_name, e))
 		return err_wrap(e, "--dns");
-	if (door->dns_name.n && records_need(r, RECORDS_OPERATIONS, "--dns", e))
-		return err_set(e, e->code, "--dns " MSG_UPGRADE_UNFINISHED);
 	if (door->acme.n && (!is_word(door->acme) || !str_starts(door->acme, STR("https://"))))
 		return err_set(e, EINVAL,
 		               "--acme takes the https URL of an ACME directory, or none");
@@ -372,7 +368,6 @@ int admin_domain_change(struct req *r, struct err *e)
 		                    .remove = str_is(r->head.method, "DELETE") };
 
 	if (door_name_parse(&r->arena, req_var(r, "domain"), &in.domain, e) ||
-	    records_need(r, RECORDS_DOOR, "a domain", e) ||
 	    api_command(r, CMD_DOMAIN_CHANGE, domain_change_fields, &in, NULL, NULL, e))
 		return -1;
 	return reply_empty(r, 204, e);

@@ -3,7 +3,6 @@
 
 #include "api/handler.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "model/door.h"
 #include "os/fd.h"
 
@@ -40,7 +39,7 @@ int admin_door_log(struct req *r, struct err *e)
 	if (req_query(r, "name").n &&
 	    door_host_parse(&r->arena, req_query(r, "name"), &call.host, e))
 		return -1;
-	if (records_need(r, RECORDS_ROUTES, "the door's log", e) || api_nodes(r, &nodes, e))
+	if (api_nodes(r, &nodes, e))
 		return -1;
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
 		struct str text = n->worker || node_is_lost(n) ? STR_NONE : lines_of(r, n, &call);

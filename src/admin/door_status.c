@@ -4,7 +4,6 @@
 
 #include "api/service/services.h"
 #include "base/agreed_time.h"
-#include "base/version.h"
 #include "model/door_dns.h"
 #include "store/service/door_image.h"
 #include "store/service/routes.h"
@@ -237,9 +236,8 @@ int admin_door_renew(struct req *r, struct err *e)
 	struct routes all;
 	struct str name;
 
-	if (door_host_parse(&r->arena, req_var(r, "name"), &name, e) ||
-	    records_need(r, order.retry ? RECORDS_PROJECTS : RECORDS_ACME, "a renewal", e) ||
-	    api_view(r, &t, e) || routes_read(&t, &r->arena, &all, e))
+	if (door_host_parse(&r->arena, req_var(r, "name"), &name, e) || api_view(r, &t, e) ||
+	    routes_read(&t, &r->arena, &all, e))
 		return -1;
 	view_end(&t);
 	if (!all.door.enabled || !all.door.acme.n)

@@ -4,7 +4,6 @@
 #include "api/service/services.h"
 #include "api/transfer/migrations.h"
 #include "base/map.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "store/view_records.h"
 
@@ -140,8 +139,7 @@ int admin_evacuate(struct req *r, struct err *e)
 	struct node n = { 0 };
 	int rc;
 
-	if (admin_node_named(r, req_var(r, "node"), &n, e) ||
-	    records_need(r, RECORDS_MIGRATIONS, "moving data", e))
+	if (admin_node_named(r, req_var(r, "node"), &n, e))
 		return -1;
 	x.node = drain.id = n.id;
 	rc = evacuate_all(&x, e) ||

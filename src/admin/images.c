@@ -3,7 +3,6 @@
 
 #include "api/catalog.h"
 #include "api/handler.h"
-#include "base/version.h"
 
 #include <errno.h>
 
@@ -87,8 +86,7 @@ int admin_image_publish(struct req *r, struct err *e)
 		               publication_of(&r->arena, &in.listing).name.p);
 	in.listing.ref = named.ref;
 	in.listing.public = true;
-	if (records_need(r, RECORDS_CLOUDAPI, "publishing an image", e) ||
-	    api_command(r, CMD_LISTING_PUT, listing_put_fields, &in, NULL, NULL, e))
+	if (api_command(r, CMD_LISTING_PUT, listing_put_fields, &in, NULL, NULL, e))
 		return -1;
 	q = publication_of(&r->arena, &in.listing);
 	return reply(r, 201, publication_fields, &q, e);

@@ -5,7 +5,6 @@
 #include "api/labels.h"
 #include "api/problems.h"
 #include "api/removed_volumes.h"
-#include "base/version.h"
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/node_kind.h"
@@ -112,7 +111,7 @@ static int role_set(struct req *r, bool worker, struct err *e)
 	struct nodes all = { 0 };
 	struct role_answer out;
 
-	if (records_need(r, RECORDS_WORKERS, "changing a node's role", e) || api_view(r, &t, e) || node_of(r, &t, &n, e) ||
+	if (api_view(r, &t, e) || node_of(r, &t, &n, e) ||
 	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof(*all.v), &all, e))
 		return -1;
 	view_end(&t);

@@ -9,7 +9,6 @@
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/json.h"
 #include "store/node_rescue.h"
 #include "store/snapshot_list.h"
@@ -329,9 +328,8 @@ static int containers_rescue(struct removal_plan *p, struct err *e)
 	const struct node_update q = { .id = p->node.id,
 		                       .force = p->force,
 		                       .step = REMOVAL_RESCUE };
-	struct err older;
 
-	if (!node_needs_rescue(&p->node) || records_need(p->r, RECORDS_NODE_RESCUE, "this", &older))
+	if (!node_needs_rescue(&p->node))
 		return 0;
 	return api_command_steps(p->r, CMD_NODE_REMOVE, node_update_fields, &q, e);
 }

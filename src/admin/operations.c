@@ -7,7 +7,6 @@
 #include "api/project/operations.h"
 #include "api/project/projects.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "deploy/spec.h"
 #include "model/binds.h"
 #include "store/gate/project.h"
@@ -103,8 +102,7 @@ int admin_operation_begin(struct req *r, struct err *e)
 
 	if (req_body(r, OPERATION_REQUEST_MAX, &body, e) ||
 	    json_decode(&r->arena, body, operation_begin_fields, &q, e) ||
-	    admin_project_named(r, &q.project, e) ||
-	    records_need(r, RECORDS_OPERATIONS, "an operation", e) || request_validate(r, &q, e) ||
+	    admin_project_named(r, &q.project, e) || request_validate(r, &q, e) ||
 	    rights_check(r, &q, e))
 		return -1;
 	q.author = author_of_request(r);
@@ -176,7 +174,6 @@ int admin_operation_mark(struct req *r, struct err *e)
 	struct operation_mark q = { 0 };
 
 	return number_read(r, &q.number, e)
-	               ?: records_need(r, RECORDS_OPERATIONS, "an operation", e)
 	               ?: admin_project_pass(r, CMD_OPERATION_MARK, operation_mark_fields, &q,
 	                                     &q.project, e);
 }

@@ -22,6 +22,4 @@ background_scan_fn operations_scan;
 
 /* --- operation_adoption.c --- */
 
-background_scan_fn remnants_scan;
-
 #endif

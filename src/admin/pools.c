@@ -2,7 +2,6 @@
 #include "admin/routes.h"
 
 #include "api/handler.h"
-#include "base/version.h"
 #include "model/pool.h"
 #include "model/service_endpoint.h"
 #include "store/view_records.h"
@@ -124,8 +123,7 @@ int admin_pool_add(struct req *r, struct err *e)
 	struct pool in = { 0 }, out = { 0 };
 	auto_view t = { 0 };
 
-	if (req_json(r, pool_fields, &in, e) ||
-	    records_need(r, RECORDS_POOLS, "an address pool", e) || api_view(r, &t, e))
+	if (req_json(r, pool_fields, &in, e) || api_view(r, &t, e))
 		return -1;
 	for (size_t i = 0; i < in.nodes.n; i++) {
 		struct node n = { 0 };

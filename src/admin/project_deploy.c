@@ -1,6 +1,7 @@
 #include "admin/projects.h"
 
 #include "admin/deploy.h"
+#include "api/client_release.h"
 #include "api/create_steps.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
@@ -9,7 +10,6 @@
 #include "api/project/tree.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
-#include "base/version.h"
 #include "codec/json_format.h"
 #include "model/binds.h"
 #include "model/rbac.h"
@@ -34,13 +34,19 @@ int admin_project_named(struct req *r, struct str *name, struct err *e)
 /* --- reading --- */
 
 struct deploy_state {
-	bool supported, has_tree, has_users, has_operations;
+	bool supported, has_operations; /* by these a client knows that it fits */
+	bool has_tree, has_users;
 	bool locked;
 	struct raw operation;      /* the one that runs, or the last; without its log */
 	struct pairs lost_volumes; /* each with the name of its node */
 	struct project_record record;
-	struct deploy_begin deploying;
+	struct project_change change;
 	struct str folder_obstacle;
+};
+static const struct field change_fields[] = {
+	FIELD(0, project_change, has_begun, "has_begun", 0),
+	FIELD(0, project_change, has_switched, "has_switched", 0),
+	FIELD_END,
 };
 static const struct field deploy_state_fields[] = {
 	FIELD(0, deploy_state, supported, "supported", 0),
@@ -51,7 +57,7 @@ static const struct field deploy_state_fields[] = {
 	FIELD(0, deploy_state, operation, "operation", FIELD_OMIT_EMPTY),
 	FIELD(0, deploy_state, lost_volumes, "lost_volumes", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(0, deploy_state, record, "record", 0, project_record_fields),
-	FIELD_OBJ(0, deploy_state, deploying, "deploying", 0, deploy_begin_fields),
+	FIELD_OBJ(0, deploy_state, change, "change", 0, change_fields),
 	FIELD(0, deploy_state, folder_obstacle, "folder_obstacle", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
@@ -104,7 +110,7 @@ static int details_read(struct req *r, struct view_txn *t, struct str name,
 	struct object_tree state = object_tree_of(t, &r->arena);
 	struct operation op;
 
-	if (deploying_get(state, who(r)->login, name, &out->deploying, e) < 0 ||
+	if (project_change_get(state, &out->record, &out->change, e) ||
 	    operation_get(state, who(r)->login, name, 0, operation_head_fields, &op, e) < 0)
 		return -1;
 	if (op.number)
@@ -117,11 +123,9 @@ int admin_deploy_state(struct req *r, struct err *e)
 	struct deploy_state out = { .has_tree = !who(r)->operator_ };
 	auto_view t = { 0 };
 	struct object_tree state = object_tree_of(&t, &r->arena);
-	struct err older;
 	struct str name, folder = req_query(r, "folder");
 
-	out.supported = records_need(r, RECORDS_PROJECTS, "a project", &older) == 0;
-	out.has_operations = records_need(r, RECORDS_OPERATIONS, "an operation", &older) == 0;
+	out.supported = out.has_operations = true;
 	if (admin_project_named(r, &name, e) || api_view(r, &t, e) ||
 	    project_get(state, who(r)->login, name, &out.record, e) < 0 ||
 	    (!req_query_bool(r, "brief") && details_read(r, &t, name, &out, e)))
@@ -213,7 +217,6 @@ int admin_project_pass(struct req *r, int cmd, const struct field *f, void *payl
 
 	if (req_body(r, 2 * RELEASE_SPECS_MAX, &body, e) ||
 	    json_decode(&r->arena, body, f, payload, e) || admin_project_named(r, project, e) ||
-	    records_need(r, RECORDS_PROJECTS, "a project", e) ||
 	    api_command(r, cmd, f, payload, NULL, NULL, e))
 		return -1;
 	return reply_empty(r, 204, e);
@@ -223,7 +226,9 @@ int admin_project_lock(struct req *r, struct err *e)
 {
 	struct project_lock q = { 0 };
 
-	return admin_project_pass(r, CMD_PROJECT_LOCK, project_lock_fields, &q, &q.project, e);
+	if (admin_project_pass(r, CMD_PROJECT_LOCK, project_lock_fields, &q, &q.project, e) == 0)
+		return 0;
+	return e->code == ENOTSUP ? api_refuse_client(r, e) : -1;
 }
 
 int admin_deploy_begin(struct req *r, struct err *e)
@@ -284,8 +289,7 @@ int admin_project_volume_ensure(struct req *r, struct err *e)
 	struct service_request writer;
 	struct str body;
 
-	if (admin_project_named(r, &q.project, e) ||
-	    records_need(r, RECORDS_PROJECTS, "a project", e) || tree_check_account(r, e) ||
+	if (admin_project_named(r, &q.project, e) || tree_check_account(r, e) ||
 	    bind_tree_authorize(r, "syncfiles", e) || req_body(r, REQ_JSON_MAX, &body, e) ||
 	    service_decode(&r->arena, body, &writer, e) || service_roles_relax(r, &writer, e) ||
 	    admin_spec_plan(r, &writer, &q.writer, e) || is_in_tree(r, q.project, &q.in_tree, e) ||

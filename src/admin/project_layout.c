@@ -7,7 +7,6 @@
 #include "api/service/services.h"
 #include "api/transfer/migrations.h"
 #include "base/agreed_time.h"
-#include "base/version.h"
 #include "codec/json.h"
 #include "model/cns.h"
 #include "store/project/gather.h"
@@ -114,7 +113,7 @@ int admin_project_layout(struct req *r, struct err *e)
 	if (layout_try(r, &q, &out, e))
 		return -1;
 	set = (struct project_layout_set){ q.project, given.holder, out.layout };
-	if (given.holder.n && records_need(r, RECORDS_LAYOUT, "a layout", &why) == 0 &&
+	if (given.holder.n &&
 	    api_command(r, CMD_PROJECT_LAYOUT, project_layout_set_fields, &set, NULL, NULL, e))
 		return -1;
 	return reply(r, 200, layout_forecast_fields, &out, e);

@@ -6,7 +6,6 @@
 #include "api/project/report.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/find.h"
-#include "base/version.h"
 #include "codec/json_format.h"
 #include "store/project/data.h"
 
@@ -119,8 +118,7 @@ int admin_project_switch(struct req *r, struct err *e)
 	struct project_restore q = { 0 };
 	int rc;
 
-	if (req_json(r, project_restore_fields, &q, e) || admin_project_named(r, &q.project, e) ||
-	    records_need(r, RECORDS_PROJECTS, "a project", e))
+	if (req_json(r, project_restore_fields, &q, e) || admin_project_named(r, &q.project, e))
 		return -1;
 	rc = api_command(r, CMD_PROJECT_SWITCH, project_restore_fields, &q, NULL, NULL, e);
 	if (rc && e->code != ETIME)
@@ -140,9 +138,8 @@ int admin_project_failover(struct req *r, struct err *e)
 {
 	struct project_failover q = { 0 };
 
-	return records_need(r, RECORDS_OPERATIONS, "a project's failover", e)
-	               ?: admin_project_pass(r, CMD_PROJECT_FAILOVER, project_failover_fields, &q,
-	                                     &q.project, e);
+	return admin_project_pass(r, CMD_PROJECT_FAILOVER, project_failover_fields, &q, &q.project,
+	                          e);
 }
 
 int admin_project_remove(struct req *r, struct err *e)
@@ -150,7 +147,6 @@ int admin_project_remove(struct req *r, struct err *e)
 	struct project_remove q = { 0 }, outcome = { 0 };
 
 	if (req_json(r, project_remove_fields, &q, e) || admin_project_named(r, &q.project, e) ||
-	    records_need(r, RECORDS_PROJECTS, "a project", e) ||
 	    api_command(r, CMD_PROJECT_REMOVE, project_remove_fields, &q, project_remove_fields,
 	                &outcome, e))
 		return -1;

@@ -3,7 +3,6 @@
 
 #include "api/handler.h"
 #include "api/removed_volumes.h"
-#include "base/version.h"
 #include "model/removed_volume.h"
 #include "model/volume_restore.h"
 
@@ -103,7 +102,6 @@ static int find(struct req *r, struct removed_volumes *named, struct err *e)
 	struct str ref = req_var(r, "name"), why;
 
 	if (admin_choose_account(r, e) ||
-	    records_need(r, RECORDS_REMOVED, "keeping removed volumes", e) ||
 	    api_list(r, key_prefix(&r->arena, KEY_REMOVED, who(r)->login), removed_volume_fields,
 	             sizeof *all.v, &all, e))
 		return -1;

@@ -4,7 +4,6 @@
 #include "api/handler.h"
 #include "api/service/kept_logs.h"
 #include "api/service/services.h"
-#include "base/version.h"
 #include "model/cns.h"
 #include "model/taken_ports.h"
 
@@ -75,8 +74,7 @@ int admin_service_run(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct service s;
 
-	if (req_json(r, container_config_fields, &in, e) ||
-	    records_need(r, RECORDS_SERVICE_RUN, "`triton service run`", e) || api_view(r, &t, e) ||
+	if (req_json(r, container_config_fields, &in, e) || api_view(r, &t, e) ||
 	    service_find(r, &t, req_var(r, "id"), &s, e) ||
 	    service_decode(&r->arena, s.spec.json.json, &q, e))
 		return -1;

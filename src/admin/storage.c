@@ -4,7 +4,6 @@
 #include "api/auth/credentials.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
-#include "base/version.h"
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/storage_report.h"
@@ -99,8 +98,7 @@ int admin_storage_set(struct req *r, struct err *e)
 {
 	struct storage in = { 0 };
 
-	if (req_json(r, storage_fields, &in, e) || storage_check_upgraded(OBJECTS_OF(r), e) ||
-	    (in.encrypted_disks.n && records_need(r, RECORDS_STACKS, "encrypted-disks", e)) ||
+	if (req_json(r, storage_fields, &in, e) ||
 	    api_command(r, CMD_STORAGE_SET, storage_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_storage_show(r, e);
@@ -126,8 +124,7 @@ int admin_storage_bucket(struct req *r, struct err *e)
 {
 	struct bucket b = { 0 };
 
-	if (storage_check_upgraded(OBJECTS_OF(r), e) ||
-	    (str_is(r->head.method, "PUT") && bucket_read(r, &b, e)) ||
+	if ((str_is(r->head.method, "PUT") && bucket_read(r, &b, e)) ||
 	    credential_seal(r, &b.secret, &b.sealed, e) ||
 	    api_command(r, CMD_BUCKET_SET, bucket_fields, &b, NULL, NULL, e))
 		return -1;

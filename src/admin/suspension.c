@@ -6,7 +6,6 @@
 #include "api/handler.h"
 #include "base/clock.h"
 #include "base/map.h"
-#include "base/version.h"
 #include "model/suspension.h"
 #include "store/view_records.h"
 
@@ -32,8 +31,7 @@ static int login_of(struct req *r, struct str *login, struct err *e)
 	auto_view t = { 0 };
 	struct account account = { 0 };
 
-	if (records_need(r, RECORDS_SUSPENSION, "a suspension", e) || api_view(r, &t, e) ||
-	    admin_account_of(r, &t, &account, e))
+	if (api_view(r, &t, e) || admin_account_of(r, &t, &account, e))
 		return -1;
 	*login = account.login;
 	return 0;
@@ -195,8 +193,7 @@ int admin_account_empty(struct req *r, struct str login, struct err *e)
 	int64_t until_ms = clock_mono_ms() + EMPTY_MS;
 	struct removal left;
 
-	if (records_need(r, RECORDS_SUSPENSION, "--force", e) ||
-	    suspend(r, login, &(struct suspension_progress){ 0 }, e))
+	if (suspend(r, login, &(struct suspension_progress){ 0 }, e))
 		return -1;
 	while (clock_mono_ms() < until_ms) {
 		left.more = false;

@@ -4,7 +4,6 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/crypto/x509.h"
 #include "model/admin.h"
@@ -37,10 +36,6 @@ int admin_token_add(struct req *r, struct err *e)
 		return err_set(e, EINVAL, "a token is good for 1 second to 30 days, not %lld seconds", (long long)q.seconds);
 	if (q.uses < 1 || q.uses > TOKEN_USES_MAX)
 		return err_set(e, EINVAL, "a token is good for 1 to %d machines, not %lld", TOKEN_USES_MAX, (long long)q.uses);
-	if (q.uses > 1 && records_need(r, RECORDS_TOKENS, "a token for several machines", e))
-		return -1;
-	if (q.role.n && !str_is(q.role, "manager") && records_need(r, RECORDS_WORKERS, "a worker", e))
-		return -1;
 	in.role = out.role = q.role;
 	in.extra_uses = q.uses - 1;
 	out.uses = q.uses;

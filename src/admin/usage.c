@@ -4,7 +4,6 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
-#include "base/version.h"
 #include "codec/rec.h"
 
 #include <errno.h>
@@ -144,8 +143,7 @@ int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage
 	struct str from, to;
 	int rc;
 
-	if (time_of(r, "from", 0, &out.from.ns, e) || time_of(r, "to", agreed_now_ns(), &out.to.ns, e) ||
-	    records_need(r, RECORDS_USAGE, "triton usage", e))
+	if (time_of(r, "from", 0, &out.from.ns, e) || time_of(r, "to", agreed_now_ns(), &out.to.ns, e))
 		return -1;
 	if (since_ns && out.from.ns < since_ns)
 		out.from.ns = since_ns;

@@ -6,7 +6,6 @@
 #include "admin/user_roles.h"
 #include "api/auth/resource.h"
 #include "api/handler.h"
-#include "base/version.h"
 #include "codec/crypto/x509.h"
 #include "model/user.h"
 
@@ -120,7 +119,7 @@ static int addition_read(struct addition *add, struct err *e)
 		return err_set(e, EINVAL,
 		               "the key has authorized_keys options, which would not be honoured; "
 		               "remove them");
-	return records_need(r, RECORDS_AUTHORS, "`triton user add`", e);
+	return 0;
 }
 
 /* The route has asked for createuser. */

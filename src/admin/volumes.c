@@ -14,7 +14,6 @@
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/agreed_time.h"
-#include "base/version.h"
 #include "model/backup.h"
 #include "model/volume_default.h"
 #include "model/write_tracking.h"
@@ -263,7 +262,7 @@ int admin_volume_set(struct req *r, struct err *e)
 	};
 	struct volume v = { 0 }, change = { 0 }, now = { 0 };
 
-	if (volume_of(r, &v, e) || records_need(r, RECORDS_SCHEDULES, "a change of schedule", e))
+	if (volume_of(r, &v, e))
 		return -1;
 	change.name = v.name;
 	for (size_t i = 0; i < sizeof given / sizeof *given; i++)

@@ -142,8 +142,6 @@ int image_refs(struct req *r, struct view_txn *t, struct str id, struct image_vi
  * such a node, and would take it for something else. */
 int records_need(struct req *r, int64_t records, const char *what, struct err *e);
 
-/* records_need() for what this endpoint asks for. */
-int endpoint_records_need(struct req *r, const struct endpoint_settings *ep, struct err *e);
 /* Until its node has applied the change to a container's networks or links. Blocks. */
 int network_change_wait(struct req *r, const struct container *before, struct err *e);
 

@@ -3,7 +3,6 @@
 #include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "store/bill.h"
 
 #include <errno.h>
@@ -43,8 +42,7 @@ int api_bill(struct req *r, const struct bill_request *in, struct bill *out, str
 		q.login = STR_NONE;
 	}
 	if (period_parse(in->month, in->from, in->to, q.now_ns / NS_PER_DAY, &q.period, e) ||
-	    records_need(r, RECORDS_BILLING, "billing", e) || close_if_due(r, &q, e) ||
-	    api_view(r, &t, e))
+	    close_if_due(r, &q, e) || api_view(r, &t, e))
 		return -1;
 	return bill_read(&t, &r->arena, &q, out, e);
 }

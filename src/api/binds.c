@@ -5,7 +5,6 @@
 #include "api/create.h"
 #include "api/ports.h"
 #include "api/project/tree.h"
-#include "base/version.h"
 #include "image/change.h"
 #include "model/author.h"
 #include "model/binds.h"
@@ -304,11 +303,6 @@ int binds_prepare(struct req *r, struct container *c, struct create_request *q, 
 		uses_tree |= mount_in_tree(m);
 		if (str_is(m->type, "socket")) /* also one from --volumes-from */
 			m->name = author_user_id(c->author);
-		if (str_is(m->type, "device") &&
-		    records_need(r, RECORDS_MORE_BINDS, "a bind of a device", e))
-			return -1;
-		if (mount_is_generated(m) && records_need(r, RECORDS_BINDS, "a bind mount", e))
-			return -1;
 	}
 	if (!uses_tree || q->never_runs)
 		return 0;

@@ -5,12 +5,10 @@
 #include "api/create.h"
 #include "api/labels.h"
 #include "api/ports.h"
-#include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
 #include "api/project/folder_binds.h"
 #include "api/service/compose_run.h"
 #include "base/size.h"
-#include "base/version.h"
 #include "image/manifest.h"
 #include "model/author.h"
 #include "model/cns.h"
@@ -42,15 +40,6 @@ static int volumes_from(struct req *r, struct view_txn *t, const struct host_con
 			return -1;
 	}
 	return 0;
-}
-
-static int tracing_allowed(struct req *r, const struct host_config *h, struct err *e)
-{
-	uint64_t caps;
-
-	if (caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, e))
-		return -1;
-	return (caps & CAP_BIT(SYS_PTRACE)) && !who(r)->operator_ ? records_need(r, RECORDS_CAPABILITIES, "--cap-add SYS_PTRACE", e) : 0;
 }
 
 /* What the references of --mount type=image mean now. They are not pulled: only the container's own image is. */
@@ -167,8 +156,6 @@ static int mounts_allowed(struct req *r, const struct mount_points *mounts, stru
 	for (size_t i = 0; i < mounts->n; i++) {
 		if (!who(r)->operator_ && volume_is_host_path(&mounts->v[i].options))
 			return err_set(e, EPERM, "a volume that is NFS or a path of the node reaches into the machine itself and is for operator accounts only");
-		if (mounts->v[i].image_id.n && records_need(r, RECORDS_IMAGE_MOUNTS, "--mount type=image", e))
-			return -1;
 	}
 	return 0;
 }
@@ -187,15 +174,6 @@ static void image_labels_warn(struct arena *a, const struct image *image, struct
 	labels_warn(a, &inherited, place_of(q), &found);
 	for (size_t i = 0; i < found.n; i++)
 		strs_add(a, &q->warnings, arena_printf(a, "%.*s (it comes from the image)", STR_ARG(found.v[i])));
-}
-
-/* An older leader would take AUTHOR_ACCOUNT for a removed user, who may not nest. */
-static struct str author_to_record(struct req *r, const struct create_request *q, const struct container *c)
-{
-	struct str author = q->author.n ? q->author : author_of(who(r)->user_id);
-	struct err older;
-
-	return container_asks_nesting(c) && records_need(r, RECORDS_AUTHORS, "an author", &older) ? author_user_id(author) : author;
 }
 
 int api_container_plan(struct req *r, struct str name, struct str platform, struct create_request *q, struct container_create *out, struct err *e)
@@ -219,7 +197,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (!q->account)
 		q->account = who(r)->account;
 	q->nesting = in.c.nesting = !who(r)->operator_ && uses_nesting(q, &in.c);
-	in.c.author = author_to_record(r, q, &in.c);
+	in.c.author = q->author.n ? q->author : author_of(who(r)->user_id);
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;
 	if (in.name.n && container_name_check(in.name, e))
@@ -261,17 +239,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (compose_tool_binds(r, &tool, &in.c, e) || folder_binds_apply(r, &in_folders, &in.c, &q->warnings, e) ||
 	    binds_prepare(r, &in.c, q, e))
 		return not_the_image(e);
-	for (size_t i = 0; i < in.c.ports.n; i++)
-		if (str_find(in.c.ports.v[i].host_ip, ':') >= 0 && records_need(r, RECORDS_IPV6, "a port on an IPv6 address", e))
-			return -1;
-	for (size_t i = 0; i < in.c.endpoints.n; i++)
-		if (endpoint_records_need(r, &in.c.endpoints.v[i], e))
-			return -1;
-	if (pairs_get(&in.c.config.labels, STR(LABEL_FIREWALL)) && records_need(r, RECORDS_FIREWALL, "label " LABEL_FIREWALL, e))
-		return -1;
-	if (container_is_vm(&in.c) && records_need(r, RECORDS_VM, "a VM", e))
-		return -1;
-	if (tracing_allowed(r, &q->host, e) || volumes_from_fill(r, &q->host, e))
+	if (caps_choose(CAPS_DEFAULT, &q->host.cap_add, &q->host.cap_drop, &(uint64_t){ 0 }, e) || volumes_from_fill(r, &q->host, e))
 		return not_the_image(e);
 	*out = in;
 	return 0;
@@ -286,7 +254,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	/* Not for a service, where a user's update would take away what another has given it. */
 	q->privileges_withheld = (q->host.privileged || q->host.security_opt.n) &&
 	                         !resource_allows(r, ACTION_NESTING, "machines", STR_NONE);
-	if (api_container_plan(r, name, platform, q, &in, e) || older_leader_check(r, &in.c, e))
+	if (api_container_plan(r, name, platform, q, &in, e))
 		return -1;
 	if (q->instance) {
 		q->instance->container = in;

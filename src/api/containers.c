@@ -6,7 +6,6 @@
 #include "api/create_steps.h"
 #include "api/service/compose_view.h"
 #include "base/budget.h"
-#include "base/version.h"
 #include "model/failover.h"
 
 #include <errno.h>
@@ -310,8 +309,7 @@ int api_container_resize(struct req *r, const struct container *c, const struct 
 {
 	int64_t used = 0;
 
-	if (records_need(r, RECORDS_CLOUDAPI, "resizing", e) ||
-	    (p->disk < c->resources.disk && api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &used, e)))
+	if ((p->disk < c->resources.disk && api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &used, e)))
 		return -1;
 	if (used > p->disk)
 		return err_set(e, EINVAL, "%.*s has %lld MiB of files, more than the disk of package %.*s", STR_ARG(c->name),

@@ -2,7 +2,6 @@
 
 #include "api/handler.h"
 #include "base/budget.h"
-#include "base/version.h"
 #include "firewall/log.h"
 #include "firewall/rule.h"
 #include "store/view_records.h"
@@ -46,8 +45,6 @@ int api_fwrule_put(struct req *r, struct fwrule_put *q, struct fwrule *out, stru
 	struct fw_match checked;
 
 	if ((q->text.n && fwrule_parse(&r->arena, q->text, &checked, e)) ||
-	    records_need(r, RECORDS_FIREWALL, "a firewall rule", e) ||
-	    (q->log && records_need(r, RECORDS_FIREWALL_LOG, "a firewall rule that logs", e)) ||
 	    (q->id.n && api_fwrule_find(r, q->id, &old, e)))
 		return -1;
 	q->id = old.id;
@@ -115,8 +112,6 @@ int api_firewall_set(struct req *r, const struct container *c, bool enabled, str
 {
 	struct firewall_set q = { c->id, enabled };
 
-	if (records_need(r, RECORDS_FIREWALL, "the firewall", e))
-		return -1;
 	return api_command(r, CMD_FIREWALL_SET, firewall_set_fields, &q, NULL, NULL, e);
 }
 

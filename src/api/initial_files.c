@@ -3,7 +3,6 @@
 
 #include "base/log.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "model/secrets_key.h"
 
 #include <errno.h>
@@ -39,16 +38,7 @@ int initial_files_keep(struct req *r, const struct archive_call *call, struct st
 		.no_overwrite_dir_non_dir = call->no_overwrite_dir_non_dir,
 		.copy_uid_gid = call->copy_uid_gid,
 	};
-	struct err why;
 
-	/* An older leader does not know the commands. */
-	if (records_need(r, RECORDS_INITIAL_FILES, "keeping files", &why)) {
-		if (why.code != ENOTSUP)
-			return err_set(e, why.code, "%s", why.msg);
-		log_warn("copied files will not survive a reschedule: the upgrade is unfinished",
-		         L("id", call->id));
-		return 0;
-	}
 	if (send_chunks(r, head, tar, e) == 0)
 		return 0;
 	if (e->code != EFBIG)

@@ -1,7 +1,6 @@
 /* Legacy links (model/link.h) as the API takes and shows them. */
 #include "api/create_steps.h"
 
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/link.h"
 
@@ -110,8 +109,7 @@ int api_link_remove(struct req *r, struct str path, struct err *e)
 		               "Conflict, cannot remove the default link name of the container: "
 		               "name a link as CONTAINER/ALIAS");
 	in.id = c.id;
-	if (records_need(r, RECORDS_LINKS, "rm --link", e) ||
-	    api_command(r, CMD_LINK_REMOVE, link_remove_fields, &in, NULL, NULL, e))
+	if (api_command(r, CMD_LINK_REMOVE, link_remove_fields, &in, NULL, NULL, e))
 		return -1;
 	return network_change_wait(r, &c, e);
 }

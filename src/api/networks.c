@@ -3,7 +3,6 @@
 
 #include "api/create.h"
 #include "api/network_request.h"
-#include "base/version.h"
 #include "overlay/plan.h"
 #include "overlay/tunnel_plan.h"
 #include "model/encryption.h"
@@ -52,15 +51,6 @@ int network_change_wait(struct req *r, const struct container *before, struct er
 	if (named_container(r, before->id, &now, e))
 		return e->code == ENOENT ? 0 : -1;    /* removed meanwhile */
 	return now.net_error.n ? err_set(e, EIO, "%.*s", STR_ARG(now.net_error)) : 0;
-}
-
-int endpoint_records_need(struct req *r, const struct endpoint_settings *ep, struct err *e)
-{
-	if (ep->want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e))
-		return -1;
-	if (endpoint_ifname_wish(ep).n && records_need(r, RECORDS_IFNAME, "an interface name", e))
-		return -1;
-	return ep->link_local.n ? records_need(r, RECORDS_LINKS, "--link-local-ip", e) : 0;
 }
 
 /* A network spans all nodes, so the smallest MTU among them is its limit. */
@@ -129,18 +119,12 @@ int api_network_create(struct req *r, struct network_request *q, struct network 
 	in = network_request_plan(q);
 	if (in.subnet6.n && !in.ipv6)
 		strs_add(&r->arena, &q->warnings, STR("The IPv6 subnet is not used without --ipv6 (enable_ipv6)."));
-	if (in.swarm_scope && records_need(r, RECORDS_STACKS, "--scope swarm", e))
-		return -1;
-	if (in.ipv6 && records_need(r, RECORDS_IPV6, "--ipv6", e))
-		return -1;
 	return api_command(r, CMD_NETWORK_CREATE, network_fields, &in, network_fields, out, e);
 }
 
 int api_network_connect(struct req *r, const struct container *c, struct network_join *in, struct err *e)
 {
 	in->id = c->id;
-	if (endpoint_records_need(r, &in->ep, e))
-		return -1;
 	return api_command(r, CMD_NETWORK_CONNECT, network_join_fields, in, NULL, NULL, e) || network_change_wait(r, c, e) ? -1 : 0;
 }
 

@@ -4,7 +4,6 @@
 #include "api/transfer/migrations.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "model/reach.h"
 #include "model/share.h"
 
@@ -104,8 +103,7 @@ static void gather(struct req *r, struct str volume, struct str node)
 	if (find_move(r, volume, &m) && str_is(m.state, "aborted") &&
 	    agreed_now_ns() - m.finished.ns < RETRY_AFTER)
 		return;
-	if (records_need(r, RECORDS_IDLE_MOVES, "moving an idle volume", &e) == 0 &&
-	    (api_migration_begin(r, &q, &m, &e) == 0 || find_move(r, volume, &m)))
+	if ((api_migration_begin(r, &q, &m, &e) == 0 || find_move(r, volume, &m)))
 		await_move(r, &m);
 }
 

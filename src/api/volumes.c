@@ -4,7 +4,6 @@
 #include "api/ports.h"
 #include "api/auth/users.h"
 #include "api/transfer/volume_snapshots.h"
-#include "base/version.h"
 #include "model/binds.h"
 #include "model/drbd_volume.h"
 #include "model/messages.h"
@@ -61,7 +60,7 @@ int api_volume_find(struct req *r, struct str name, struct volume *v, struct err
 }
 
 /* For an ordinary account, o=bind means a path in its tree (model/binds.h). */
-static int host_path_confine(struct req *r, struct volume *v, struct err *e)
+static int host_path_confine(struct volume *v, struct err *e)
 {
 	if (volume_is_nfs(&v->options))
 		return err_set(e, EPERM, "a volume that is NFS reaches into the machine itself and is for operator accounts only");
@@ -71,7 +70,7 @@ static int host_path_confine(struct req *r, struct volume *v, struct err *e)
 		return err_set(e, EINVAL, "the option type is for the driver local");
 	v->bind = v->options;
 	v->options = (struct pairs){ 0 };
-	return records_need(r, RECORDS_MORE_BINDS, "a volume with o=bind", e);
+	return 0;
 }
 
 int api_volume_create(struct req *r, struct volume *in, struct volume *out, struct err *e)
@@ -79,15 +78,9 @@ int api_volume_create(struct req *r, struct volume *in, struct volume *out, stru
 	drbd_volume_options_split(&r->arena, &in->options);
 	if (volume_options_check(&r->arena, &in->options, &in->size, &in->mode, e))
 		return -1;
-	if (volume_is_host_path(&in->options) && !who(r)->operator_ && host_path_confine(r, in, e))
+	if (volume_is_host_path(&in->options) && !who(r)->operator_ && host_path_confine(in, e))
 		return -1;
 	if (in->name.n && volume_name_check(in->name, e))
-		return -1;
-	if ((pairs_get(&in->options, STR("snapshot")) || pairs_get(&in->options, STR("from"))) && records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))
-		return -1;
-	if (pairs_get(&in->options, STR("failover")) && records_need(r, RECORDS_RESTORE, "the option failover", e))
-		return -1;
-	if (volume_has_two_copies(&in->options) && records_need(r, RECORDS_DRBD_VOLUMES, "the option copies", e))
 		return -1;
 	if (pairs_get(&in->options, STR("from")))
 		return api_volume_restore(r, in, out, e);

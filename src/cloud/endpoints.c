@@ -3,7 +3,6 @@
 #include "admin/routes.h"
 #include "api/auth/access.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "cloud/fabrics.h"
 #include "cloud/machine.h"
 #include "cloud/rbac.h"
@@ -246,7 +245,7 @@ void cloud_page_headers(struct req *r, size_t count, size_t limit)
 
 int cloud_command(struct req *r, int cmd, const struct field *f, const void *in, struct err *e)
 {
-	return records_need(r, RECORDS_CLOUDAPI, "this change", e) ? -1 : api_command(r, cmd, f, in, NULL, NULL, e);
+	return api_command(r, cmd, f, in, NULL, NULL, e);
 }
 
 int cloud_bad_reference(struct err *e)

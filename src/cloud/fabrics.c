@@ -1,7 +1,6 @@
 #include "cloud/fabrics.h"
 
 #include "base/ip.h"
-#include "base/version.h"
 #include "cloud/rbac.h"
 
 #include <errno.h>
@@ -122,7 +121,7 @@ int cloud_network_create(struct req *r, struct err *e)
 	in.gateway = param_text(&p, "gateway");
 	in.description = description.n ? description.v[0].val : STR_NONE;
 	in.internal = param_text(&p, "internet_nat").n && !param_bool(&p, "internet_nat");
-	if (params_check(&p, e) || records_need(r, RECORDS_CLOUDAPI, "a fabric network", e))
+	if (params_check(&p, e))
 		return -1;
 	if (api_command(r, CMD_NETWORK_CREATE, network_fields, &in, network_fields, &made, e) == 0)
 		return cloud_network_reply(r, 201, &made, e);

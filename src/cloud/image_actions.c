@@ -2,7 +2,6 @@
 #include "cloud/machine.h"
 
 #include "api/catalog.h"
-#include "base/version.h"
 
 #include <errno.h>
 
@@ -86,7 +85,6 @@ int cloud_image_create(struct req *r, struct err *e)
 	param_required(&p, "name");
 	param_required(&p, "version");
 	if (listing_read(&p, &in.listing, e) || name_check_free(r, in.listing.ref, e) ||
-	    records_need(r, RECORDS_CLOUDAPI, "creating an image", e) ||
 	    machine_find(r, machine, &m, e) ||
 	    cloud_image_find(r, m.c.image_id, &call.base, &origin, e))
 		return cloud_bad_reference(e);

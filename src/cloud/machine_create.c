@@ -3,7 +3,6 @@
 
 #include "api/auth/access.h"
 #include "api/create.h"
-#include "base/version.h"
 #include "cloud/fabrics.h"
 #include "model/firewall.h"
 #include "sched/rules.h"
@@ -208,8 +207,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 	    cloud_volumes_read(&p, &q.host, e) || ssh_keys_add(r, &in, e) ||
 	    image_take(r, &p, &q, e))
 		return -1;
-	if (records_need(r, RECORDS_CLOUDAPI, "creating an instance", e) ||
-	    api_container_create(r, STR_NONE, STR_NONE, &q, &made, e) ||
+	if (api_container_create(r, STR_NONE, STR_NONE, &q, &made, e) ||
 	    machine_find(r, made.id, &m, e))
 		return -1;
 	reply_header(r, "Location",

@@ -2,7 +2,6 @@
 #include "cloud/rbac.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/json_format.h"
 
 #include <errno.h>
@@ -277,7 +276,6 @@ int cloud_rbac_put(struct req *r, struct err *e)
 	in.id = old.id;
 	in.name = (in.id.n ? param_text : param_required)(&p, kind->name_field);
 	if (kind->read(&p, &d, &in, e) || params_check(&p, e) ||
-	    records_need(r, RECORDS_USERS, "a user, role or policy", e) ||
 	    api_command(r, CMD_RBAC_PUT, rbac_change_fields, &in, rbac_entry_fields, &now, e))
 		return -1;
 	return entry_reply(r, in.id.n ? 200 : 201, &now, e);

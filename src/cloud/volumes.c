@@ -3,7 +3,6 @@
 
 #include "base/map_values.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "codec/uuid.h"
@@ -308,9 +307,7 @@ int cloud_volume_create(struct req *r, struct err *e)
 	          arena_printf(p.a, "%lldm",
 	                       (long long)param_int(&p, "size", SIZE_DEFAULT_MIB, 1, INT32_MAX)));
 	if (networks_read(r, &p, &in.networks, e) || affinities_read(&p, &in.affinities, e) ||
-	    type_check(&p, e) || tags_read(&p, &in.labels, e) ||
-	    ((in.networks.n || in.affinities.n) &&
-	     records_need(r, RECORDS_VOLUME_TERMS, "a volume with networks or affinity", e)))
+	    type_check(&p, e) || tags_read(&p, &in.labels, e))
 		return -1;
 	if (api_volume_find(r, in.name, &out, e) == 0)
 		return err_set(e, EEXIST, "volume %.*s already exists", STR_ARG(in.name));

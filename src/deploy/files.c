@@ -15,20 +15,6 @@ static void folder_release(struct folder *f)
 }
 #define auto_folder __attribute__((cleanup(folder_release))) struct folder
 
-void files_adopt(struct run *r)
-{
-	struct operation_checkouts *all = &r->request.checkouts;
-
-	*all = (struct operation_checkouts){ 0 };
-	JSON_EACH (spec, r->goal)
-		JSON_EACH (version, spec_versions(&r->lasting, spec))
-			if (!FIND_BY(all, live, str_of(version->name)))
-				ARENA_APPEND(&r->lasting, all,
-				             (struct operation_checkout){
-						     str_of(version->name),
-						     .version = str_of(version->text) });
-}
-
 static struct folder folder_for(struct run *r, const char *live, const char *version)
 {
 	return (struct folder){ .live = live,
@@ -84,7 +70,7 @@ static int forward(struct run *r, const struct operation_checkout *it, struct er
 	struct checkout c;
 	int found;
 
-	if (!it->digest.n && !is_copy && !r->request.is_adopted)
+	if (!it->digest.n && !is_copy)
 		return 0;
 	if (writing_begin(r, e) || (found = checkout_load(&r->dc, &a, it, &c, e)) < 0)
 		return -1;
@@ -114,10 +100,9 @@ static int backward(struct run *r, const struct operation_checkout *failed, cons
 	struct checkout undone;
 	int found = 0, changed;
 
-	if (failed && str_is(failed->version, version) && !r->request.resumes)
+	if (failed && str_is(failed->version, version))
 		return 0;
-	if (failed && !r->request.resumes &&
-	    (found = checkout_load(&r->dc, &a, failed, &undone, e)) < 0)
+	if (failed && (found = checkout_load(&r->dc, &a, failed, &undone, e)) < 0)
 		return -1;
 	if (found && failed->version.n)
 		f.present = arena_cstr(&a, failed->version);

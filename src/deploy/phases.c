@@ -19,9 +19,9 @@ static struct json *json_of(struct arena *a, const struct field *f, const void *
 	return json_parse(a, buf_as_str(&b), NULL);
 }
 
-static bool deploy_is_ours(const struct run *r)
+static bool change_has_begun(const struct run *r)
 {
-	return json_is(r->dc.history, "deploying/holder", r->holder);
+	return json_has(r->dc.history, "change/has_begun");
 }
 
 static void release_note(struct run *r)
@@ -71,7 +71,7 @@ int phase_verify(struct run *r, struct err *e)
 {
 	struct plan plan = release_plan(r->dc.a, &r->dc.stack, r->goal, true);
 
-	for (size_t i = 0; i < plan.steps.n && remote_has_operations(&r->dc); i++)
+	for (size_t i = 0; i < plan.steps.n; i++)
 		if (plan.steps.v[i].action != ACTION_NONE &&
 		    step_verify(&r->dc, &plan.steps.v[i], e))
 			return -1;
@@ -122,13 +122,9 @@ int deploy_record_begin(struct run *r, struct err *e)
 
 	q.snapshot = p->snapshot;
 	q.stops = r->op.kind == OPERATION_RESTORE;
-	if (!deploy_is_ours(r)) {
-		if (json_has(r->dc.history, "deploying/stops") == q.stops)
-			p->earlier_snapshot =
-				run_keep(r, str_of(json_text(r->dc.history, "deploying/snapshot")));
-		if (!run_post(r, "/begin", json_of(r->dc.a, deploy_begin_fields, &q), e))
-			return -1;
-	}
+	if (!change_has_begun(r) &&
+	    !run_post(r, "/begin", json_of(r->dc.a, deploy_begin_fields, &q), e))
+		return -1;
 	p->has_begun = true;
 	return 0;
 }
@@ -191,10 +187,11 @@ int phase_check(struct run *r, struct err *e)
 static int deploy_record_end(struct run *r, bool succeeded, struct err *e)
 {
 	struct remote *dc = &r->dc;
-	bool changed = succeeded &&
-	               release_plan(dc->a, &dc->stack, json_at(dc->history, "base"), true).changes;
+	bool changed =
+		succeeded &&
+		release_plan(dc->a, &dc->stack, json_at(dc->history, "current"), true).changes;
 
-	if (!deploy_is_ours(r))
+	if (!change_has_begun(r))
 		return 0;
 	return run_post(r, "/end",
 	                json_make(dc->a, "{'succeeded':%s,'changed':%s}", JSON_BOOL_ARG(succeeded),
@@ -210,7 +207,7 @@ int phase_finish(struct run *r, struct err *e)
 	struct remote *dc = &r->dc;
 	struct err why;
 
-	if (deploy_is_ours(r) && (files_finish(r, e) || deploy_record_end(r, true, e)))
+	if (change_has_begun(r) && (files_finish(r, e) || deploy_record_end(r, true, e)))
 		return -1;
 	JSON_EACH (spec, r->goal)
 		JSON_EACH (container, dc->stack.containers)
@@ -306,7 +303,7 @@ static bool needs_its_container(const struct run *r, const struct json *containe
 	JSON_EACH (spec, r->goal)
 		if (compose_container_is_of(container, spec))
 			return !spec_is_job(spec) &&
-			       !json_member(json_at(r->dc.history, "base"), spec->name);
+			       !json_member(json_at(r->dc.history, "current"), spec->name);
 	return false;
 }
 
@@ -327,10 +324,9 @@ static int services_return(struct run *r, struct err *e)
 	return 0;
 }
 
-/* A data center of 0.7.0 would take its services for a release, so there it stays unfinished. */
 static int first_deploy_leave(struct run *r, struct err *e)
 {
-	if (remote_has_operations(&r->dc) && deploy_record_end(r, false, e))
+	if (deploy_record_end(r, false, e))
 		return -1;
 	run_blame(r, arena_printf(r->dc.a,
 	                          "A first deploy stays as it is; see `triton service logs %s`",
@@ -370,12 +366,12 @@ int phase_go_back(struct run *r, struct err *e)
 		snapshots_discard(r, arena_cstr(dc->a, r->request.deploy.snapshot));
 	if (r->op.kind == OPERATION_RESTORE)
 		restore_tidy(r);
-	if (!p->has_begun && !deploy_is_ours(r))
+	if (!p->has_begun && !change_has_begun(r))
 		return copy_remove(r, e) ?: PHASE_GONE_BACK;
 	if (!json_has(dc->history, "record/current") && !json_first(dc->stack.containers) &&
 	    !r->op.cancelled_by.n && !p->steps.n)
 		return first_deploy_leave(r, e);
-	rc = deploy_is_ours(r) ? services_return(r, &why) : 0;
+	rc = change_has_begun(r) ? services_return(r, &why) : 0;
 	if (rc && run_is_interrupted(r, &why))
 		return *e = why, -1;
 	if (deploy_record_end(r, false, e))
@@ -386,7 +382,7 @@ int phase_go_back(struct run *r, struct err *e)
 	}
 	run_say(r, "Going back has failed: %s", why.msg);
 	run_blame(r,
-	          p->snapshot.n || p->earlier_snapshot.n
+	          p->snapshot.n
 	                  ? "Going back has failed too; if the old version cannot use the data any "
 	                    "more, restore the snapshot above; otherwise deploy again"
 	                  : "Going back has failed too; deploy again");

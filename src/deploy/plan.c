@@ -18,17 +18,9 @@ const struct json *task_newest(const struct json *tasks)
 	return newest;
 }
 
-/* A data center of 0.7.0 does not say so itself. */
 bool service_has_finished(const struct json *service)
 {
-	const struct json *spec = json_at(service, "Spec");
-
-	if (json_has(service, "Progress/finished"))
-		return true;
-	return json_is(service, "Progress/state", "failed") &&
-	       json_is(task_newest(json_at(service, "Tasks")), "Status/State", "complete") &&
-	       !json_is(spec, "TaskTemplate/RestartPolicy/Condition", "any") &&
-	       !json_has(spec, "EndpointSpec/Ports") && !json_has(spec, "Labels/triton.http.host");
+	return json_has(service, "Progress/finished");
 }
 
 /* --- what differs --- */

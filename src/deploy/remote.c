@@ -209,6 +209,14 @@ static int former_read(struct remote *dc, struct json *history, struct err *e)
 	return former ? 0 : -1;
 }
 
+static struct json *datacenter_refuse(struct remote *dc, struct err *e)
+{
+	return err_set_null(e, ENOTSUP,
+	                    "the data center runs a release before 0.8.0; upgrade it with `triton "
+	                    "install`, or fetch its own client: " MSG_CLIENT_DOWNLOAD,
+	                    STR_ARG(dc->cloudapi));
+}
+
 /* An operation may delete the releases that the record names, before they are read. */
 static struct json *history_try(struct remote *dc, int retries, struct err *e)
 {
@@ -216,20 +224,14 @@ static struct json *history_try(struct remote *dc, int retries, struct err *e)
 
 	if (!history && !strstr(e->msg, MSG_NO_SUCH_PAGE))
 		return NULL;
-	if (!json_has(history, "supported"))
-		return err_set_null(
-			e, ENOTSUP,
-			"a node of the data center runs 0.6.0 or an earlier release; "
-			"upgrade it with `triton install`, or deploy with its own client");
+	if (!json_has(history, "has_operations"))
+		return datacenter_refuse(dc, e);
 	if (!(current = release_read(dc, json_int(history, "record/current"), e)) ||
 	    (json_has(history, "record/has_former_release") && former_read(dc, history, e)))
 		return retries && e->code == EIO ? history_try(dc, retries - 1, e) : NULL;
 	json_set(dc->a, history, "inputs",
-	         json_at(history, "deploying/inputs")
-	                 ?: json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));
+	         json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));
 	json_set(dc->a, history, "current", json_at(current, "specs"));
-	if (json_has(history, "deploying/holder"))
-		json_set(dc->a, history, "base", json_at(current, "specs"));
 	return history;
 }
 

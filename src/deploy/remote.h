@@ -18,11 +18,11 @@ struct remote {
 	int (*pause)(struct remote *dc, int ms, struct err *e);
 	bool is_patient; /* a GET outlasts an election or the restart of a node */
 
+	struct str cloudapi;   /* its URL, for advice */
 	struct strs untouched; /* services whose profiles are not named, which it does not see */
 	struct stack stack;
 	/* The answer of GET .../deploy, and:
 	 *
-	 *     base       of a deploy that has not ended: the specs with which it began
 	 *     current    the specs of the current release
 	 *     former     those of the last one, if its services have been removed
 	 *     inputs     of the last deploy (tool/deploy/inputs.c) */
@@ -51,7 +51,7 @@ struct str release_target(struct remote *dc, int64_t number, const char *below);
 
 /* --- what it has --- */
 
-/* Fills dc->stack and dc->history. ENOTSUP if the data center knows no projects. */
+/* Fills dc->stack and dc->history. ENOTSUP if the data center is too old. */
 int remote_read(struct remote *dc, struct err *e);
 int stack_read(struct remote *dc, struct err *e);
 struct json *services_read_all(struct remote *dc, struct arena *a, struct err *e);
@@ -65,10 +65,5 @@ int task_output_read(struct remote *dc, struct arena *a, const char *task, const
 
 void spec_networks_name(struct arena *a, const struct json *networks, struct json *spec);
 void untouched_hide(const struct remote *dc, struct arena *a, struct json *by_name);
-
-static inline bool remote_has_operations(const struct remote *dc)
-{
-	return json_has(dc->history, "has_operations");
-}
 
 #endif

@@ -154,10 +154,10 @@ int restore_switch_over(struct run *r, struct err *e)
 	const struct json *now = r->dc.history;
 	struct err unknown;
 
-	if (!json_has(now, "deploying/restored") && switch_await(r, e)) {
+	if (!json_has(now, "change/has_switched") && switch_await(r, e)) {
 		if (!(now = history_read(&r->dc, &unknown)))
 			r->is_stopped = true;
-		if (!json_has(now, "deploying/restored"))
+		if (!json_has(now, "change/has_switched"))
 			return -1;
 	}
 	r->op.progress.snapshot = r->request.deploy.snapshot;

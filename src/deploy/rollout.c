@@ -534,7 +534,7 @@ bool rollout_wants_activity(const struct rollout *r, const struct operation_step
 	               MIN(SAMPLE_MS, r->timeout_ms / 4) &&
 	       r->now_ms - clock->began_ms < ROLLOUT_PATIENCE_MS &&
 	       (service_is_opening(service) ||
-	        (r->knows_listeners && c.alive && !c.running && !c.restarted && !c.listens));
+	        (c.alive && !c.running && !c.restarted && !c.listens));
 }
 
 void rollout_note_activity(struct rollout *r, const struct operation_step *s, uint64_t activity)

@@ -45,7 +45,6 @@ struct rollout {
 	bool is_undo;              /* all changes begin at once */
 	bool goes_on;              /* after a failure */
 	bool watches_all;          /* an unchanged service may still be on its way */
-	bool knows_listeners;      /* the nodes report where a task listens */
 	int64_t timeout_ms, now_ms;
 };
 

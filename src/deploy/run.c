@@ -323,8 +323,6 @@ int operation_run(struct run *r, struct err *e)
 
 	run_open(r);
 	r->goal = json_parse(&r->lasting, r->request.deploy.goal.json, NULL);
-	if (r->request.is_adopted && r->op.kind != OPERATION_RESTORE)
-		files_adopt(r);
 	while (!rc && !operation_has_ended(&r->op)) {
 		auto_arena a = ARENA_INIT;
 

@@ -2,8 +2,7 @@
  * blocks.
  *
  * It acts through the API of the data center, and reports its progress before each change that must
- * not happen twice. So any manager can go on where another has stopped. The client runs the same
- * code for a data center of 0.7.0, which has no operations.
+ * not happen twice. So any manager can go on where another has stopped.
  *
  *     run.c        the loop over the phases, and the log
  *     phases.c     those of a deploy, a snapshot and a removal, and the way back
@@ -99,7 +98,6 @@ int container_request(struct remote *dc, const char *method, const char *id, con
 
 /* --- files.c --- */
 
-void files_adopt(struct run *r); /* lists the checkouts of r->goal */
 /* Returns 1 if this rollout has changed files that the service binds, 0, or -1. */
 int files_check_out(struct run *r, const struct json *spec, bool is_undo, struct err *e);
 int files_finish(struct run *r, struct err *e); /* those that no service has needed */

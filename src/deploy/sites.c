@@ -367,8 +367,7 @@ void sites_note_answering(struct run *r)
 	struct strs routes = { 0 };
 
 	for (const struct site *site = s.all.v; site < s.all.v + s.all.n; site++)
-		if (r->request.is_adopted ? json_has(r->dc.history, "record/current")
-		                          : ask(&s, site, GLANCE_MS).verdict == SITE_ANSWERS)
+		if (ask(&s, site, GLANCE_MS).verdict == SITE_ANSWERS)
 			strs_add(&r->lasting, &routes, run_keep(r, site->route));
 	r->op.progress.answered = routes;
 }

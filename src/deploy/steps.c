@@ -355,21 +355,6 @@ static void step_watch(struct steps *x, struct operation_step *s, const struct j
 
 /* --- the whole --- */
 
-/* The client that has begun it may have known of services that it was not to touch, and a step that
- * has failed since is not tried again. */
-static void plan_adopt(struct arena *a, struct plan *plan)
-{
-	size_t kept = 0;
-
-	for (struct step *it = plan->steps.v; it < plan->steps.v + plan->steps.n; it++) {
-		if (step_only_retries(it))
-			it->action = ACTION_NONE;
-		if (it->action != ACTION_REMOVE || it->in_the_way || spec_hosts(a, it->spec).n)
-			plan->steps.v[kept++] = *it;
-	}
-	plan->steps.n = kept;
-}
-
 /* What somebody has removed meanwhile, as with `docker stack rm`, does not come back. */
 static void plan_spare_removed(struct run *r, struct plan *plan)
 {
@@ -394,9 +379,7 @@ static void steps_plan(struct steps *x)
 	for (size_t i = 0; i < files->n && !is_undo; i++)
 		if (files->v[i].changes)
 			plan_add_files(a, &x->dc->stack, arena_cstr(a, files->v[i].live), &plan);
-	if (r->request.is_adopted && !returns)
-		plan_adopt(a, &plan);
-	if (is_undo && r->op.kind != OPERATION_RESTORE && !r->request.resumes)
+	if (is_undo && r->op.kind != OPERATION_RESTORE)
 		plan_spare_removed(r, &plan);
 	for (const struct step *it = plan.steps.v; it < plan.steps.v + plan.steps.n; it++)
 		if (!it->present && !spec_is_job(it->spec) &&
@@ -464,9 +447,7 @@ int steps_run(struct run *r, int64_t release, bool is_undo, struct err *e)
 		.specs = specs,
 		.is_undo = is_undo,
 		.goes_on = is_undo || r->op.kind == OPERATION_RESTORE,
-		.watches_all = !is_undo && (r->request.resumes ||
-		                            json_has(r->dc.history, "record/first_has_failed")),
-		.knows_listeners = remote_has_operations(&r->dc),
+		.watches_all = !is_undo && json_has(r->dc.history, "record/first_has_failed"),
 		.timeout_ms = r->request.timeout_ms,
 	};
 	if (!steps->n)

@@ -20,7 +20,7 @@ static bool may_be_on_a_node(struct view_txn *t, struct arena *a, const struct i
 		if (str_eq(n->id, m->made_on) ||
 		    view_count(t, key_make(a, KEY_IMAGE_COPY, n->id, m->account, m->id)))
 			return true;
-	return !census->tracked;
+	return false;
 }
 
 /* Why a backup is complete without an image that cannot be read, or NULL. An unused build step has

@@ -6,7 +6,6 @@
 #include "api/auth/resource.h"
 #include "api/handler.h"
 #include "api/service/services.h"
-#include "base/version.h"
 #include "model/vm.h"
 
 #include <errno.h>
@@ -73,8 +72,7 @@ int forward_port(struct req *r, struct err *e)
 	    resource_authorize(r, "execmachine", STR("machines"), c.id, e))
 		return -1;
 	audit_container(r, c.id);
-	if (vm_refuse(&c, "triton forward", e) ||
-	    records_need(r, RECORDS_NESTING, "triton forward", e))
+	if (vm_refuse(&c, "triton forward", e))
 		return -1;
 	if (!container_is_running(&c))
 		return err_set(e, EBUSY, "container %.*s is not running", STR_ARG(c.name));

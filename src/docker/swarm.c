@@ -5,7 +5,6 @@
 #include "api/labels.h"
 #include "base/clock.h"
 #include "base/ip.h"
-#include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/json_format.h"
 #include "codec/rec.h"
@@ -116,7 +115,6 @@ static int swarm_set(struct req *r, bool active, struct str answer, struct err *
 	struct str ignored;
 
 	if (req_body(r, REQ_JSON_MAX, &ignored, e) ||
-	    records_need(r, RECORDS_SERVICES, "swarm mode", e) ||
 	    api_command(r, CMD_SWARM_SET, swarm_set_fields, &(struct swarm_set){ active }, NULL,
 	                NULL, e))
 		return -1;

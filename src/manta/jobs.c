@@ -65,8 +65,7 @@ static int create(struct manta *m, struct err *e)
 	struct str body;
 
 	if (manta_authorize(m->r, "createjob", m->path.text, e) ||
-	    storage_check_upgraded(m->o, e) || req_body(m->r, DEFINITION_MAX, &body, e) ||
-	    job_definition_parse(m->o.a, body, &j, e))
+	    req_body(m->r, DEFINITION_MAX, &body, e) || job_definition_parse(m->o.a, body, &j, e))
 		return -1;
 	for (size_t i = 0; i < j.phases.n; i++)
 		if (phase_resolve(m, &j.phases.v[i], e))

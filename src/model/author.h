@@ -1,6 +1,6 @@
 /* Every container and template names its author (store/gate/gate.h): a user by its id, or the
  * account itself. The data center's own are those of the account "operator". A record from before
- * RECORDS_AUTHORS has an empty author, unless a user has asked for nesting in it. */
+ * release 0.6.0 has an empty author, unless a user has asked for nesting in it. */
 #ifndef MODEL_AUTHOR_H
 #define MODEL_AUTHOR_H
 

@@ -256,7 +256,7 @@ const char *container_status_name(int64_t status);    /* Docker's words: "create
 struct container {
 	struct str id, name;                          /* 64 hex digits; name without '/' */
 	struct str account, node;                     /* login; node id */
-	struct str account_id;                        /* for its usage; empty if it was created before RECORDS_SUSPENSION */
+	struct str account_id;                        /* for its usage; empty if it was created before 0.8.0 */
 	struct field_time created;
 	struct container_config config;               /* merged with the image's */
 	struct host_config      host;

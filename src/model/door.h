@@ -97,7 +97,7 @@ struct door {
 		email;       /* the directory's URL, empty for none; PEM that it chains to */
 	int64_t connections; /* of each door; 0: DOOR_CONNECTIONS */
 	struct str proxies;  /* subnets whose X-Forwarded-For is believed, separated by commas */
-	struct str dns_name; /* model/door_dns.h; RECORDS_OPERATIONS */
+	struct str dns_name; /* model/door_dns.h */
 	struct str account_key, thumbprint; /* sealed PEM; RFC 7638 */
 	struct str binding; /* only in CMD_DOOR_SET: sealed, or "none", or empty to keep it */
 	struct str unknown;
@@ -131,7 +131,6 @@ struct route_request {
 	struct str secret;     /* its name; empty: ACME */
 	struct strs redirects; /* further names, which lead to the first */
 	struct route_options options;
-	bool new_syntax; /* an earlier release would refuse how it is written; not stored */
 };
 
 DEFINE_LIST(route_requests, struct route_request);
@@ -228,11 +227,11 @@ enum door_subject {
 	ABOUT_SECRET,
 	ABOUT_NODE,
 	ABOUT_CHALLENGE,
-	ABOUT_PLAN,     /* RECORDS_DOOR_NOTES */
-	ABOUT_HTPASSWD, /* the same; `name` is that of a secret of `account` */
-	ABOUT_RENEWAL,  /* the same; the CA wants the certificate that `expires` renewed early */
-	ABOUT_ANSWERS, /* RECORDS_PROJECTS; with `error`, those of the host `name` are mostly 5xx */
-	ABOUT_REACHED, /* the same; `name` has passed a self-check (door/self_check.h) */
+	ABOUT_PLAN,
+	ABOUT_HTPASSWD, /* `name` is that of a secret of `account` */
+	ABOUT_RENEWAL,  /* the CA wants the certificate that `expires` renewed early */
+	ABOUT_ANSWERS,  /* with `error`, those of the host `name` are mostly 5xx */
+	ABOUT_REACHED,  /* `name` has passed a self-check (door/self_check.h) */
 };
 struct door_report {
 	int64_t subject;

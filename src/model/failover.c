@@ -2,7 +2,6 @@
 
 #include "model/volume_snapshot.h"
 
-#include "base/version.h"
 #include "model/drbd_volume.h"
 #include "model/share.h"
 
@@ -101,15 +100,14 @@ bool container_is_fenced(const struct container *c, const struct cluster *dc)
 		return false;
 	if (container_has_nfs(c)) /* two instances would write to the same files */
 		return true;
-	/* A leader of an older release assumes that every container is. */
-	return dc->records < RECORDS_FAILOVER || !str_is(label ? *label : dc->on_partition, "keep");
+	return !str_is(label ? *label : dc->on_partition, "keep");
 }
 
 bool container_needs_lease(const struct container *c, const struct cluster *dc)
 {
 	if (container_is_fenced(c, dc))
 		return true;
-	return dc->records >= RECORDS_NODE_RESCUE && container_follows_failover(c) &&
+	return container_follows_failover(c) &&
 	       !str_is(pairs_value(&c->config.labels, LABEL_ON_PARTITION), "keep");
 }
 

@@ -18,6 +18,15 @@
 #define MSG_UNKNOWN_FLAG    "unknown flag "
 
 /* The manual cites this one. */
+#define MSG_CLIENT_TOO_OLD "this triton is too old for the data center"
+#define MSG_NODE_TOO_OLD                                                                       \
+	"runs a release before 0.8.0, which cannot run beside this one; upgrade all nodes at " \
+	"once "                                                                                \
+	"with `triton install`"
+/* Its argument is the URL of CloudAPI. */
+#define MSG_CLIENT_DOWNLOAD                                                                  \
+	"eval \"$(triton env)\"; curl -fsS --cacert \"$DOCKER_CERT_PATH/ca.pem\" -o triton " \
+	"%.*s/--client/$(uname -s)-$(uname -m) && chmod +x triton"
 #define MSG_UPGRADE_UNFINISHED "needs this release of triton on every node; finish the upgrade"
 
 #endif

@@ -123,9 +123,7 @@ DEFINE_LIST(volume_homes, struct volume_home);
 
 enum transfer_kind {
 	TRANSFER_MIGRATION,
-	TRANSFER_CLONE,          /* a volume into a staging directory on its own node */
-	TRANSFER_ARCHIVE,        /* that directory into a stream */
-	TRANSFER_RESTORE,        /* such a stream into a new volume */
+	TRANSFER_RESTORE = 3,    /* a snapshot's stream into a new volume */
 	TRANSFER_REPLACE,        /* or in the place of a volume's files (model/volume_restore.h) */
 	TRANSFER_PACK,           /* a volume into a manifest and packs (api/transfer/packing.h) */
 	TRANSFER_PACK_CONTAINER, /* likewise a container's files; `volume` is its id */

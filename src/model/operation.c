@@ -28,8 +28,6 @@ const struct field operation_request_fields[] = {
 	FIELD(3, operation_request, volumes, "volumes", 0),
 	FIELD(4, operation_request, untouched, "untouched", 0),
 	FIELD(5, operation_request, https_ports, "https_ports", 0),
-	FIELD(6, operation_request, resumes, "resumes", 0),
-	FIELD(7, operation_request, is_adopted, "is_adopted", FIELD_NO_JSON),
 	FIELD_LIST(8, operation_request, checkouts, "checkouts", 0, checkout_fields,
 	           struct operation_checkout),
 	FIELD(9, operation_request, origin, "origin", 0),
@@ -104,7 +102,6 @@ const struct field operation_progress_fields[] = {
 	FIELD(10, operation_progress, refreshed, "refreshed", 0),
 	FIELD(11, operation_progress, answered, "answered", 0),
 	FIELD(12, operation_progress, snapshots, "snapshots", 0),
-	FIELD(13, operation_progress, earlier_snapshot, "earlier_snapshot", 0),
 	FIELD(14, operation_progress, warnings, "warnings", 0),
 	FIELD_LIST(15, operation_progress, log, "log", 0, line_fields, struct operation_line),
 	FIELD(16, operation_progress, lines_dropped, "lines_dropped", 0),
@@ -159,8 +156,6 @@ const struct field operation_begin_fields[] = {
 	FIELD(4, operation_begin, fingerprint, "fingerprint", 0),
 	FIELD_OBJ(5, operation_begin, request, "request", 0, operation_request_fields),
 	FIELD_OBJ(6, operation_begin, author, "author", FIELD_NO_JSON, author_fields),
-	FIELD(7, operation_begin, adopted_phase, "adopted_phase", FIELD_NO_JSON),
-	FIELD(8, operation_begin, lock_version, "lock_version", FIELD_NO_JSON),
 	FIELD_END,
 };
 
@@ -383,11 +378,11 @@ struct str operation_json(struct arena *a, const struct operation *op, struct op
 		json_printf(&b, "'ended':'%.*s',", STR_ARG(time_text(a, op->ended)));
 	json_printf(&b,
 	            "'activity':'%.*s','error':'%.*s','has_begun':%s,'release':%lld,"
-	            "'snapshot':'%.*s','earlier_snapshot':'%.*s','snapshots':%s,'warnings':%s,"
+	            "'snapshot':'%.*s','snapshots':%s,'warnings':%s,"
 	            "'lines':%lld,'steps':[",
 	            STR_ARG(p->activity), STR_ARG(p->error), JSON_BOOL_ARG(p->has_begun),
-	            (long long)p->release, STR_ARG(p->snapshot), STR_ARG(p->earlier_snapshot),
-	            json_strings(a, p->snapshots).p, json_strings(a, p->warnings).p,
+	            (long long)p->release, STR_ARG(p->snapshot), json_strings(a, p->snapshots).p,
+	            json_strings(a, p->warnings).p,
 	            (long long)p->lines_dropped + (long long)p->log.n);
 	steps_print(&b, &p->steps);
 	json_printf(&b, "],'log':[");

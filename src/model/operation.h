@@ -49,9 +49,6 @@
 #define OPERATION_LINES_MAX    200                     /* then the oldest leave its log */
 #define OPERATION_LINE_MAX     400                     /* bytes */
 
-/* A client that has left its deploy unfinished gets so long to repeat it. */
-#define ADOPTION_DELAY_SECONDS 20
-
 /* The numbers of these enumerations are stored. */
 enum operation_kind {
 	OPERATION_DEPLOY = 1,
@@ -136,8 +133,6 @@ struct operation_request {
 	struct strs volumes;      /* of which it takes snapshots, or which it removes */
 	struct strs untouched;    /* services that it does not see */
 	struct pairs https_ports; /* by service: that of its own web server, for advice */
-	bool resumes;             /* it takes the place of a deploy that has not ended */
-	bool is_adopted;          /* it finishes what a client of 0.7.0 has begun */
 
 	struct operation_checkouts checkouts;
 	struct str origin; /* the project's directory in the tree, if Compose has used it */
@@ -208,9 +203,8 @@ struct operation_progress {
 	struct strs removed;                /* the services, once it goes back */
 	struct strs answered;               /* the routes that worked before, as HOST/PATH */
 
-	struct str snapshot;         /* the label of those that it has taken */
-	struct strs snapshots;       /* as VOLUME@LABEL */
-	struct str earlier_snapshot; /* of the interrupted deploy whose place it has taken */
+	struct str snapshot;   /* the label of those that it has taken */
+	struct strs snapshots; /* as VOLUME@LABEL */
 
 	struct strs warnings;
 	LIST_OF(struct operation_line) log;
@@ -283,8 +277,6 @@ struct operation_begin {
 	struct operation_request request;
 	/* Set by the API. */
 	struct operation_author author;
-	int64_t adopted_phase; /* in which it goes on with what a client has left; else 0 */
-	int64_t lock_version;  /* with which that was found */
 };
 extern const struct field operation_begin_fields[];
 

@@ -86,7 +86,6 @@ const struct field project_record_fields[] = {
 	FIELD(27, project_record, operation, "operation", FIELD_OMIT_EMPTY),
 	FIELD_LIST(28, project_record, waiting, "waiting", FIELD_OMIT_EMPTY, waiter_fields,
 	           struct project_waiter),
-	FIELD(29, project_record, superseded, "superseded", FIELD_NO_JSON),
 	FIELD(30, project_record, first_has_failed, "first_has_failed", FIELD_OMIT_EMPTY),
 	FIELD(31, project_record, failover, "failover", FIELD_OMIT_EMPTY),
 	FIELD(40, project_record, restored, "restored", FIELD_NO_JSON),

@@ -2,9 +2,8 @@
  *
  *     project/<account>/<name>             struct project_record
  *     release/<account>/<name>/<number>    struct release_record, while it can be run again
- *     deploying/<account>/<name>           struct deploy_begin, until that deploy has ended
  *
- * Operations change it (model/operation.h), and so do the clients of 0.6.0 and 0.7.0.
+ * Operations change it (model/operation.h).
  *
  * Invariants. The file behind each one upholds it, and test/projects checks them all.
  *
@@ -30,8 +29,9 @@
 
 #include "model/service.h"
 
-#define KEY_PROJECT   "project"
-#define KEY_RELEASE   "release"
+#define KEY_PROJECT "project"
+#define KEY_RELEASE "release"
+/* deploying/<account>/<name>: struct deploy_begin, for nodes of 0.8.0 (store/project/mixed.h) */
 #define KEY_DEPLOYING "deploying"
 
 #define PROJECT_NAME_MAX     48 /* leaves room in the names of its secrets */
@@ -65,10 +65,10 @@
 #define PINNED_DIGITS    12
 #define FILES_REPOSITORY "triton-files"
 
-/* The client of 0.6.0 keeps these two in configs, whose names begin with the project's. */
-#define CONFIG_OF_LOCK    ".deploy-lock"
+/* A project of 0.6.0 has its history in a config, whose name begins with the project's. The client
+ * of that release has its lock in another. */
 #define CONFIG_OF_HISTORY ".deploy-history"
-#define LABEL_LOCK_HOLDER "deploy.triton.holder"
+#define CONFIG_OF_LOCK    ".deploy-lock"
 
 struct release_entry {
 	int64_t number;    /* from 1 */
@@ -129,7 +129,6 @@ struct project_record {
 	struct field_time lock_renewed;
 	int64_t operation;              /* that has the lock, without any renewal; or 0 */
 	struct project_waiters waiting; /* in order */
-	struct field_time superseded;   /* when it was last taken from a client that was silent */
 	struct project_layout layout;
 
 	LIST_OF(struct release_entry) releases; /* oldest first */
@@ -146,8 +145,8 @@ struct project_record {
 	bool has_former_release;
 
 	LIST_OF(struct release_period) periods; /* oldest first */
-	struct field_time deploy_began;         /* of the one that is under way, or 0 */
-	struct project_snapshots snapshots;     /* likewise */
+	struct field_time deploy_began;     /* when its operation began to change services, or 0 */
+	struct project_snapshots snapshots; /* likewise */
 	struct project_origin copy_of;
 	/* Its last restore, unless a deploy has made a release since, and the release whose
 	 * migrations that data has; 0: unknown (store/project/rerun.h). */
@@ -221,7 +220,7 @@ struct deploy_begin {
 	/* Of a project without releases: the services that the deploy before the last one had, as
 	 * their previous specs or as they are. Those become release 1. */
 	struct strs as_before, as_now;
-	struct str snapshot; /* the label of those that its first attempt has taken */
+	struct str snapshot; /* the label of those that it has taken */
 	bool stops;          /* all services, since it is a restore */
 	/* Set by the leader. */
 	struct str author;

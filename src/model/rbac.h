@@ -63,7 +63,7 @@ struct user_command {
 	uint32_t cmd;
 	struct str payload;
 	struct strs roles;
-	struct str user; /* the id; empty from a node before RECORDS_GATE, whose API has judged */
+	struct str user;                                      /* the id */
 	struct str source_ip, method, user_agent, datacenter; /* of the request, for conditions */
 };
 extern const struct field user_command_fields[];

@@ -1,6 +1,5 @@
 #include "model/reach.h"
 
-#include "base/version.h"
 #include "model/binds.h"
 #include "model/failover.h"
 #include "model/grant.h"
@@ -27,7 +26,7 @@ static struct reach tie(enum reach_cost cost, const char *cause, struct str obje
 }
 
 /* Returns what it costs to use a volume away from its home while that is up. */
-static struct reach volume_tie(const struct mount_point *m, const struct volume *v, int64_t records)
+static struct reach volume_tie(const struct mount_point *m, const struct volume *v)
 {
 	struct str type = volume_type_of(&v->options);
 
@@ -35,7 +34,7 @@ static struct reach volume_tie(const struct mount_point *m, const struct volume 
 		return tie(REACH_NEVER, "it mounts a host path as the volume ", m->name);
 	if (type.n)
 		return tie(REACH_MOVE, "it uses the tmpfs volume ", m->name);
-	if (mount_is_shared(m, v->driver) && (!m->subpath.n || records >= RECORDS_REACH))
+	if (mount_is_shared(m, v->driver))
 		return (struct reach){ 0 };
 	if (mount_in_tree(m))
 		return tie(REACH_MOVE, "it has a bind of ", m->source);
@@ -45,9 +44,9 @@ static struct reach volume_tie(const struct mount_point *m, const struct volume 
 }
 
 static struct reach site_tie(const struct container *c, const struct mount_point *m,
-                             const struct site *s, int64_t records)
+                             const struct site *s)
 {
-	struct reach r = volume_tie(m, &s->volume, records);
+	struct reach r = volume_tie(m, &s->volume);
 
 	/* A home that is shutting down still serves the replacements of its shared volumes' users.
 	 */
@@ -74,9 +73,9 @@ static struct reach mount_tie(const struct container *c, const struct sites *sit
 	    (node.n && str_eq(node, home)))
 		return (struct reach){ 0 };
 	if (!sites)
-		return volume_tie(m, &(struct volume){ .driver = m->driver, .options = m->options },
-		                  RECORDS_REACH);
-	return home.n ? site_tie(c, m, &sites->v[i], sites->records) : (struct reach){ 0 };
+		return volume_tie(m,
+		                  &(struct volume){ .driver = m->driver, .options = m->options });
+	return home.n ? site_tie(c, m, &sites->v[i]) : (struct reach){ 0 };
 }
 
 /* Returns the most costly tie of a container that is no task to its own node. */

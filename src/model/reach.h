@@ -29,7 +29,6 @@ struct site {
 
 struct sites {
 	const struct site *v; /* one for each of the container's mounts */
-	int64_t records;      /* the record format that all nodes know */
 };
 
 /* The most costly tie. All members are borrowed from the arguments of reach_on(). */

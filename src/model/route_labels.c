@@ -4,7 +4,6 @@
 #include "base/find.h"
 #include "base/ip.h"
 #include "base/scan.h"
-#include "base/version.h"
 #include "codec/text.h"
 
 #include <errno.h>
@@ -18,21 +17,15 @@
 /* --- one label --- */
 
 /* An empty list counts as one empty item, which each parser refuses. */
-static struct strs list_items(struct arena *a, struct str list, struct route_request *route)
+static struct strs list_items(struct arena *a, struct str list)
 {
 	struct strs items = { 0 };
-	size_t commas = 0;
 	struct str item;
 
-	for (size_t i = 0; i < list.n; i++) {
-		commas += list.p[i] == ',';
-		route->new_syntax |= list.p[i] == '\n' || list.p[i] == '\r';
-	}
 	while (text_list_next(&list, &item))
 		strs_add(a, &items, item);
 	if (!items.n)
 		strs_add(a, &items, STR(""));
-	route->new_syntax |= items.n != commas + 1;
 	return items;
 }
 
@@ -128,21 +121,18 @@ static int http2_parse(struct str value, struct route_request *out, struct err *
 	if (switch_parse(value, &offered, e))
 		return -1;
 	out->options.http1_only = !offered;
-	out->new_syntax = true;
 	return 0;
 }
 
 static int option_parse(struct arena *a, struct str option, struct str typed,
                         struct route_request *out, struct err *e)
 {
-	bool is_list = str_lists(STR("host redirect allow"), ' ', option);
 	struct str value = text_value(typed);
 
-	out->new_syntax |= value.n != (is_list ? str_trim(typed) : typed).n;
 	if (str_is(option, "host"))
-		return names_parse(a, list_items(a, value, out), &out->names, e);
+		return names_parse(a, list_items(a, value), &out->names, e);
 	if (str_is(option, "redirect"))
-		return names_parse(a, list_items(a, value, out), &out->redirects, e);
+		return names_parse(a, list_items(a, value), &out->redirects, e);
 	if (str_is(option, "port"))
 		return port_parse(value, &out->port, e);
 	if (str_is(option, "protocol"))
@@ -162,7 +152,7 @@ static int option_parse(struct arena *a, struct str option, struct str typed,
 	if (str_is(option, "timeout"))
 		return timeout_parse(value, &out->options.timeout_s, e);
 	if (str_is(option, "allow"))
-		return subnets_parse(a, list_items(a, value, out), &out->options.allow, e);
+		return subnets_parse(a, list_items(a, value), &out->options.allow, e);
 	return err_set(e, EINVAL,
 	               "the door knows only host, port, protocol, certificate, path, strip, "
 	               "redirect, allow, users, sticky, http2 and timeout");
@@ -355,12 +345,8 @@ static bool has_wildcard(const struct strs *hosts)
 	return false;
 }
 
-int route_request_records(const struct route_request *route)
+bool route_needs_new_door(const struct route_request *route)
 {
-	if (route->id.n || route->new_syntax || route->tls || route->options.timeout_s ||
-	    route->options.http1_only || has_wildcard(&route->names) ||
-	    has_wildcard(&route->redirects))
-		return RECORDS_SITES;
-	return route->redirects.n || route_has_options(&route->options) ? RECORDS_ROUTES
-	                                                                : RECORDS_DOOR;
+	return route->tls || route->options.timeout_s || route->options.http1_only ||
+	       has_wildcard(&route->names) || has_wildcard(&route->redirects);
 }

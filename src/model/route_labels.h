@@ -28,7 +28,7 @@ struct str route_label(struct arena *a, const struct route_request *route, const
 /* Its names, and then those that redirect. */
 struct strs route_request_hosts(struct arena *a, const struct route_request *route);
 
-/* The version of the records (base/version.h) that can hold it. */
-int route_request_records(const struct route_request *route);
+/* Whether a door from an image before 0.5.0, which outlives an upgrade, cannot serve it. */
+bool route_needs_new_door(const struct route_request *route);
 
 #endif

@@ -1,5 +1,5 @@
 /* The secrets of S3 access keys and of external buckets, and the URLs of alerts. Workers read the
- * whole state, so from RECORDS_WORKERS on these are stored sealed with the secrets key. Nothing
+ * whole state, so these are stored sealed with the secrets key. Nothing
  * blocks. */
 #ifndef MODEL_SEALED_CREDENTIAL_H
 #define MODEL_SEALED_CREDENTIAL_H

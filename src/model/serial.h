@@ -4,7 +4,6 @@
 #ifndef MODEL_SERIAL_H
 #define MODEL_SERIAL_H
 
-#include "base/version.h"
 #include "model/image.h"
 
 #define SERIAL_RECOVERY_STEP (1 << 22)
@@ -14,7 +13,7 @@
 
 static inline uint32_t serial_of(const struct cluster *dc, int64_t revision)
 {
-	return (uint32_t)((dc->records >= RECORDS_SERIAL ? dc->serial_base : 0) + revision);
+	return (uint32_t)(dc->serial_base + revision);
 }
 
 static inline int64_t serial_restore_step(int64_t age_s)

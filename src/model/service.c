@@ -226,7 +226,6 @@ const struct field service_put_fields[] = {
 	FIELD_OBJ(4, service_put, spec, "spec", 0, service_spec_fields),
 	FIELD_OBJ(5, service_put, template, "template", 0, task_template_fields),
 	FIELD(244, service_put, keep_revisions, "keep_revisions", 0),
-	FIELD(140, service_put, keep_schedules, "keep_schedules", 0),
 	FIELD_END,
 };
 

@@ -415,7 +415,6 @@ struct service_put {
 	struct service_spec spec;
 	struct task_template template;
 	bool keep_revisions; /* of secrets; a job keeps them only if nothing else changes */
-	bool keep_schedules; /* before RECORDS_GATE: a user who may not change those of volumes */
 	int64_t release;     /* not sent: CMD_RELEASE_APPLY has taken the spec from this one */
 };
 extern const struct field service_put_fields[];

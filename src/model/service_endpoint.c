@@ -38,7 +38,6 @@ const struct field service_endpoint_fields[] = {
 	           struct endpoint_port),
 	FIELD_OBJ(6, service_endpoint, own, "own", 0, own_fields),
 	FIELD(7, service_endpoint, announcer, "announcer", 0),
-	FIELD_LIST(8, service_endpoint, backends, "backends", 0, backend_fields, struct backend),
 	FIELD(9, service_endpoint, service, "service", 0),
 	FIELD(10, service_endpoint, template, "template", 0),
 	FIELD(11, service_endpoint, holds, "holds", FIELD_OMIT_EMPTY),

@@ -47,8 +47,7 @@ struct service_endpoint {
 	struct own_address
 		own;          /* with it, ingress ports are there and not on the nodes; IPv4 only */
 	struct str announcer; /* the node that answers for `own`; empty: none can */
-	struct str service, template; /* its id and present version; empty before RECORDS_SERVING */
-	struct backends backends;     /* only before RECORDS_SERVING */
+	struct str service, template; /* its id and present version */
 	bool holds;                   /* it pauses, so new TCP connections to `vips` wait */
 };
 extern const struct field service_endpoint_fields[];

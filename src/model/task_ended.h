@@ -3,7 +3,7 @@
  *     ended/<account>/<service>/<task>    the id of its node
  *
  * The planner waits for these logs. With this index, the nodes that collect them need not read all
- * tasks of a service. It exists from RECORDS_SERVING on. */
+ * tasks of a service. */
 #ifndef MODEL_TASK_ENDED_H
 #define MODEL_TASK_ENDED_H
 

@@ -1,6 +1,5 @@
 #include "node/disk_report.h"
 
-#include "base/version.h"
 #include "model/keys.h"
 #include "model/room.h"
 #include "node/offer.h"
@@ -58,8 +57,8 @@ static bool is_news(const struct disk_report *now)
 	               MAX(MIN(used, unused) / CHANGE_PART, MEMORY_CHANGE_MIN);
 }
 
-/* Returns whether the leader takes reports. It may still have one from before a restart. */
-static bool state_read(struct node_role *n, struct disk_report *report)
+/* Returns whether there is a state. The leader may still have a report from before a restart. */
+static bool state_read(struct node_role *n)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
@@ -70,9 +69,7 @@ static bool state_read(struct node_role *n, struct disk_report *report)
 		return false;
 	if (view_get(&t, &a, key_make(&a, KEY_ROOM, n->id), node_room_fields, &room, NULL) == 1)
 		self.told = (struct disk_report){ room.disk_free, room.memory_used };
-	if (dc.records < RECORDS_OVERCOMMIT)
-		report->memory_used = self.told.memory_used;
-	return dc.records >= RECORDS_FAULT_REPORTS;
+	return true;
 }
 
 static void sent(void *ctx, const struct err *e, struct str payload)
@@ -92,7 +89,7 @@ static void look(struct loop_timer *timer)
 	loop_after(&n->loop, timer, LOOK_MS);
 	if (!n->registered || self.sending || !is_news(&report))
 		return;
-	if (!state_read(n, &report) || !is_news(&report))
+	if (!state_read(n) || !is_news(&report))
 		return;
 	self.told = report;
 	self.sending = true;

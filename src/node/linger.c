@@ -2,7 +2,6 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
-#include "base/version.h"
 #include "model/service.h"
 #include "node/life.h"
 #include "node/report.h"
@@ -83,8 +82,7 @@ void linger_report(struct local *l)
 	auto_fd netns = -1;
 
 	if (!l->stop_sent || g->judged || !l->rec.task.id.n || l->n->stopping ||
-	    !pairs_get(&l->rec.config.labels, STR(LABEL_STACK)) || !container_resolver(&l->rec) ||
-	    l->n->policy.records < RECORDS_OPERATIONS)
+	    !pairs_get(&l->rec.config.labels, STR(LABEL_STACK)) || !container_resolver(&l->rec))
 		return;
 	g->signalled_ms = g->signalled_ms ?: now;
 	if (now < g->signalled_ms + REPORT_MS) {

@@ -6,7 +6,6 @@
 #include "base/fd.h"
 #include "base/ip.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "model/service.h"
 #include "node/activity.h"
 #include "node/life.h"
@@ -223,7 +222,7 @@ static void task_survey(struct local *l, const struct task *known)
 {
 	const struct task_compose *own = &known->compose;
 	struct task_listens report = { .id = l->id, .surveyed = true };
-	bool shows = task_shows_listeners(known) && l->n->policy.records >= RECORDS_OPERATIONS;
+	bool shows = task_shows_listeners(known);
 	bool has_network = container_resolver(&l->rec), moved;
 	auto_arena a = ARENA_INIT;
 	auto_fd netns = -1;

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/door.h"
 #include "model/node_kind.h"
@@ -52,13 +51,11 @@ static struct outlook outlook_read(struct node_role *n)
 	size_t managers = 0, away = 0;
 	auto_arena a = ARENA_INIT;
 	struct outlook o = { 0 };
-	struct cluster dc = { 0 };
 	struct nodes all = { 0 };
 	auto_view t = { 0 };
 
 	if (view_begin(n->view, &t, NULL))
 		return o;
-	view_cluster(&t, &a, &dc, NULL);
 	view_nodes(&t, &a, &all, NULL);
 	for (const struct node *node = all.v; node < all.v + all.n; node++) {
 		bool own = str_eq(node->id, n->id), manager = node_is_manager(node) && node->server;
@@ -68,7 +65,7 @@ static struct outlook outlook_read(struct node_role *n)
 		managers += manager;
 		away += manager && !own && node_is_away(node);
 	}
-	o.can_announce = all.n > 1 && dc.records >= RECORDS_SHUTDOWN;
+	o.can_announce = all.n > 1;
 	o.quorum_stays = 2 * away < managers;
 	return o;
 }

@@ -336,7 +336,7 @@ static int share_ids(struct runtime_spec *s, int64_t pid, const char *what, stru
 	return 0;
 }
 
-/* The docker-init of builds before RECORDS_CAPABILITIES is a copy of the node role without a system call filter, so nobody may trace it.
+/* The docker-init of release 0.1.0 is a copy of the node role without a system call filter, so nobody may trace it.
  * Their containers are known by their id map. */
 static int check_tracing(struct node_role *n, const struct runtime_spec *s, struct err *e)
 {

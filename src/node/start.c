@@ -6,7 +6,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/version.h"
 #include "model/failover.h"
 #include "model/grant.h"
 #include "node/cpusets.h"
@@ -176,7 +175,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 
 static bool leader_retries(const struct local *l)
 {
-	return l->n->policy.records >= RECORDS_FAILOVER && container_is_rescheduled(&l->rec);
+	return container_is_rescheduled(&l->rec);
 }
 
 void start_begin(struct local *l, struct view_txn *t)

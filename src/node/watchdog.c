@@ -144,10 +144,8 @@ void watchdog_sync(struct node_role *n, struct view_txn *t)
 	struct err e;
 
 	if (view_cluster(t, &a, &dc, &e) == 1) {
-		dc = (struct cluster){ .records = dc.records,
-			               .on_partition = on_partition_default(&dc) };
-		if (dc.records != n->policy.records ||
-		    !str_eq(dc.on_partition, n->policy.on_partition))
+		dc = (struct cluster){ .on_partition = on_partition_default(&dc) };
+		if (!str_eq(dc.on_partition, n->policy.on_partition))
 			n->watchdog.dirty = true;
 		n->policy = dc;
 	}

@@ -98,17 +98,11 @@ static void again(struct replica *r, struct queue *q, bool all, uint64_t term)
 {
 	struct queue old = *q;
 	struct pending *p;
-	struct err e;
 
 	queue_init(q);
 	while ((p = queue_take(&old))) {
 		if (!all && p->term >= term) {
 			queue_add(q, p);
-			continue;
-		}
-		if (!all && !p->traced) {
-			unknown(&e);
-			replica_answer(r, p, &e);
 			continue;
 		}
 		p->failed = false;

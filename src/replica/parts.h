@@ -22,7 +22,6 @@ struct pending {                                      /* one command, queued or 
 	struct str          result;
 	int64_t             until, end;               /* mono_ms: this step is given up then; no further try after `end` */
 	uint64_t            term;                     /* forwarded: it is run in this term or never */
-	bool                traced;                   /* forwarded: if it is done, the log says so */
 	int64_t             number;                   /* away: of the question */
 	int64_t             revision;                 /* landed: answered when that is applied */
 	uint64_t            from;                     /* another server asks; 0: our own node */

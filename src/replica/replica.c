@@ -389,7 +389,7 @@ static void run_one(struct replica *r, struct pending *p, int64_t now, int64_t *
 	shares_take(r, p, cpu_now(r) - began);
 	p->result = arena_str(&p->a, p->result);
 	arena_reset(&r->work, WORK_KEEP);
-	if (p->failed || !p->from || txn_set(&r->txn).n == mark.set || replica_records(r, &r->txn) < RECORDS_DONE)
+	if (p->failed || !p->from || txn_set(&r->txn).n == mark.set)
 		return;
 	/* So that who forwarded it finds it in the log, should we not live to answer. */
 	if (txn_done(&r->txn, &(struct txn_done){ p->from, (uint64_t)p->from_epoch, (uint64_t)p->from_number, p->result }, &p->err)) {

@@ -7,7 +7,6 @@
 #include "replica/parts.h"
 
 #include "base/agreed_time.h"
-#include "base/version.h"
 #include "store/event.h"
 
 #include <stdlib.h>
@@ -160,8 +159,6 @@ void time_run(struct replica *r)
 
 	if (!r->cfg.agrees_on_time || txn_is_open || !engine_current(r->engine))
 		return;
-	if (replica_records(r, NULL) < RECORDS_AGREED_TIME)
-		r->time.booted = own_reading();
-	else if (engine_ready(r->engine))
+	if (engine_ready(r->engine))
 		lead(r);
 }

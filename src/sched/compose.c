@@ -120,9 +120,9 @@ static bool may_be_migrating(struct plan *p, struct task *t)
 	struct task_compose *own = &t->compose;
 	bool listens = t->listens || t->listening.n;
 
-	if (!p->r->reports_activity || t->state != TASK_STARTING || own->passed ||
-	    !(t->probed || own->expected.n) || (listens && own->activity != ACTIVITY_BUSY) ||
-	    is_lost(p, t->node) || has_come(p, t->started.ns + BUSY_MAX_NS))
+	if (t->state != TASK_STARTING || own->passed || !(t->probed || own->expected.n) ||
+	    (listens && own->activity != ACTIVITY_BUSY) || is_lost(p, t->node) ||
+	    has_come(p, t->started.ns + BUSY_MAX_NS))
 		return false;
 	own->activity = own->activity ?: ACTIVITY_ASKED;
 	return own->activity != ACTIVITY_IDLE;

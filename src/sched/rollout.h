@@ -61,10 +61,8 @@ struct rollout {
 	const struct rollout_node *nodes; /* sorted by id */
 	size_t node_count;
 	int64_t now_ns;
-	bool keeps_logs, keeps_dormant; /* all nodes know how */
-	bool suspended;                 /* its account is: no task runs, and no time counts */
-	bool reports_activity;          /* all nodes do */
-	bool needed;                    /* tasks that depend on it are withdrawn, and still run */
+	bool suspended; /* its account is: no task runs, and no time counts */
+	bool needed;    /* tasks that depend on it are withdrawn, and still run */
 
 	struct rollout_step *steps;
 	size_t step_count;

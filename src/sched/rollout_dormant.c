@@ -7,7 +7,7 @@
 
 bool is_resting(const struct plan *p)
 {
-	return p->r->keeps_dormant && (service_sleeps(p->s) || job_is_between_runs(p->s));
+	return service_sleeps(p->s) || job_is_between_runs(p->s);
 }
 
 struct task *slot_dormant(const struct slot *slot)

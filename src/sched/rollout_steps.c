@@ -59,7 +59,7 @@ static void step_ended(struct plan *p, const struct task *t, bool keep)
 {
 	const struct rollout_node *n = node_of(p, t->node);
 	/* This makes the service due, which is how api/service/log_collect.c finds the task. */
-	bool unsaved = p->r->keeps_logs && task_log_is_open(t) && !p->s->removed && n && !n->lost &&
+	bool unsaved = task_log_is_open(t) && !p->s->removed && n && !n->lost &&
 	               !has_come(p, t->changed.ns + LOG_PATIENCE_NS);
 	bool leaves =
 		n && n->drained && !n->returns && (!t->anchored || mode_is_global(p->s->spec.mode));

@@ -60,9 +60,9 @@ static int check_address(struct command_env *c, struct str *address, struct cidr
 }
 
 /* Docker takes fe80::/64 as well. Such a network has IPv6 between its containers only. */
-static bool usable(struct command_env *c, struct cidr subnet)
+static bool usable(struct cidr subnet)
 {
-	return cidr6_usable(subnet) || (ip_is_link_local(subnet.ip) && subnet.bits >= 64 && subnet.bits <= 126 && records_known(c, RECORDS_LINKS));
+	return cidr6_usable(subnet) || (ip_is_link_local(subnet.ip) && subnet.bits >= 64 && subnet.bits <= 126);
 }
 
 static int check_subnet(struct command_env *c, struct network *net, const struct network *v, size_t n, struct cidr *subnet, struct err *e)
@@ -70,7 +70,7 @@ static int check_subnet(struct command_env *c, struct network *net, const struct
 	char text[IP_TEXT_MAX + 4];
 	struct cidr range;
 
-	if (!cidr_parse(net->subnet6, subnet) || !usable(c, *subnet))
+	if (!cidr_parse(net->subnet6, subnet) || !usable(*subnet))
 		return err_set(e, EINVAL, "invalid network config:\ninvalid subnet %.*s: it must be an IPv6 network of /16 to /126 such as "
 		               "fd00:1::/64", SHOWN(net->subnet6));
 	cidr_format(cidr_network(*subnet), text);

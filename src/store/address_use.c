@@ -133,8 +133,7 @@ int address_holder_set(struct command_env *c, const struct pool *p, struct str i
 {
 	struct str key = key_make(c->a, KEY_ADDRESS, p->id, ip), since = since_key(c->a, p, ip);
 
-	if (records_known(c, RECORDS_SUSPENSION) &&
-	    (use_end(c, p, ip, e) ||
+	if ((use_end(c, p, ip, e) ||
 	     (holder.n ? number_put(c, since, c->now_ns, e) : txn_del(c->t, since, e))))
 		return -1;
 	return holder.n ? txn_put_raw(c->t, key, holder, e) : txn_del(c->t, key, e);

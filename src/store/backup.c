@@ -1,6 +1,5 @@
 #include "store/backup.h"
 
-#include "base/version.h"
 #include "codec/rec.h"
 #include "codec/crypto/sshwire.h"
 #include "codec/crypto/x509.h"
@@ -264,32 +263,14 @@ struct restore {
 	struct pair        loss;                      /* the record of this restore, until its key's turn has come */
 };
 
-static int records_read(void *ctx, struct str key, struct str val, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-
-	if (!str_is(key, KEY_CLUSTER))
-		return 0;
-	if (rec_decode(&a, val, cluster_fields, &dc, e))
-		return -1;
-	*(int64_t *)ctx = dc.records;
-	return 0;
-}
-
-static int loss_prepare(struct restore *r, struct arena *a, const char *path, int64_t revision, struct err *e)
+static void loss_prepare(struct restore *r, struct arena *a, int64_t revision)
 {
 	struct loss l = loss_of_restore(a, r->made_ns, r->data.n > 0);
-	int64_t records = 0;
 
-	if (backup_scan(path, records_read, &records, e))
-		return -1;
 	l.revision = revision + 1;
 	l.id = loss_id(a, l.revision, 0);
 	l.time.ns = clock_wall_ns();
-	if (records >= RECORDS_LOSSES)
-		r->loss = (struct pair){ loss_key(a, &l), rec_encode_arena(a, loss_fields, &l) };
-	return 0;
+	r->loss = (struct pair){ loss_key(a, &l), rec_encode_arena(a, loss_fields, &l) };
 }
 
 static int lost_node(struct restore *r, struct str key, struct str val, struct err *e)
@@ -356,7 +337,8 @@ int backup_restore(const char *path, const char *log_dir, uint64_t server, struc
 	r.data = data;
 	r.made_ns = h.made.ns;
 	meta.index = meta.conf_index = (uint64_t)revision;
-	if (loss_prepare(&r, &a, path, revision, e) == 0 && disk_dir_open(&to, log_dir, e) == 0 && engine_conf_encode(&me, 1, &a, &meta.conf, e) == 0 &&
+	loss_prepare(&r, &a, revision);
+	if (disk_dir_open(&to, log_dir, e) == 0 && engine_conf_encode(&me, 1, &a, &meta.conf, e) == 0 &&
 	    snap_begin(&r.w, &to.disk, &meta, e) == 0) {
 		rc = snap_read_file(&from.disk, name, &a, &ignored, restore_one, &r, e) || snap_finish(&r.w, e) ||
 		     logfile_create(&to.disk, server, meta.index, meta.term, e) ? -1 : 0;

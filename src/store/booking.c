@@ -60,7 +60,7 @@ static int counterpart(struct command_env *c, const struct container *ct, bool r
 		            container_fields, out, e) < 0)
 			return -1;
 		if (out->booking.released == released && !out->task.id.n)
-			return records_known(c, RECORDS_OVERCOMMIT);
+			return 1;
 	}
 	return 0;
 }

@@ -44,20 +44,19 @@ COMMAND(cmd_cluster_init)
 		cl->id = alloc_uuid(c);
 	cl->created.ns = c->now_ns;
 	cl->records = n->records;
-	if (cl->records >= RECORDS_FAILOVER)
-		cl->on_partition = STR("keep");
-	cl->encrypt = cl->records >= RECORDS_ENCRYPTION && str_is(n->wireguard, WIREGUARD_READY);
+	cl->on_partition = STR("keep");
+	cl->encrypt = str_is(n->wireguard, WIREGUARD_READY);
 	cl->encryption_stage = n->tunnel.stage = cl->encrypt ? ENCRYPTION_ENFORCED : ENCRYPTION_OFF;
 	cl->next_vni = cl->next_uid_slot = cl->next_port = 0;
 	if (!n->id.n)
 		n->id = c->node;
 	n->joined.ns = n->seen.ns = c->now_ns;
 	n->server = c->server;
-	if (cl->records >= RECORDS_DEFAULT_SNAPSHOTS && txn_put_raw(c->t, STR(KEY_DEFAULT_SNAPSHOT), STR(DEFAULT_SNAPSHOT_INITIAL), e))
+	if (txn_put_raw(c->t, STR(KEY_DEFAULT_SNAPSHOT), STR(DEFAULT_SNAPSHOT_INITIAL), e))
 		return -1;
 	if (cluster_save(c, cl, e) || put_packages(c, e))
 		return -1;
-	if (cl->records >= RECORDS_DOOR_SOURCE && door_source_set(c, STR(DOOR_SOURCE_PRIVATE), e))
+	if (door_source_set(c, STR(DOOR_SOURCE_PRIVATE), e))
 		return -1;
 	return txn_put(c->t, key_make(c->a, "d", n->id, STR_NONE, STR_NONE), node_fields, n, e) ||
 	       place_node_changed(c, n, e) || put_operator(c, e) ? -1 : 0;

@@ -3,7 +3,6 @@
 #ifndef STORE_CMD_H
 #define STORE_CMD_H
 
-#include "base/version.h"
 #include "model/keys.h"
 #include "model/volume_snapshot.h"
 #include "store/commands.h"

@@ -1,6 +1,5 @@
 #include "store/default_ipv6.h"
 
-#include "base/version.h"
 #include "os/caps.h"
 #include "store/cmd.h"
 
@@ -33,8 +32,7 @@ int default_ipv6_decide(struct command_env *c, struct network *net, struct err *
 {
 	struct nodes nodes = { 0 };
 
-	if (net->ipv6_by_default && network_suits(net) && records_known(c, RECORDS_DEFAULT_IPV6) &&
-	    nodes_list(c, &nodes, e))
+	if (net->ipv6_by_default && network_suits(net) && nodes_list(c, &nodes, e))
 		return -1;
 	net->ipv6_by_default = nodes.n > 0;
 	for (size_t i = 0; i < nodes.n; i++)

@@ -1,6 +1,5 @@
 #include "store/door_source.h"
 
-#include "base/version.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -12,8 +11,6 @@ int door_source_set(struct command_env *c, struct str value, struct err *e)
 	if (!str_is(value, DOOR_SOURCE_PRIVATE) && !str_is(value, DOOR_SOURCE_UPLINK))
 		return err_set(e, EINVAL, "door-source is private or uplink, not \"%.*s\"",
 		               STR_ARG(str_head(value, 40)));
-	if (records_require(c, RECORDS_DOOR_SOURCE, "door-source", e))
-		return -1;
 	return txn_put_raw(c->t, STR(KEY_DOOR_SOURCE), value, e);
 }
 

@@ -56,7 +56,7 @@ int drbd_volume_check_new(struct command_env *c, const struct volume *v, struct 
 
 	if (!volume_has_two_copies(&v->options))
 		return 0;
-	if (records_require(c, RECORDS_DRBD_VOLUMES, "copies=2", e) || nodes_list(c, &all, e) ||
+	if (nodes_list(c, &all, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DRBD_VOLUME, v->account),
 	             DRBD_VOLUMES_OF_ACCOUNT, &own, e))
 		return -1;

@@ -33,8 +33,7 @@ static int cloudapi_port_check(struct command_env *c, int64_t port, struct err *
 
 	if (port < 1 || port > UINT16_MAX)
 		return err_set(e, EINVAL, "cloudapi-port must be from 1 to 65535");
-	if (records_require(c, RECORDS_CLOUDAPI_PORT, "cloudapi-port", e) ||
-	    txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", (int)port), 1, &published,
+	if (txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", (int)port), 1, &published,
 	             e))
 		return -1;
 	if (published.n)
@@ -45,8 +44,7 @@ static int cloudapi_port_check(struct command_env *c, int64_t port, struct err *
 
 static int default_snapshot_set(struct command_env *c, struct str value, struct err *e)
 {
-	if (default_snapshot_parse(value, &(int64_t){ 0 }, e) ||
-	    records_require(c, RECORDS_DEFAULT_SNAPSHOTS, "default-snapshot", e))
+	if (default_snapshot_parse(value, &(int64_t){ 0 }, e))
 		return -1;
 	return txn_put_raw(c->t, STR(KEY_DEFAULT_SNAPSHOT), value, e);
 }
@@ -55,8 +53,6 @@ static int track_writes_set(struct command_env *c, struct str value, struct err 
 {
 	if (!str_is(value, "on") && !str_is(value, "off"))
 		return err_set(e, EINVAL, "track-writes is on or off");
-	if (records_require(c, RECORDS_PATCHES, "track-writes", e))
-		return -1;
 	return txn_put_raw(c->t, STR(KEY_TRACK_WRITES), value, e);
 }
 
@@ -86,16 +82,13 @@ COMMAND(cmd_datacenter_set)
 	if (!q->on_partition.n || str_eq(q->on_partition, on_partition_default(&dc)))
 		return 0;
 	dc.on_partition = q->on_partition;
-	return records_require(c, RECORDS_FAILOVER, "on-partition keep", e)
-	               ?: cluster_save(c, &dc, e);
+	return cluster_save(c, &dc, e);
 }
 
-int failover_check_label(struct command_env *c, const struct container *ct, struct err *e)
+int failover_check_label(const struct container *ct, struct err *e)
 {
 	const struct str *label = pairs_get(&ct->config.labels, STR(LABEL_ON_PARTITION));
 
-	if (label && str_is(*label, "keep"))
-		return records_require(c, RECORDS_FAILOVER, "label " LABEL_ON_PARTITION "=keep", e);
 	return label ? on_partition_check("label " LABEL_ON_PARTITION, *label, e) : 0;
 }
 
@@ -142,8 +135,6 @@ int stale_addresses_retain(struct command_env *c, struct container *ct, struct e
 	struct str key = key_make(c->a, KEY_STALE_INSTANCE, ct->node, ct->id);
 	struct stale_instance earlier = { 0 }, all = { 0 };
 
-	if (!records_known(c, RECORDS_FAILOVER))
-		return 0;
 	if (txn_get(c->t, c->a, key, stale_instance_fields, &earlier, e) < 0)
 		return -1;
 	all.endpoints.v = arena_new_n(c->a, struct endpoint_settings,
@@ -203,9 +194,6 @@ int failover_check_reach(struct command_env *c, const struct container *ct, bool
 		moves = (moves || lease_over) &&
 		        (reach.cost == REACH_FREE || !container_is_wanted(ct));
 	}
-	if ((served && !records_known(c, RECORDS_REACH)) ||
-	    (container_has_nfs(ct) && !records_known(c, RECORDS_NFS_FAILOVER)))
-		moves = false;
 	return moves ? 0
 	             : err_set(e, EPERM, "container %.*s cannot move to another node",
 	                       STR_ARG(ct->id));

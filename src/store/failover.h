@@ -6,7 +6,7 @@
 #include "store/cmd.h"
 
 /* Checks the on-partition label of a new container. */
-int failover_check_label(struct command_env *c, const struct container *ct, struct err *e);
+int failover_check_label(const struct container *ct, struct err *e);
 
 /* Fails with EPERM unless the container may be started afresh on another node. */
 int failover_check_reach(struct command_env *c, const struct container *ct, bool lease_over,

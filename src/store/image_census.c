@@ -1,7 +1,6 @@
 #include "store/image_census.h"
 
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "sched/copies.h"
@@ -110,15 +109,13 @@ static int count_copies(struct view_txn *t, struct arena *a, struct str node,
 int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e)
 {
 	auto_map index = { 0 }; /* "<account>/<image id>" -> struct census_image */
-	struct cluster dc = { 0 };
 	int rc;
 
 	*out = (struct image_census){ 0 };
-	if (view_cluster(t, a, &dc, e) < 0 || view_nodes(t, a, &out->nodes, e) ||
+	if (view_nodes(t, a, &out->nodes, e) ||
 	    view_list(t, a, STR(KEY_IMAGE "/"), census_image_fields, sizeof(*out->images.v),
 	              &out->images, e))
 		return -1;
-	out->tracked = dc.records >= RECORDS_FAILOVER;
 	for (size_t i = 0; i < out->images.n; i++) {
 		struct census_image *image = &out->images.v[i];
 
@@ -137,7 +134,7 @@ int64_t image_census_short(const struct image_census *c)
 	size_t possible = 0;
 	int64_t count = 0;
 
-	if (!c->tracked || c->nodes.n < COPIES)
+	if (c->nodes.n < COPIES)
 		return 0;
 	for (size_t i = 0; i < c->nodes.n && possible < COPIES; i++)
 		possible += !str_is(c->nodes.v[i].availability, "drain");

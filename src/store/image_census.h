@@ -16,7 +16,6 @@ struct census_image {
 struct image_census {
 	struct nodes nodes;
 	LIST_OF(struct census_image) images; /* by account */
-	bool tracked; /* false until every node is upgraded: `copies` is 0 for all */
 };
 
 int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e);

@@ -54,7 +54,7 @@ static int entry_load(struct command_env *c, const struct container *ct, struct 
 		return 0;
 	found = txn_get(c->t, c->a, en->key, tally_fields, &en->tally, e);
 	en->stored = found == 1;
-	if (found || !records_known(c, RECORDS_BILLING))
+	if (found)
 		return found;
 	return first_tally(c, ct, &en->tally, e) ? -1 : 1;
 }

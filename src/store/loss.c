@@ -59,7 +59,7 @@ int losses_record(struct command_env *c, const struct losses *all, struct err *e
 	struct strs accounts = { 0 };
 	size_t number = 0;
 
-	if (!all->n || !records_known(c, RECORDS_LOSSES))
+	if (!all->n)
 		return 0;
 	for (struct loss *l = all->v; l < all->v + all->n; l++) {
 		if (!str_is(l->account, LOSS_OF_ALL) &&
@@ -82,12 +82,9 @@ int losses_record(struct command_env *c, const struct losses *all, struct err *e
 static bool reruns_migrations(struct object_tree state, const struct project_record *p)
 {
 	struct stack_members members;
-	struct cluster dc = { 0 };
 	struct err ignored;
 
-	if (state_get(state, STR(KEY_CLUSTER), cluster_fields, &dc, &ignored) < 0 ||
-	    dc.records < RECORDS_OPERATIONS ||
-	    stack_members_read(state, p->account, p->name, &members, &ignored))
+	if (stack_members_read(state, p->account, p->name, &members, &ignored))
 		return false;
 	for (size_t i = 0; i < members.n; i++)
 		if (service_is_migration(&members.v[i].service.spec))

@@ -5,8 +5,7 @@
 #include "model/loss.h"
 #include "store/commands.h"
 
-/* Gives each its id, time and revision. It leaves out those whose account is gone, and all before
- * RECORDS_LOSSES. */
+/* Gives each its id, time and revision. It leaves out those whose account is gone. */
 int losses_record(struct command_env *c, const struct losses *all, struct err *e);
 
 /* "Project shop stays at release 4, ..." if the volume's project has had a deploy since `taken_ns`;

@@ -129,7 +129,7 @@ int lost_objects_record(struct command_env *c, const struct node *n, struct err 
 	struct str key = key_make(c->a, KEY_PROGRESS, n->id);
 	int more;
 
-	if (!records_known(c, RECORDS_LOSSES) || !has_last_copies(&s))
+	if (!has_last_copies(&s))
 		return txn_del(c->t, key, e);
 	if (txn_get(c->t, c->a, key, progress_fields, &s.at, e) < 0)
 		return -1;

@@ -5,7 +5,6 @@
 #include "store/migration.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "model/keys.h"
 #include "model/reach.h"
 #include "store/service/task.h"
@@ -166,7 +165,7 @@ static bool serves_elsewhere(struct command_env *c, const struct task *t)
  * serve and have a slot: the task of a global service has no other node to go to. */
 static bool must_make_way(struct command_env *c, const struct task *t)
 {
-	if (!records_known(c, RECORDS_MAKES_WAY) || !t->slot)
+	if (!t->slot)
 		return false;
 	return (t->serving || t->makes_way) && !serves_elsewhere(c, t);
 }

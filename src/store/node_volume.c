@@ -1,7 +1,6 @@
 #include "store/node_volume.h"
 
 #include "base/find.h"
-#include "base/version.h"
 #include "model/instance.h"
 #include "model/project.h"
 #include "model/share.h"
@@ -35,12 +34,10 @@ int node_volumes_of(struct command_env *c, const struct volume *v, struct node_v
 	return volume_has_node_scope(&v->options) ? list(c, v->name, out, e) : 0;
 }
 
-int volume_scope_admit(struct command_env *c, const struct volume *v, struct err *e)
+int volume_scope_admit(const struct volume *v, struct err *e)
 {
 	if (!volume_has_node_scope(&v->options))
 		return 0;
-	if (records_support(c, RECORDS_NODE_VOLUMES, "scope=node", e))
-		return -1;
 	if (str_is(v->driver, DRIVER_SHARED))
 		return err_set(e, EINVAL,
 		               "a " DRIVER_SHARED " volume has the same files on every node; for "

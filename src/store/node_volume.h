@@ -14,7 +14,7 @@ int node_volumes_of(struct command_env *c, const struct volume *v, struct node_v
                     struct err *e);
 
 /* Checks the scope of a volume that is about to be created. */
-int volume_scope_admit(struct command_env *c, const struct volume *v, struct err *e);
+int volume_scope_admit(const struct volume *v, struct err *e);
 
 /* If `v` has scope=node, replaces it by its node volume on the node of `ct`, and points `m` at
  * that. ENOSPC: it would be created empty while its files may still come back from a backup. */

@@ -4,7 +4,6 @@
  * at all nodes. */
 #include "base/find.h"
 #include "base/map.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/room.h"
 #include "model/share.h"
@@ -180,8 +179,7 @@ int place_node_changed(struct command_env *c, const struct node *node, struct er
 	n = before;
 	n.node = node->id;
 	n.has = (struct amounts){ node->memory, node->cpus * 1000000000, node->disk };
-	if (records_known(c, RECORDS_MEMORY_RESERVE))
-		n.has.memory -= node->memory_reserve;
+	n.has.memory -= node->memory_reserve;
 	n.drained = node_is_leaving(node);
 	n.lost = str_is(node->state, "lost");
 	if (n.lost != before.lost && ledger_node_changed(c, &n, e))
@@ -780,7 +778,7 @@ int place_choose_instead_of(struct command_env *c, struct container *ct, const s
 {
 	if (choose(c, ct, old, false, e) == 0)
 		return 0;
-	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) ? choose(c, ct, old, true, e) : -1;
+	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) ? choose(c, ct, old, true, e) : -1;
 }
 
 int place_choose(struct command_env *c, struct container *ct, struct err *e)

@@ -7,7 +7,7 @@
 #include "store/cmd.h"
 
 /* These record that `v` is about to leave its files on v->node. They do nothing for a volume that
- * has none, or before RECORDS_REMOVED. */
+ * has none. */
 int removed_keep(struct command_env *c, const struct volume *v, const char *reason, struct err *e);
 int removed_keep_lost(struct command_env *c, const struct volume *v, struct str successor,
                       struct err *e);

@@ -1,6 +1,5 @@
 #include "store/restore.h"
 
-#include "base/version.h"
 #include "model/backup.h"
 #include "model/reach.h"
 #include "model/share.h"
@@ -175,17 +174,16 @@ static struct str volume_obstacle(const struct users *all, const struct containe
 
 /* A task that can reach the volume from any node does not follow it. Its service replaces it, and
  * so keeps to its own rules of placement. */
-static bool is_replaced(const struct users *all, const struct user *u)
+static bool is_replaced(const struct user *u)
 {
-	return u->ct.task.id.n && (u->stays_behind || container_moves(&u->ct)) &&
-	       all->dc.records >= RECORDS_REACH;
+	return u->ct.task.id.n && (u->stays_behind || container_moves(&u->ct));
 }
 
 static bool would_leave(const struct users *all, const struct user *u)
 {
 	if (container_runs_once(&u->ct) && (u->ct.want == WANT_RUNNING || u->ct.held))
 		return false; /* it may have begun, so it ends where it is */
-	return u->lost && !is_replaced(all, u) && u->ct.want != WANT_REMOVED &&
+	return u->lost && !is_replaced(u) && u->ct.want != WANT_REMOVED &&
 	       (!all->r->failover || container_is_wanted(&u->ct));
 }
 
@@ -271,8 +269,7 @@ static int check_benefit(const struct users *all, struct err *e)
 		return 0;
 	err_set(e, EBUSY, RESTORE_UNWANTED);
 	for (const struct user *u = all->v; u < all->v + all->n; u++) {
-		if (container_is_wanted(&u->ct) &&
-		    (!u->lost || leaves(all, u) || is_replaced(all, u)))
+		if (container_is_wanted(&u->ct) && (!u->lost || leaves(all, u) || is_replaced(u)))
 			return 0;
 		if (u->obstacle.n)
 			err_set(e, EBUSY, "container %.*s cannot leave its lost node: %.*s",
@@ -448,10 +445,9 @@ static int abandon(struct users *all, struct container *ct, struct err *e)
 	struct command_env *c = all->c;
 	int64_t left_ns = all->r->failover ? 0 : lease_left_ns(all, ct);
 
-	/* With EINPROGRESS, the leader itself repeats the command without a pause. */
 	if (left_ns && c->now_ns < all->r->created.ns + left_ns)
-		return err_set(e, records_known(c, RECORDS_EARLY_SWITCH) ? ETIME : EINPROGRESS,
-		               "container %.*s may still run on its lost node", STR_ARG(ct->name));
+		return err_set(e, ETIME, "container %.*s may still run on its lost node",
+		               STR_ARG(ct->name));
 	if ((ct->want == WANT_RUNNING || container_is_running(ct)) &&
 	    failover_abandon(c, ct, &all->dc, e))
 		return -1;

@@ -34,12 +34,8 @@ int sites_read(struct object_tree state, const struct container *c, struct sites
                struct err *e)
 {
 	struct site *each = arena_new_n(state.a, struct site, c->mounts.n);
-	struct cluster dc = { 0 };
 
-	if (c->mounts.n &&
-	    state.get(state.txn, state.a, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
-		return -1;
-	*out = (struct sites){ each, dc.records };
+	*out = (struct sites){ each };
 	for (size_t i = 0; i < c->mounts.n; i++) {
 		const struct mount_point *m = &c->mounts.v[i];
 

@@ -24,8 +24,7 @@ int tenancy_read(struct view_txn *t, struct arena *a, struct tenancy *out, struc
 
 static int tenancy_save(struct command_env *c, const struct tenancy *t, struct err *e)
 {
-	return records_require(c, RECORDS_TENANTS, "a setting for tenants", e)
-	               ?: txn_put(c->t, STR(KEY_TENANCY), tenancy_fields, t, e);
+	return txn_put(c->t, STR(KEY_TENANCY), tenancy_fields, t, e);
 }
 
 /* --- prices --- */

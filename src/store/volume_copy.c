@@ -1,7 +1,6 @@
 #include "store/volume_copy.h"
 
 #include "base/find.h"
-#include "base/version.h"
 #include "model/account.h"
 #include "model/backup.h"
 #include "model/backup_schedule.h"
@@ -286,14 +285,9 @@ static int backup_is_in_reach(struct object_tree state, struct copy_query q, str
 {
 	auto_state_walk all = { .state = state,
 		                .prefix = STR(KEY_SERVICE "/" OPERATOR_ACCOUNT "/") };
-	struct cluster dc = { 0 };
 	struct service job;
 	int more;
 
-	if (state_get(state, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
-		return -1;
-	if (dc.records < RECORDS_NODE_RESCUE)
-		return 0;
 	while ((more = STATE_NEXT(&all, service_fields, &job, e)) > 0) {
 		const struct str *nodes = pairs_get(&job.spec.labels, STR(LABEL_BACKUP_NODES));
 

@@ -1,7 +1,6 @@
 /* What CloudAPI lets a volume ask for: a home by affinity, and users on certain networks. */
 #include "store/cmd.h"
 
-#include "base/version.h"
 #include "sched/rules.h"
 #include "store/record.h"
 
@@ -11,9 +10,6 @@ int volume_terms_apply(struct command_env *c, struct volume *v, struct err *e)
 {
 	struct container like = { .account = v->account, .resources.disk = v->size };
 
-	if ((v->networks.n || v->affinities.n) &&
-	    records_support(c, RECORDS_VOLUME_TERMS, "a volume's network or affinity", e))
-		return -1;
 	if (!v->affinities.n || v->node.n)
 		return 0;
 	pairs_set(c->a, &like.config.labels, STR(LABEL_AFFINITIES), v->affinities);

@@ -144,7 +144,7 @@ static void world_begin(struct world *w, uint64_t seed)
 	w->trailing = 4 * INFLIGHT_MAX + (unsigned)roll(w, 50);
 	w->want = roll(w, 4) ? 1 + (int)roll(w, 5) : 6 + (int)roll(w, WANT_MAX - 5);
 	w->changing = roll(w, 3) != 0;
-	w->records = roll(w, 8) ? triton_records : RECORDS_FIRST; /* of an old build: entries do not say what they did */
+	w->records = roll(w, 8) ? triton_records : RECORDS_0_8;
 	if (seed >= SERVICE_SEEDS) {
 		w->records = triton_records;
 		w->patient = seed % 2;

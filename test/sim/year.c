@@ -125,6 +125,7 @@ bool year_send_payload(const struct host *from, struct str account, int cmd, str
 		.server = from ? from - year.hosts + 1 : 0,
 		.revision = self.revision + 1,
 		.now_ns = clock_wall_ns(),
+		.operation_of = year.operation_of,
 		.event_n = &events,
 		.random = draw,
 		.random_ctx = &self.chance,

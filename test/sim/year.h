@@ -116,6 +116,7 @@ extern struct year {
 	struct str network, config; /* ids */
 	struct view *view;
 	struct arena lasting, tick; /* what is read lives until the next tick */
+	struct str operation_of;    /* the project whose driver sends the commands, if any */
 	struct err e;               /* of the last command */
 	struct str result;
 	struct str reply; /* of the last handler, as a record */

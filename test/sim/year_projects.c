@@ -8,13 +8,14 @@
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/failover.h"
-#include "model/project.h"
+#include "model/operation.h"
 
 #define DEPLOYS 16
 
 struct deployed {
 	struct app app; /* only its name, which is also that of the project */
 	struct str holder;
+	struct operation_fence fence;       /* of its last operation */
 	struct str images[3 * DEPLOYS + 1]; /* that each release had when it was first seen */
 };
 
@@ -30,16 +31,56 @@ static struct project_record record_of(const struct deployed *s)
 	return (struct project_record){ 0 };
 }
 
-static bool lock_set(const struct deployed *s, struct str holder)
-{
-	return AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock,
-	                { s->app.name, holder, .version = record_of(s).lock_version });
-}
-
 static void must(bool accepted, const char *what)
 {
 	if (!accepted)
 		year_fail("%s is refused: %s", what, year.e.msg);
+}
+
+/* Returns whether `holder` has the lock. A client that does not get it leaves the queue. */
+static bool lock_take(const struct deployed *s, struct str holder)
+{
+	must(AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock, { s->app.name, holder, .waits = true }),
+	     "a place in the queue");
+	if (str_eq(record_of(s).lock_holder, holder))
+		return true;
+	must(AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock,
+	              { s->app.name, holder, .leaves = true }),
+	     "the end of a wait");
+	return false;
+}
+
+static void lock_leave(const struct deployed *s)
+{
+	must(AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock,
+	              { s->app.name, s->holder, .leaves = true }),
+	     "the lock's release");
+}
+
+/* Until operation_end(), the commands are those of its driver. */
+static void operation_begin(struct deployed *s, const char *kind, int64_t release)
+{
+	struct operation op = { 0 };
+
+	must(AS_OWNER(NULL, CMD_OPERATION_BEGIN, operation_begin,
+	              { s->app.name, s->holder, str_of(kind),
+	                .request = { .deploy.release = release, .timeout_ms = 1000 } }),
+	     "a hand-over");
+	year_result(operation_head_fields, &op);
+	s->fence = (struct operation_fence){ s->app.name, op.number, op.term };
+	s->holder = operation_holder(&year.lasting, &op);
+	year.operation_of = s->app.name;
+}
+
+/* Then another client has the lock. */
+static void operation_end(struct deployed *s, int64_t phase)
+{
+	year.operation_of = STR_NONE;
+	must(AS_OWNER(NULL, CMD_OPERATION_REPORT, operation_report,
+	              { s->fence, { .phase = phase } }),
+	     "the end of an operation");
+	s->holder = arena_printf(&year.lasting, "after %lld", (long long)s->fence.number);
+	must(lock_take(s, s->holder), "the lock");
 }
 
 /* It has no task, so it needs no room. `volume` is the project whose volume it writes. */
@@ -99,15 +140,15 @@ static void deploy(struct deployed *s, const struct deployed *other, struct str 
 	bool fails = p.current && year_chance(4) == 0;
 	struct service_put put;
 
-	if (p.lock_holder.n && lock_set(s, STR("hasty")))
+	if (p.lock_holder.n && lock_take(s, STR("hasty")))
 		year_fail("two deploys have the lock");
 	if (p.lock_holder.n)
 		year_wait(DEPLOY_LEASE_SECONDS + 1);
 	s->holder = image;
-	must(lock_set(s, s->holder), "the lock");
+	must(lock_take(s, s->holder), "the lock");
 	volume_ensure(s);
-	must(AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin,
-	              { s->app.name, s->holder, .release = target }),
+	operation_begin(s, target ? "rollback" : "deploy", target);
+	must(AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin, { s->app.name, .holder = s->holder }),
 	     "a deploy");
 	must(AS_OWNER(NULL, CMD_IMAGE_PUT, image_put, { .image.id = image }), "an image");
 	put = put_of(s, image, other->app.name);
@@ -124,6 +165,7 @@ static void deploy(struct deployed *s, const struct deployed *other, struct str 
 		go_back(s, p.current);
 	must(AS_OWNER(NULL, CMD_DEPLOY_END, deploy_end, { s->app.name, s->holder, !fails, true }),
 	     "its end");
+	operation_end(s, PHASE_FAILED);
 }
 
 static void check_releases(struct deployed *s)
@@ -184,30 +226,33 @@ static void snapshot_take(const struct deployed *s, struct str volume, struct st
 	     "a project's snapshot");
 }
 
-/* The lock may be lost at the last moment, and then nothing must change. */
+/* The operation may end at the last moment, and then nothing must change. */
 static void restore(struct deployed *s, struct str volume)
 {
 	struct project_record p = record_of(s);
 	const struct project_snapshot *from = p.snapshots.v;
-	const struct project_restore q = { p.name, s->holder, from->label, from->created,
-		                           .volumes = from->volumes };
+	struct project_restore q = { p.name, .snapshot = from->label, from->created,
+		                     from->volumes };
 	bool is_interrupted = year_chance(3) == 0, has_switched;
 
+	operation_begin(s, "restore", from->release);
+	q.holder = s->holder;
 	must(year_send(NULL, OWNER, CMD_PROJECT_STAGE, project_restore_fields, &q), "a restore");
-	must(AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin,
-	              { p.name, s->holder, .release = from->release, .stops = true }),
+	must(AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin, { p.name, .holder = s->holder }),
 	     "the release of a snapshot");
 	if (year_send(NULL, OWNER, CMD_PROJECT_SWITCH, project_restore_fields, &q))
 		year_fail("a project switches to files that are not verified");
 	must(restore_step(volume, "stage"), "a staged volume");
 	if (is_interrupted)
-		must(lock_set(s, STR_NONE) && lock_set(s, s->holder = STR("next")), "the lock");
+		operation_end(s, PHASE_FAILED);
 	if (restore_step(volume, "switch"))
 		year_fail("a volume switches without its project");
 	has_switched = year_send(NULL, OWNER, CMD_PROJECT_SWITCH, project_restore_fields, &q);
 	if (has_switched == is_interrupted || has_switched != (volume_named(volume).hold.n > 0) ||
 	    record_of(s).current != (has_switched ? from->release : p.current))
 		year_fail("code and data of %s do not go back together", s->app.name.p);
+	if (!is_interrupted)
+		operation_end(s, PHASE_FAILED);
 }
 
 /* The former release may stay, as long as it holds on to nothing. */
@@ -238,18 +283,20 @@ static void remove_with(const struct deployed *s, struct str volume)
 
 static void copy_and_remove(const struct deployed *source, struct str volume, struct str label)
 {
-	const struct deployed s = { .app.name = STR("site-copy"), .holder = STR("copier") };
+	struct deployed s = { .app.name = STR("site-copy"), .holder = STR("copier") };
 	struct pair copied = { project_volume_name(&year.lasting, s.app.name), volume };
 
-	must(lock_set(&s, s.holder), "the lock");
+	must(lock_take(&s, s.holder), "the lock");
 	if (!told(AS_OWNER(NULL, CMD_PROJECT_COPY, project_copy,
 	                   { s.app.name,
 	                     s.holder,
 	                     { source->app.name, .snapshot = label },
 	                     { &copied, 1 } })))
 		return; /* the account's limits may have no room for it */
+	operation_begin(&s, "deploy", 0);
 	if (AS_OWNER(NULL, CMD_DEPLOY_BEGIN, deploy_begin, { s.app.name, .holder = s.holder }))
 		year_fail("a copy starts without its data");
+	operation_end(&s, PHASE_FAILED);
 	remove_with(&s, copied.key);
 }
 
@@ -272,11 +319,11 @@ static void whole_life(struct deployed *s, const struct deployed *other)
 
 	if (!home.id.n || str_is(home.state, "lost") || record_of(s).lock_holder.n)
 		return;
-	must(lock_set(s, s->holder), "the lock");
+	must(lock_take(s, s->holder), "the lock");
 	snapshot_take(s, volume, label);
 	failover_switch(s, volume, true);
 	for (int i = 0; i <= RELEASES_KEPT && !year.failed; i++) {
-		must(lock_set(s, STR_NONE), "the lock's release");
+		lock_leave(s);
 		deploy(s, other, arena_printf(&year.lasting, "sha256:e%063d", i));
 		check_releases(s);
 	}
@@ -303,7 +350,7 @@ static void projects_live(const void *unused)
 		deploy(&sites[at], &sites[!at], images.v[i]);
 		is_abandoned = year_chance(DEPLOYS) == 0;
 		if (!is_abandoned)
-			must(lock_set(&sites[at], STR_NONE), "the lock's release");
+			lock_leave(&sites[at]);
 		must(AS_OWNER(NULL, CMD_IMAGE_PRUNE, image_prune,
 		              { .image_ids = images, .all = true }),
 		     "a prune");

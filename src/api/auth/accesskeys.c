@@ -4,7 +4,6 @@
 #include "base/agreed_time.h"
 #include "base/find.h"
 #include "base/rand.h"
-#include "base/version.h"
 
 #include <errno.h>
 
@@ -56,8 +55,7 @@ int api_accesskey_add(struct req *r, struct accesskey *k, struct err *e)
 	struct rbac_entry owner;
 	auto_view t = { 0 };
 
-	if (records_need(r, RECORDS_OBJECTS, "an access key", e) || api_view(r, &t, e) ||
-	    owner_find(r, &t, k->user, &owner, e))
+	if (api_view(r, &t, e) || owner_find(r, &t, k->user, &owner, e))
 		return -1;
 	view_end(&t);
 	k->id = arena_printf(&r->arena, "%.*s_%.*s", STR_ARG(who(r)->login), STR_ARG(digits));

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/cond.h"
 #include "base/map.h"
-#include "base/version.h"
 #include "model/secrets_key.h"
 #include "store/view_records.h"
 
@@ -18,21 +17,13 @@ static struct {
 	struct arena arena;
 } opened = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-static bool may_seal(struct view_txn *t)
-{
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-
-	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_WORKERS;
-}
-
 int credential_seal(struct req *r, struct str *secret, struct str *sealed, struct err *e)
 {
 	auto_view t = { 0 };
 
 	if (api_view(r, &t, e))
 		return -1;
-	if (!secret->n || !may_seal(&t))
+	if (!secret->n)
 		return 0;
 	if (secret_seal(&r->arena, api_of(r)->sealer, *secret, sealed, e))
 		return -1;
@@ -131,7 +122,7 @@ void credentials_scan(struct api *api, struct view_txn *t)
 {
 	static int64_t next_ms;
 
-	if (clock_mono_ms() >= next_ms && may_seal(t) && !scan_plain(api, t, STR(KEY_BUCKET "/")) &&
+	if (clock_mono_ms() >= next_ms && !scan_plain(api, t, STR(KEY_BUCKET "/")) &&
 	    !scan_plain(api, t, STR(KEY_ACCESSKEY "/")))
 		next_ms = clock_mono_ms() + RESCAN_MS;
 }

@@ -3,7 +3,6 @@
 #include "api/auth/access.h"
 #include "base/agreed_time.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/crypto/pubkey.h"
 
 #include <errno.h>
@@ -115,8 +114,7 @@ int session_link(struct req *r, struct str address, struct portal_link *link, st
 	if (api_view(r, &t, e) || key_added(&t, &r->arena, &owner, &in.key_added, e) < 0)
 		return -1;
 	view_end(&t);
-	if (records_need(r, RECORDS_PORTAL, "the portal", e) ||
-	    api_command(r, CMD_SESSION_LINK, session_change_fields, &in, NULL, NULL, e))
+	if (api_command(r, CMD_SESSION_LINK, session_change_fields, &in, NULL, NULL, e))
 		return -1;
 	link->url = arena_printf(&r->arena, "https://%.*s/--portal/#login=%s", STR_ARG(address),
 	                         secret.p);
@@ -144,7 +142,7 @@ int session_end(struct req *r, struct err *e)
 
 	if (session_token(r).n)
 		in.token = hash_sha256_hex(&r->arena, session_token(r));
-	if (actor_refuse(r, e) || records_need(r, RECORDS_PORTAL, "the portal", e))
+	if (actor_refuse(r, e))
 		return -1;
 	return api_command(r, CMD_SESSION_END, session_change_fields, &in, NULL, NULL, e);
 }

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup.h"
 #include "os/proc.h"
@@ -139,8 +138,7 @@ static bool in_use(struct objects o, struct storage *settings, struct err *e)
 	struct cluster dc = { 0 };
 
 	return storage_get(o, STR(KEY_STORAGE), storage_fields, settings, e) == 1 ||
-	       (storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) == 1 && dc.generation.n &&
-	        dc.records >= RECORDS_OBJECTS);
+	       (storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) == 1 && dc.generation.n);
 }
 
 static void *collect_run(void *api)

@@ -4,7 +4,6 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/room.h"
 #include "store/view_records.h"
@@ -148,18 +147,6 @@ int blob_get(struct objects o, struct str id, struct blob *out, struct err *e)
 	return found < 0 ? -1 : 0;
 }
 
-int storage_check_upgraded(struct objects o, struct err *e)
-{
-	struct cluster dc = { 0 };
-
-	if (storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
-		return -1;
-	if (dc.records < RECORDS_OBJECTS)
-		return err_set(e, ENOTSUP,
-		               "objects need every node upgraded; see triton node list");
-	return 0;
-}
-
 int storage_command(struct objects o, struct str login, int cmd, const struct field *f,
                     const void *in, const struct field *of, void *out, struct err *e)
 {
@@ -179,7 +166,7 @@ int storage_command(struct objects o, struct str login, int cmd, const struct fi
 		.timeout_ms = COMMAND_MS,
 	};
 
-	if (storage_check_upgraded(o, e) || ipc_call(o.api->state, o.a, &c, e))
+	if (ipc_call(o.api->state, o.a, &c, e))
 		return -1;
 	view_notify(o.api->view, done.revision);
 	return out && done.payload.n ? rec_decode(o.a, done.payload, of, out, e) : 0;

@@ -81,7 +81,6 @@ int storage_view_get(struct objects o, struct storage_view *out, struct err *e);
 int storage_get(struct objects o, struct str key, const struct field *f, void *out,
                 struct err *e);                                                 /* 1, 0, -1 */
 int blob_get(struct objects o, struct str id, struct blob *out, struct err *e); /* ENOENT */
-int storage_check_upgraded(struct objects o, struct err *e);
 
 /* As api_command(). With an empty `login` it is the store's own, with an operator's rights. */
 int storage_command(struct objects o, struct str login, int cmd, const struct field *f,

@@ -62,8 +62,7 @@ struct object_write {
 	/* S3's; may be NULL. It is read once the source has ended, whose trailer may bring it. */
 	const struct str *checksum;
 	bool parents; /* make missing ones */
-	/* For a part of an upload: its MD5 is left until somebody asks for it (RECORDS_LATE_MD5).
-	 */
+	/* For a part of an upload: its MD5 is left until somebody asks for it. */
 	bool late_md5;
 };
 

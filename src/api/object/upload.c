@@ -4,7 +4,6 @@
 #include "api/object/objects.h"
 #include "base/budget.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/hex.h"
 
 #include <bearssl_hash.h>
@@ -156,7 +155,6 @@ static int commit(struct objects o, struct object_change *in, enum upload_sum su
                   struct object *out, struct err *e)
 {
 	const struct object **parts;
-	struct cluster dc = { 0 };
 	struct object upload;
 	struct str login;
 
@@ -167,10 +165,9 @@ static int commit(struct objects o, struct object_change *in, enum upload_sum su
 	if (upload.upload.result.n)
 		return commit_again(o, &upload, out, e);
 	parts = arena_array(o.a, in->parts.n, sizeof(*parts));
-	if (find_parts(o, in, parts, e) ||
-	    storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
+	if (find_parts(o, in, parts, e))
 		return -1;
-	if (sum == UPLOAD_SUM_PARTS && !upload.md5.n && dc.records >= RECORDS_PARTS_ETAG)
+	if (sum == UPLOAD_SUM_PARTS && !upload.md5.n)
 		in->object.parts_etag = sum_parts(o.a, parts, in->parts.n);
 	else if (sum_whole(o, login, parts, in->parts.n, &in->object.md5, e))
 		return -1;

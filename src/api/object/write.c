@@ -79,9 +79,9 @@ static int prepare(struct put *p, struct err *e)
 	struct object_name name = { .path = p->w->path, .flat = p->w->flat };
 	struct object_walk w;
 
-	if (storage_check_upgraded(p->o, e) || size_check(p, p->w->size, e) ||
-	    view_begin(p->o.api->view, &t, e) || object_locate(tree, name, false, &w, e) ||
-	    object_put_check(tree, &w, p->change, e) || storage_view_read(&t, a, &p->storage, e) ||
+	if (size_check(p, p->w->size, e) || view_begin(p->o.api->view, &t, e) ||
+	    object_locate(tree, name, false, &w, e) || object_put_check(tree, &w, p->change, e) ||
+	    storage_view_read(&t, a, &p->storage, e) ||
 	    view_get(&t, a, key_make(a, KEY_ACCOUNT, w.path.login), account_fields, &p->owner, e) <
 	            0)
 		return -1;

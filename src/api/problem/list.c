@@ -65,7 +65,6 @@ static const struct problem_type {
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
 	{ "site", .find = find_failing_sites, .for_accounts = true },
 	{ "operation", .check_record = check_operation, RECORDS_OF(KEY_PROJECT, project_record) },
-	{ "deploy", .check_record = check_project_deploy, RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "restore", .check_record = check_project_restore,
 	  RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "divided", .find = find_divided_projects, .for_accounts = true },

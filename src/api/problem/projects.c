@@ -5,13 +5,10 @@
 #include "api/object/blobs.h"
 #include "base/clock.h"
 #include "base/find.h"
-#include "base/version.h"
 #include "store/project/read.h"
 
 #define USUAL_PAUSE_NS (60 * NS_PER_SECOND)
 #define SETBACK_NS     NS_PER_DAY
-
-/* --- operations --- */
 
 /* The last one that has ended, and that may have changed what runs. */
 static int last_change_read(struct object_tree state, const struct project_record *p,
@@ -51,78 +48,19 @@ int check_operation(struct problem_search *s, const void *record, struct err *e)
 	return 0;
 }
 
-/* --- what a client of 0.7.0 has left --- */
-
-/* It is about to be finished, if every node knows operations. */
-static bool is_in_hand(struct problem_search *s, const struct project_record *p)
-{
-	struct cluster dc = { 0 };
-
-	return project_lock_holds(p, s->now_ns) ||
-	       (view_cluster(s->t, s->a, &dc, NULL) == 1 && dc.records >= RECORDS_OPERATIONS &&
-	        s->now_ns - p->lock_renewed.ns < USUAL_PAUSE_NS);
-}
-
-int check_project_deploy(struct problem_search *s, const void *record, struct err *e)
-{
-	const struct project_record *project = record;
-	struct problem p = { project->account, STR("project"), .name = project->name,
-		             .level = PROBLEM_CRITICAL, .wait = WAIT_NONE };
-	struct object_tree state = object_tree_of(s->t, s->a);
-	struct release_record release;
-	struct stack_members members;
-	struct deploy_begin deploy;
-	struct str text;
-
-	if (!project->current || is_in_hand(s, project))
-		return 0;
-	if (deploying_get(state, p.account, p.name, &deploy, e) < 0)
-		return -1;
-	if (!deploy.project.n || deploy.stops)
-		return 0;
-	if (project_unfinished(state, project, &text, e) ||
-	    release_get(state, p.account, p.name, project->current, &release, e) ||
-	    stack_members_read(state, p.account, p.name, &members, e))
-		return -1;
-	for (size_t i = 0; i < release.services.n; i++) {
-		struct str name = release.services.v[i].name;
-
-		if (!FIND_BY(&members, service.spec.name, name)) {
-			problem_reportf(s, p, "its service %.*s is gone, and %.*s", STR_ARG(name),
-			                STR_ARG(text));
-			return 0;
-		}
-	}
-	p.level = PROBLEM_WARNING;
-	p.wait = WAIT_USUAL;
-	p.text = text;
-	problem_report(s, p);
-	return 0;
-}
-
 int check_project_restore(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct project_record *project = record;
 	struct problem p = { project->account, STR("project"), .name = project->name,
-		             .level = PROBLEM_CRITICAL, .wait = WAIT_NONE };
-	struct object_tree state = object_tree_of(s->t, s->a);
-	struct deploy_begin deploy;
+		             .level = PROBLEM_WARNING, .wait = WAIT_USUAL };
+	struct project_change change;
 
-	if (deploying_get(state, project->account, project->name, &deploy, e) < 0)
+	if (project_change_get(object_tree_of(s->t, s->a), project, &change, e))
 		return -1;
-	if (!deploy.stops)
-		return 0;
-	if (is_in_hand(s, project)) {
-		if (s->now_ns - project->deploy_began.ns < USUAL_PAUSE_NS)
-			return 0;
-		p.level = PROBLEM_WARNING;
-		p.wait = WAIT_USUAL;
-		p.text = STR(
-			"its services were stopped for a restore, which is still under way; see "
-			"`triton project show` and `triton volume list`");
-	} else if (project_unfinished(state, project, &p.text, e)) {
-		return -1;
-	}
-	problem_report(s, p);
+	if (change.is_restore && s->now_ns - project->deploy_began.ns >= USUAL_PAUSE_NS)
+		problem_reportf(
+			s, p,
+			"its services were stopped for a restore, which is still under way; "
+			"see `triton project show` and `triton volume list`");
 	return 0;
 }

@@ -2,7 +2,6 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "base/version.h"
 #include "model/project.h"
 #include "model/volume_default.h"
 #include "model/volume_restore.h"
@@ -85,10 +84,8 @@ static int volume_check(const struct exposure *x, struct arena *a, const struct 
 static void setting_check(const struct exposure *x)
 {
 	struct problem p = { .kind = STR("snapshots"), .level = PROBLEM_NOTICE };
-	struct cluster dc = { 0 };
 
-	if (!x->interval_ns && !x->declined && view_cluster(x->s->t, x->s->a, &dc, NULL) == 1 &&
-	    dc.records >= RECORDS_DEFAULT_SNAPSHOTS)
+	if (!x->interval_ns && !x->declined)
 		problem_reportf(x->s, p,
 		                "volumes without a schedule get none; turn them on "
 		                "with " DEFAULT_SNAPSHOT_REMEDY ", or decline with off");

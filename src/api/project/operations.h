@@ -13,7 +13,7 @@ struct str operation_describe(struct req *r, struct view_txn *t, const struct op
                               int64_t first);
 
 /* For a change of the project that names no holder of its lock, or that is no command. It fails if
- * the caller is a driver that has been replaced, or a client of 0.7.0 whose lock has been taken. */
+ * the caller is a driver that has been replaced. */
 int project_check_writer(struct req *r, struct str project, struct err *e);
 
 #endif

@@ -9,7 +9,6 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/find.h"
-#include "base/version.h"
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/door.h"
@@ -291,29 +290,18 @@ static void health_of_services(struct survey *s, struct project_report *out)
 	}
 }
 
-/* The data center finishes what a client of 0.7.0 has left, once no node runs that release. */
-static bool is_to_be_adopted(struct survey *s, const struct project_record *p)
+static void health_assess(struct survey *s, const struct project_record *p,
+                          struct project_report *out)
 {
-	struct cluster dc = { 0 };
-
-	return view_cluster(s->t, s->state.a, &dc, NULL) == 1 && dc.records >= RECORDS_OPERATIONS &&
-	       s->now_ns - p->lock_renewed.ns < NS_PER_MINUTE;
-}
-
-static int health_assess(struct survey *s, const struct project_record *p,
-                         struct project_report *out, struct err *e)
-{
-	struct str unfinished;
-
 	health_of_services(s, out);
-	if (project_unfinished(s->state, p, &unfinished, e))
-		return -1;
-	if (p->operation ||
-	    (unfinished.n && (project_lock_holds(p, s->now_ns) || is_to_be_adopted(s, p))))
+	if (p->operation)
 		health_set(out, "changing", STR(""));
-	else if (unfinished.n && (p->current || !out->message.n))
-		health_set(out, "unfinished", unfinished);
-	return 0;
+	else if (p->copy_of.project.n && !p->copy_of.filled)
+		health_set(out, "unfinished",
+		           arena_printf(s->state.a,
+		                        "the copy was not completed; repeat `triton deploy -p %.*s "
+		                        "--from %.*s`",
+		                        STR_ARG(p->name), STR_ARG(p->copy_of.project)));
 }
 
 /* --- a project --- */
@@ -353,7 +341,10 @@ static int report_make(struct survey *s, struct str name, struct project_record 
 		out->deployed = it->created;
 	}
 	out->shared_paths = members_tree_paths(s->state.a, &own);
-	return volumes_add(s, p, out, e) ?: health_assess(s, p, out, e) ?: exists;
+	if (volumes_add(s, p, out, e))
+		return -1;
+	health_assess(s, p, out);
+	return exists;
 }
 
 static struct strs names_list(struct survey *s)

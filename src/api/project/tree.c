@@ -5,7 +5,6 @@
 #include "api/object/blobs.h"
 #include "api/project/projects.h"
 #include "base/budget.h"
-#include "base/version.h"
 #include "codec/crypto/sha256.h"
 #include "model/binds.h"
 #include "os/fd.h"
@@ -42,8 +41,7 @@ static int volume_open(struct req *r, struct str name, bool create, struct err *
 	struct volume v = { 0 }, made = { 0 };
 	int fd;
 
-	if (records_need(r, RECORDS_BINDS, "a bind mount", e) ||
-	    (api_volume_find(r, name, &v, e) && e->code != ENOENT))
+	if ((api_volume_find(r, name, &v, e) && e->code != ENOENT))
 		return -1;
 	if (pairs_get(&v.options, STR("type")))
 		return err_set(e, EINVAL,

@@ -224,7 +224,7 @@ static int change_send(struct tree_part *part, const struct sync_message *m, str
 }
 
 /* The volume goes, so that it can be undeleted. One that is in use can only be emptied, unless it
- * has a folder: the client of 0.6.0 takes that for something else, and would not ask. */
+ * has a folder. */
 static int volume_remove(struct tree_session *s, struct tree_part *part, struct err *e)
 {
 	struct sync_message m = { .kind = SYNC_LIST, .path = STR("/"), .data = STR("*/*") };

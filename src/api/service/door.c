@@ -3,7 +3,6 @@
 
 #include "api/object/blobs.h"
 #include "base/domain.h"
-#include "base/version.h"
 #include "model/route_labels.h"
 #include "store/secret.h"
 #include "store/service/routes.h"
@@ -53,15 +52,6 @@ static int secret_check(struct req *r, struct view_txn *t, const char *label, st
 	               label, STR_ARG(name));
 }
 
-static int records_check(struct req *r, const struct route_request *want, struct err *e)
-{
-	int records = route_request_records(want);
-
-	return records_need(
-		r, records,
-		records == RECORDS_DOOR ? "label " LABEL_HTTP_HOST : "a route with options", e);
-}
-
 static int route_check(struct req *r, struct view_txn *t, const struct door *door,
                        const struct pairs *domains, const struct route_request *want,
                        struct strs *warnings, struct err *e)
@@ -103,9 +93,6 @@ int door_route_check(struct req *r, const struct container *c, struct strs *warn
 		               "label " LABEL_HTTP_HOST
 		               " needs a network; it cannot be used with --network %.*s",
 		               STR_ARG(str_head(c->host.network_mode, 22)));
-	for (size_t i = 0; i < wanted.n; i++)
-		if (records_check(r, &wanted.v[i], e))
-			return -1;
 	if (api_view(r, &t, e) || door_read(&t, &scratch, &door, e) ||
 	    domains_read_sorted(&t, &scratch, &domains, e))
 		return -1;

@@ -9,7 +9,6 @@
 #include "base/agreed_time.h"
 #include "base/log.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/deflate.h"
 #include "codec/rec.h"
 #include "model/task_ended.h"
@@ -217,8 +216,7 @@ static void error_record(struct req *r, const struct task *t, struct str error)
 	const struct task_log_error q = { .service = t->service, .task = t->id, .error = error };
 	struct err ignored;
 
-	if (!error.n == !t->log_error.n ||
-	    records_need(r, RECORDS_FAULT_REPORTS, "recording this error", &ignored))
+	if (!error.n == !t->log_error.n)
 		return;
 	storage_command(OBJECTS_OF(r), t->account, CMD_TASK_LOG_ERROR, task_log_error_fields, &q,
 	                NULL, NULL, &ignored);
@@ -246,23 +244,14 @@ static struct str node_of_task(struct view_records *task)
 	return rec_decode_one(&task->a, task->val, node_only, &brief, NULL) ? STR_NONE : brief.node;
 }
 
-static bool ended_are_indexed(struct view_txn *t)
-{
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-
-	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_SERVING;
-}
-
 /* `below` is "LOGIN", or "LOGIN/SERVICE" for the tasks whose logs the planner awaits. Every node
  * asks for those after each step of a service. */
 static struct tasks tasks_of_ours(struct api *api, struct view_txn *t, struct arena *a,
                                   struct str below)
 {
 	bool only_awaited = str_find(below, '/') >= 0;
-	bool by_index = only_awaited && ended_are_indexed(t);
 	auto_records all =
-		view_keys(t, key_prefix(a, by_index ? KEY_TASK_ENDED : KEY_TASK, below), NULL);
+		view_keys(t, key_prefix(a, only_awaited ? KEY_TASK_ENDED : KEY_TASK, below), NULL);
 	int64_t awaited_ns = agreed_now_ns() - LOG_PATIENCE_NS;
 	struct tasks out = { 0 };
 	auto_map asked = { 0 };
@@ -271,7 +260,7 @@ static struct tasks tasks_of_ours(struct api *api, struct view_txn *t, struct ar
 		struct task task = { 0 };
 		bool awaited;
 
-		if (!node_is_ours(api, t, by_index ? all.val : node_of_task(&all), &asked) ||
+		if (!node_is_ours(api, t, only_awaited ? all.val : node_of_task(&all), &asked) ||
 		    view_get(t, &all.a, key_make(&all.a, KEY_TASK, below, all.name), task_fields,
 		             &task, NULL) != 1)
 			continue;
@@ -413,11 +402,7 @@ static void due_services_scan(struct api *api, struct view_txn *t)
 void kept_logs_scan(struct api *api, struct view_txn *t)
 {
 	static int64_t next_ms, rounds;
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
 
-	if (view_cluster(t, &a, &dc, NULL) != 1 || dc.records < RECORDS_KEPT_LOGS)
-		return;
 	if (clock_mono_ms() >= next_ms) {
 		accounts_scan(api, t, rounds % EXPIRY_ROUNDS == 0);
 		next_ms = clock_mono_ms() + PERIOD_MS;

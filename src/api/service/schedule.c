@@ -2,7 +2,6 @@
 #include "api/service/services.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/text.h"
 #include "sched/cron.h"
 
@@ -67,7 +66,7 @@ int schedule_label_check(struct arena *a, struct pair label, struct err *e)
 	return schedule_parse(&spec, &cron, e);
 }
 
-int service_schedule_read(struct req *r, struct service_request *q, struct err *e)
+int service_schedule_read(struct service_request *q, struct err *e)
 {
 	const struct str *text = label_of(q, LABEL_SCHEDULE);
 	const struct str *zone = label_of(q, LABEL_SCHEDULE_ZONE);
@@ -89,8 +88,5 @@ int service_schedule_read(struct req *r, struct service_request *q, struct err *
 		return err_wrap(e, "label " LABEL_SCHEDULE);
 	if (timeout && timeout_parse(*timeout, &q->spec.timeout_ns, e))
 		return err_wrap(e, "label " LABEL_RUN_TIMEOUT);
-	if (timeout && records_need(r, RECORDS_RUN_TIMEOUT, "label " LABEL_RUN_TIMEOUT, e))
-		return -1;
-	return records_need(r, cron.is_lenient ? RECORDS_RUN_TIMEOUT : RECORDS_JOB_SCHEDULES,
-	                    "label " LABEL_SCHEDULE, e);
+	return 0;
 }

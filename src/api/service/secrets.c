@@ -2,9 +2,10 @@
 #include "api/service/services.h"
 
 #include "api/auth/resource.h"
+#include "api/client_release.h"
 #include "api/handler.h"
 #include "base/find.h"
-#include "base/version.h"
+#include "model/project.h"
 #include "model/template.h"
 
 #include <errno.h>
@@ -57,8 +58,6 @@ static int template_prepare(struct req *r, const struct secret_put *put, struct 
 {
 	if (template_check_file(plain, e))
 		return err_wrap(e, "%s %.*s", secret_noun(put->is_config), STR_ARG(put->name));
-	if (records_need(r, RECORDS_STACKS, "a template", e))
-		return -1;
 	return put->id.n && who(r)->user.n ? neighbours_authorize(r, put->id, e) : 0;
 }
 
@@ -78,12 +77,11 @@ int api_secret_put(struct req *r, struct secret_put *put, struct str plain, stru
 	if (plain.n > (size_t)most || (!plain.n && !put->id.n))
 		return err_set(e, EINVAL, "%s %.*s has %zu bytes; it must have 1 to %d", noun,
 		               STR_ARG(put->name), plain.n, most);
-	if ((plain.n > SECRET_BYTES_MAX &&
-	     records_need(r, RECORDS_STACKS, "so large a config", e)) ||
-	    (plain.n && put->is_template && template_prepare(r, put, plain, e)))
+	if (put->is_config && str_ends(put->name, STR(CONFIG_OF_LOCK)))
+		return api_refuse_client(r, e);
+	if (plain.n && put->is_template && template_prepare(r, put, plain, e))
 		return -1;
-	if (records_need(r, RECORDS_SECRETS, put->is_config ? "a config" : "a secret", e) ||
-	    (plain.n && bytes_prepare(r, put, plain, e)) ||
+	if ((plain.n && bytes_prepare(r, put, plain, e)) ||
 	    api_command(r, CMD_SECRET_PUT, secret_put_fields, put, by_id_fields, &done, e))
 		return -1;
 	*id = done.id;

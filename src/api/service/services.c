@@ -1,13 +1,11 @@
 #include "api/service/services.h"
 
-#include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
 #include "api/create_steps.h"
 #include "api/handler.h"
 #include "api/service/author.h"
 #include "base/map.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/drbd_volume.h"
@@ -417,7 +415,7 @@ static int scale_read(struct req *r, const struct service *old, bool from_stack,
 			&r->arena, &q->create.warnings,
 			STR("The number of replicas follows the load; change the label " LABEL_SCALE
 		            "min or " LABEL_SCALE "max instead"));
-	return records_need(r, RECORDS_SCALE, "label " LABEL_SCALE "max", e);
+	return 0;
 }
 
 /* A service can be scaled to 0 after its account has lost a grant. It keeps the options that need
@@ -464,8 +462,7 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 		q->spec.name =
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
 	service_labels_warn(a, q);
-	if (records_need(r, RECORDS_SERVICES, "a service", e) || service_schedule_read(r, q, e) ||
-	    (q->novelty && records_need(r, RECORDS_STACKS, q->novelty, e)) ||
+	if (service_schedule_read(q, e) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
 	    networks_resolve(r, old, q, &by_name, e) || service_roles_relax(r, q, e))
 		return -1;
@@ -476,7 +473,7 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
 	if (scale_read(r, old, by_name, q, e) || grants_keep(r, old, q, e) ||
-	    service_plan_as_author(r, old, template_plan, q, c, e) || older_leader_check(r, c, e))
+	    service_plan_as_author(r, old, template_plan, q, c, e))
 		return -1;
 	if (service_mounts_replicate(r, c, q, e))
 		return -1;
@@ -501,7 +498,6 @@ int api_service_prepare(struct req *r, const struct service *old, struct service
 	put->template.json = service_encode(a, q);
 	put->template.hash = q->spec.template = template_hash(a, c, q->force);
 	put->spec = q->spec;
-	put->keep_schedules = older_leader_keeps_schedules(r, &c->mounts);
 	return 0;
 }
 

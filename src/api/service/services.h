@@ -103,7 +103,7 @@ int secret_files_plan(struct req *r, const struct service_request *q, struct con
 /* --- schedule.c --- */
 
 /* Fills in q->spec what the labels triton.schedule* say. */
-int service_schedule_read(struct req *r, struct service_request *q, struct err *e);
+int service_schedule_read(struct service_request *q, struct err *e);
 int schedule_label_check(struct arena *a, struct pair label, struct err *e);
 
 /* --- labels.c --- */

@@ -31,7 +31,6 @@ struct service_request {
 	struct raw secrets, configs; /* of the ContainerSpec */
 	struct raw task, update, rollback, endpoint; /* as sent */
 	struct str hostname;                         /* as some task could have it */
-	const char *novelty;                         /* a part that needs RECORDS_STACKS, or NULL */
 	struct str image_name;                       /* as it was given, once `create` has the id */
 	bool one_off;                                /* it is planned for `triton service run` */
 	const struct release_service *released;      /* if set, that has its image and its author */

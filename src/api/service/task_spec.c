@@ -40,7 +40,6 @@ struct task_json {
 	struct str runtime;
 	int64_t force;
 	struct template_context context;
-	const char *novelty;
 
 	struct raw dns, privileges, mounts, ulimits, secrets, configs;
 	struct strs hosts;
@@ -325,7 +324,6 @@ static int constraint_convert(struct arena *a, struct task_json *j, struct str t
 			return err_set(e, EINVAL,
 			               "invalid constraint \"%.*s\": give an address or a subnet",
 			               SHOWN(text));
-		j->novelty = "a constraint on node.ip";
 	}
 	if (!key.n)
 		return err_set(e, EINVAL,
@@ -375,7 +373,6 @@ static int preferences_decode(struct arena *a, struct task_json *j, struct err *
 	if (!labels.n)
 		return 0;
 	pairs_set(a, &j->create.config.labels, STR(LABEL_SPREAD), strs_join(a, &labels, ','));
-	j->novelty = "a placement preference";
 	return 0;
 }
 
@@ -428,8 +425,6 @@ static int templates_try(struct arena *a, struct task_json *j, struct str *hostn
 		pairs_add(a, &c.fields, j->context.fields.v[i].key, STR("x"));
 	for (size_t i = 0; i < sample.env.n; i++)
 		plain = plain && placeholders_are_plain(sample.env.v[i]);
-	if (!plain)
-		j->novelty = "a template with more than plain fields";
 	if (template_render_config(a, &sample, &c, e))
 		return -1;
 	*hostname = str_contains(j->create.config.hostname, "{{") ? sample.hostname
@@ -460,7 +455,6 @@ int task_spec_decode(struct arena *a, struct service_request *q, struct task_spe
 	*parts = j.parts;
 	q->create = j.create;
 	q->force = j.force;
-	q->novelty = j.novelty;
 	q->secrets = j.secrets;
 	q->configs = j.configs;
 	q->spec.grace_ns = j.grace_ns;

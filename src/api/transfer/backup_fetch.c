@@ -5,7 +5,6 @@
 #include "api/handler.h"
 #include "api/service/services.h"
 #include "base/budget.h"
-#include "base/version.h"
 #include "model/author.h"
 #include "model/backup.h"
 #include "model/backup_schedule.h"
@@ -122,7 +121,6 @@ int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e)
 	struct req job = { .listener = r->listener, .principal = &own };
 	struct volume v = { 0 };
 	int64_t taken_ns = 0;
-	struct err older;
 	int rc;
 
 	if (api_volume_find(r, restore->volume, &v, e))
@@ -137,8 +135,7 @@ int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e)
 	if (rc)
 		return err_wrap(e, "fetch it from the backup");
 	/* Without a name, the time may be that of a backup by hand. Older agents round theirs. */
-	if (!restore->backup.n && taken_ns < restore->taken.ns &&
-	    records_need(r, RECORDS_READ_BACK, "this", &older) == 0)
+	if (!restore->backup.n && taken_ns < restore->taken.ns)
 		return err_set(e, EINVAL,
 		               "the schedule's last backup is older than the one that was "
 		               "announced; an operator can restore either with %s",

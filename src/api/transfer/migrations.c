@@ -3,7 +3,6 @@
 #include "api/handler.h"
 #include "base/budget.h"
 #include "base/clock.h"
-#include "base/version.h"
 
 #include <errno.h>
 
@@ -36,8 +35,6 @@ int api_migration_begin(struct req *r, const struct migration_begin *q, struct m
                         struct err *e)
 {
 	*out = (struct migration){ 0 };
-	if (records_need(r, RECORDS_MIGRATIONS, "moving data", e))
-		return -1;
 	return api_command(r, CMD_MIGRATION_BEGIN, migration_begin_fields, q, migration_fields, out,
 	                   e);
 }

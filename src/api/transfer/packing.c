@@ -150,10 +150,9 @@ static int order(struct run *run, enum pack_order order, struct err *e)
 
 static int previous_send(struct packing *p, struct err *e)
 {
-	struct copy_frame f = { .type = COPY_BLOCKS,
-		                .patched = !p->without_patches,
-		                .count = p->audits,
-		                .offset = p->branches };
+	struct copy_frame f = {
+		.type = COPY_BLOCKS, .patched = true, .count = p->audits, .offset = p->branches
+	};
 	char piece[32 << 10];
 	struct err ignored;
 	ssize_t n;

@@ -21,9 +21,8 @@ struct packing {
 	bool gentle;         /* it avoids the freeze if it can, and keeps it brief */
 	bool skip_unchanged; /* if no file has changed, it only sets `unchanged` */
 	bool wants_draft; /* if it fails for the length of the pause, a manifest is still stored */
-	bool without_patches; /* for a reader of release 0.6.0 or earlier */
-	bool audits;          /* it relies on no tracking of writes from before the run */
-	bool branches;        /* `previous` is of a chain that goes on without this run */
+	bool audits;      /* it relies on no tracking of writes from before the run */
+	bool branches;    /* `previous` is of a chain that goes on without this run */
 	/* These are available too, and a file that is read whole is compared with them, so that
 	 * only the pages that differ are delivered. */
 	struct packs lent;

@@ -5,7 +5,6 @@
 #include "api/sizes.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
-#include "base/version.h"
 #include "store/volume_copy.h"
 
 #include <errno.h>
@@ -20,8 +19,7 @@ int api_restore_copy(struct req *r, const struct volume *v, const struct volume_
 		               "no such snapshot: %.*s@latest; an operator can restore %s with %s",
 		               STR_ARG(v->name), volume_copy_describe(&r->arena, copy).p,
 		               volume_copy_manual_remedy(&r->arena, v->account, v->name).p);
-	if (records_need(r, RECORDS_RESTORE, "a restore in place", e) ||
-	    api_command(r, q.cmd, q.fields, q.payload, NULL, NULL, e))
+	if (api_command(r, q.cmd, q.fields, q.payload, NULL, NULL, e))
 		return -1;
 	return api_restore_find(r, v->name, out, e);
 }
@@ -81,8 +79,7 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 	if (str_find(snapshot, '@') < 0)
 		snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(volume),
 		                        STR_ARG(snapshot.n ? snapshot : STR("latest")));
-	if (records_need(r, RECORDS_RESTORE, "a restore in place", e) ||
-	    api_volume_snapshot_find(r, snapshot, &s, e) || snapshot_check_trusted(&s, e) ||
+	if (api_volume_snapshot_find(r, snapshot, &s, e) || snapshot_check_trusted(&s, e) ||
 	    object_stat(OBJECTS_OF(r), s.path, &archive, e))
 		return -1;
 	q.snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));

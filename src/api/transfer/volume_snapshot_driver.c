@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "model/backup.h"
 #include "model/rbac.h"
 #include "model/shutdown.h"
@@ -35,10 +34,6 @@ struct taker {
 	struct str current;            /* the name of the default snapshot that equals its base */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
-	/* For a full copy. */
-	int archive;
-	bool archived;
-	unsigned char digest[COPY_DIGEST]; /* of the volume while it was frozen */
 };
 
 static int status_send(struct taker *k, struct err *e)
@@ -52,10 +47,8 @@ static int report(struct transfer *t, struct err *e)
 {
 	struct taker *k = (struct taker *)t;
 
-	if (t->call.kind != TRANSFER_ARCHIVE) {
-		k->status.bytes_total = t->status.progress.total;
-		k->status.bytes_done = t->status.progress.done;
-	}
+	k->status.bytes_total = t->status.progress.total;
+	k->status.bytes_done = t->status.progress.done;
 	if (k->by_default || k->status.due.ns || k->store.packing.freezer.count)
 		return 0;
 	return status_send(k, e) && e->code != EAGAIN ? -1 : 0;
@@ -84,72 +77,6 @@ static int check_not_restored(struct snapshot_store *s, struct err *e)
 	if (restore_has_discarded(&k->restore, &now))
 		return err_set(e, EAGAIN, "the volume was restored meanwhile");
 	return 0;
-}
-
-/* --- until all nodes know packs: a clone on the home, and from that a full copy --- */
-
-/* The end of the pipe is the end of the archive only if the worker says so. */
-static ssize_t clone_read(void *ctx, void *p, size_t n, struct err *e)
-{
-	struct taker *k = ctx;
-	struct transfer *t = &k->store.packing.transfer;
-	ssize_t got = source_read(source_of_fd(&k->archive), p, n, e);
-
-	if (got == 0 && !k->archived) {
-		if (transfer_wait(t, e) || check_not_restored(&k->store, e))
-			return -1;
-		if (memcmp(k->digest, t->status.digest, COPY_DIGEST) != 0)
-			return err_set(e, EILSEQ, "the clone changed while it was stored");
-		k->archived = true;
-	}
-	if (got <= 0)
-		return got;
-	k->status.bytes_done += got;
-	return transfer_tick(t, e) ? -1 : got;
-}
-
-/* The receiver stays connected: it keeps the clone from being swept. */
-static int clone_store(struct taker *k, struct transfer *t, struct err *e)
-{
-	auto_fd first_sender = fd_take(&t->control);
-	int ends[2], rc;
-
-	memcpy(k->digest, t->status.digest, COPY_DIGEST);
-	k->status.storing = true;
-	k->status.bytes_total = t->status.progress.total;
-	k->status.bytes_done = 0;
-	t->call.kind = TRANSFER_ARCHIVE;
-	/* A relay would pass its end on to the receiver. */
-	if (str_eq(k->volume.node, api_of(k->r)->node_id))
-		fd_close(&first_sender);
-	if (fd_pipe_wide(ends, e))
-		return -1;
-	k->archive = ends[0];
-	rc = transfer_start_sender(t, ends[1], e);
-	close(ends[1]);
-	rc = rc || object_put(OBJECTS_OF(k->r), &k->store.write, (struct source){ clone_read, k },
-	                      NULL, e);
-	close(ends[0]);
-	return rc ? -1 : 0;
-}
-
-static int clone_rest(void *transfer, struct err *e)
-{
-	return transfer_pass(transfer, COPY_ORDER_LAST, e);
-}
-
-static int take_full_copy(struct taker *k, struct err *e)
-{
-	struct packing *p = &k->store.packing;
-	struct transfer *t = &p->transfer;
-	int rc;
-
-	k->status.storing = k->archived = false;
-	t->call.kind = TRANSFER_CLONE;
-	rc = transfer_open(t, t->source, e) || transfer_converge(t, &(int64_t){ 0 }, e) ||
-	     freezer_run(&p->freezer, t, clone_rest, t, &p->frozen_ms, e) || clone_store(k, t, e);
-	transfer_close(t);
-	return rc ? -1 : 0;
 }
 
 /* --- one snapshot --- */
@@ -212,8 +139,7 @@ static void draft_add(struct taker *k, struct volume_snapshots *bases)
 static struct snapshot_base base_choose(struct taker *k, const struct volume_snapshots *all)
 {
 	const bool is_last = str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX));
-	const bool any_kind = !k->apart && records_need(k->r, RECORDS_OPERATIONS, "one chain",
-	                                                &(struct err){ 0 }) == 0;
+	const bool any_kind = !k->apart;
 	const int64_t since_ns = bases_since(k);
 	struct volume_snapshots bases = { 0 };
 
@@ -284,14 +210,12 @@ static int attempt(struct taker *k, struct err *e)
 	if (k->by_default && !k->store.base.snapshot.draft)
 		k->current = default_equal_to(k, &all, &k->store.base);
 	k->store.may_skip = k->current.n;
-	k->store.packing.wants_draft =
-		k->by_default && records_need(k->r, RECORDS_DRAFTS, "drafts", &none) == 0;
+	k->store.packing.wants_draft = k->by_default;
 	k->store.packing.gentle = k->by_default;
 	k->store.packing.transfer.tick = report;
 	k->store.packing.transfer.source = v->node;
 	k->status.storing = true;
-	rc = records_need(k->r, RECORDS_PACKS, "packs", &none) ? take_full_copy(k, e)
-	                                                       : snapshot_store_run(&k->store, e);
+	rc = snapshot_store_run(&k->store, e);
 	k->status.frozen_ms = k->store.packing.frozen_ms;
 	k->status.tracking = k->store.packing.tracking;
 	if (k->status.tracking == TRACKING_DISTRUSTED &&
@@ -330,28 +254,16 @@ static int prune(struct taker *k, struct err *e)
 }
 
 /* A turn that is more than an interval away was planned before the time was set back. */
-static bool is_due(struct view_txn *t, const struct snapshot_plan *plan, const struct volume *v)
+static bool is_due(const struct snapshot_plan *plan, const struct volume *v)
 {
 	int64_t now_ns = agreed_known_ns();
 	struct snapshot_schedule schedule;
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
 
 	if (plan->pending || !plan->due.ns || !now_ns)
 		return plan->pending;
-	if (snapshot_schedule_effective(&v->options, &schedule, NULL) ||
-	    plan->due.ns <= now_ns + schedule.interval_ns + NS_PER_MINUTE)
-		return plan->due.ns <= now_ns;
-	view_cluster(t, &a, &dc, NULL);
-	return dc.records >= RECORDS_AGREED_TIME;
-}
-
-static bool is_still_due(struct req *r, const struct snapshot_plan *plan, const struct volume *v)
-{
-	auto_view t = { 0 };
-	struct err e;
-
-	return api_view(r, &t, &e) == 0 && is_due(&t, plan, v);
+	return plan->due.ns <= now_ns ||
+	       (snapshot_schedule_effective(&v->options, &schedule, NULL) == 0 &&
+	        plan->due.ns > now_ns + schedule.interval_ns + NS_PER_MINUTE);
 }
 
 /* Default snapshots must not make one of the account's own fail. They may be deleted under it, and
@@ -377,7 +289,7 @@ static void take(struct req *r, struct str volume)
 	int rc;
 
 	if (api_volume_find(r, volume, &k.volume, &e) || api_snapshot_plan(r, volume, &plan, &e) ||
-	    !is_still_due(r, &plan, &k.volume))
+	    !is_due(&plan, &k.volume))
 		return;
 	k.status.name = plan.name;
 	if (!plan.pending) {
@@ -465,7 +377,7 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 			continue;
 		if (view_get(t, &all.a, key_make(&all.a, KEY_VOLUME, plan.account, plan.volume),
 		             volume_fields, &v, NULL) != 1 ||
-		    !is_due(t, &plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))
+		    !is_due(&plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);
 		due[count++] =

@@ -6,7 +6,6 @@
 #include "api/object/archive.h"
 #include "api/object/blobs.h"
 #include "api/transfer/volume_snapshots.h"
-#include "base/version.h"
 #include "model/volume_default.h"
 #include "model/write_tracking.h"
 
@@ -69,14 +68,13 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 	auto_arena a = ARENA_INIT;
 	struct object_write w = { .size = pack.size };
 	struct object part;
-	struct err none;
 
 	if (!pack.id && p->unchanged && s->link_id.n)
 		return source_drain(bytes, SIZE_MAX, e) < 0 ? -1 : 0;
 	if ((s->admit && s->admit(s, pack.size, e)) || (!s->upload.n && upload_open(s, e)))
 		return -1;
 	/* The manifest has a SHA-256 of each block, and an MD5 would cost more than that. */
-	w.late_md5 = !records_need(p->transfer.r, RECORDS_LATE_MD5, "packs without MD5", &none);
+	w.late_md5 = true;
 	w.path = arena_printf(&a, "%.*s/%zu", STR_ARG(s->upload), s->parts.n - s->shared);
 	if (object_put((struct objects){ .api = objects_of(s).api, .a = &a }, &w, bytes, &part, e))
 		return -1;

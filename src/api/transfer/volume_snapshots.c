@@ -5,7 +5,6 @@
 #include "api/transfer/restores.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "store/snapshot_list.h"
 
 #include <errno.h>
@@ -169,7 +168,7 @@ int api_volume_snapshot(struct req *r, struct str volume, struct str name,
 		               "invalid snapshot name \"%.*s\": use up to 128 letters, digits, "
 		               "'.', '_' and '-', and not \"latest\"",
 		               STR_ARG(str_head(name, 128)));
-	if (volume_name_check(volume, e) || records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))
+	if (volume_name_check(volume, e))
 		return -1;
 	if (object_stat(OBJECTS_OF(r), volume_snapshot_path(r, volume, q.name), &existing,
 	                &absent) == 0)

@@ -2,8 +2,6 @@
  * object, whoever wrote it. */
 #include "manta/s3/s3.h"
 
-#include "base/version.h"
-
 #include <errno.h>
 
 #define GROUPS "http://acs.amazonaws.com/groups/global/"
@@ -156,7 +154,7 @@ int s3_acl_put(struct s3 *s, struct err *e)
 	if (acl->n && s3_is_own(s) && who(s->r)->user.n &&
 	    s3_authorize(s, "GetObject", "getobject", e))
 		return -1;
-	if (records_need(s->r, RECORDS_S3, "an ACL", e) || s3_acl_prepare(s, *acl, e))
+	if (s3_acl_prepare(s, *acl, e))
 		return -1;
 	return s3_object_update(s, &c, e);
 }
@@ -203,8 +201,7 @@ int s3_bucket_put(struct s3 *s, struct err *e)
 	if (body.n && (s3_document(s, "CreateBucketConfiguration", &content, e) ||
 	               s3_elements_check(s, content, "LocationConstraint", e)))
 		return -1;
-	if (acl.n && (records_need(s->r, RECORDS_S3, "an ACL", e) ||
-	              s3_authorize(s, "PutBucketAcl", "putbucketacl", e)))
+	if (acl.n && (s3_authorize(s, "PutBucketAcl", "putbucketacl", e)))
 		return -1;
 	if (s3_bucket_create(s, e))
 		return -1;

@@ -3,7 +3,6 @@
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/version.h"
 
 #include <errno.h>
 
@@ -50,7 +49,7 @@ int s3_bucket_lock_read(struct s3 *s, struct bucket_versioning *out, struct err 
 		return s3_fail(s, "BucketAlreadyOwnedByYou", EEXIST,
 		               "the bucket exists; use PutObjectLockConfiguration", e);
 	*out = (struct bucket_versioning){ .status = VERSIONING_ENABLED, .lock = true };
-	return records_need(s->r, RECORDS_VERSIONS, "object lock", e);
+	return 0;
 }
 
 int s3_lock_read(struct s3 *s, struct object_lock *out, struct err *e)
@@ -133,8 +132,7 @@ int s3_bucket_lock_put(struct s3 *s, struct err *e)
 	if (!str_is(xml_text(s->o.a, body, "ObjectLockEnabled"), "Enabled") ||
 	    (has_rule = xml_next(&body, "Rule", &rule)) < 0)
 		return s3_malformed(s, "ObjectLockEnabled must be Enabled", e);
-	if ((has_rule && default_read(s, rule, &c.object.versioning, e)) ||
-	    records_need(s->r, RECORDS_VERSIONS, "object lock", e))
+	if ((has_rule && default_read(s, rule, &c.object.versioning, e)))
 		return -1;
 	return object_command(s->o, CMD_BUCKET_VERSIONING, &c, NULL, e);
 }

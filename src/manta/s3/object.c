@@ -2,7 +2,6 @@
 #include "manta/s3/s3.h"
 
 #include "api/auth/access.h"
-#include "base/version.h"
 #include "codec/base64.h"
 #include "manta/s3/body.h"
 
@@ -236,7 +235,7 @@ int s3_becomes_folder(struct s3 *s, bool empty, struct err *e)
 	if (empty && !s->root.versioning.status && key_path_is_ordinary(s->path) &&
 	    (object_stat_name(s->o, s3_name(s), &old, e) || old.directory))
 		return 1;
-	return records_need(s->r, RECORDS_VERSIONS, "a key that ends in / and holds bytes", e);
+	return 0;
 }
 
 int s3_folder_put(struct s3 *s, struct object_meta meta, struct object *out, struct err *e)

@@ -2,7 +2,6 @@
 #include "manta/s3/s3.h"
 
 #include "base/scan.h"
-#include "base/version.h"
 #include "model/accesskey.h"
 
 #include <errno.h>
@@ -94,7 +93,7 @@ int s3_path_set(struct s3 *s, struct err *e)
 	if (key_path_is_ordinary(s->path))
 		return 0;
 	/* An older leader would take a//b for a/b. */
-	return records_need(s->r, RECORDS_VERSIONS, "a key that is no path", e);
+	return 0;
 }
 
 int s3_bucket_check(struct s3 *s, struct err *e)
@@ -153,8 +152,7 @@ static int extras_admit(struct s3 *s, struct err *e)
 	if ((m->acl.n && s3_authorize(s, "PutObjectAcl", "putobject", e)) ||
 	    (m->tags.n && s3_authorize(s, "PutObjectTagging", "putobject", e)))
 		return -1;
-	return records_need(s->r, RECORDS_S3, "an object with tags or an ACL", e)
-	               ?: s3_acl_prepare(s, m->acl, e);
+	return s3_acl_prepare(s, m->acl, e);
 }
 
 static int admit(struct s3 *s, struct err *e)

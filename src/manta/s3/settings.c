@@ -2,7 +2,6 @@
 #include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"
-#include "base/version.h"
 #include "codec/rec.h"
 
 #include <errno.h>
@@ -30,8 +29,6 @@ int s3_setting_put(struct s3 *s, const char *kind, struct str value, struct err 
 {
 	struct s3_setting in = { s->bucket, str_of(kind), value };
 
-	if (records_need(s->r, RECORDS_S3, "a setting of a bucket", e))
-		return -1;
 	return storage_command(s->o, s->owner, CMD_S3_SETTING, s3_setting_fields, &in, NULL, NULL,
 	                       e);
 }

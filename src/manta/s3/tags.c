@@ -1,8 +1,6 @@
 /* Tags of objects and buckets. */
 #include "manta/s3/s3.h"
 
-#include "base/version.h"
-
 #include <errno.h>
 
 #define BUCKET_TAGS_MAX 50
@@ -109,7 +107,7 @@ static int tags_set(struct s3 *s, struct pairs tags, struct err *e)
 	auto_buf xml = BUF_INIT(SIZE_MAX / 2);
 
 	if (s->key.n)
-		return records_need(s->r, RECORDS_S3, "tagging", e) ?: s3_object_update(s, &c, e);
+		return s3_object_update(s, &c, e);
 	if (tags.n)
 		put_tags(&xml, &tags);
 	return s3_setting_put(s, S3_TAGS, buf_as_str(&xml), e) ?: reply_empty(s->r, 204, e);

@@ -1,7 +1,6 @@
 /* S3's multipart uploads, on those of api/object/objects.h. */
 #include "manta/s3/s3.h"
 
-#include "base/version.h"
 #include "manta/s3/body.h"
 
 #include <errno.h>
@@ -38,9 +37,7 @@ int s3_upload_begin(struct s3 *s, struct err *e)
 	struct object upload;
 
 	w.checksum = &kind;
-	if ((key_is_folder_name(s->key) &&
-	     records_need(s->r, RECORDS_VERSIONS, "a key that ends in / and holds bytes", e)) ||
-	    s3_lock_read(s, &w.lock, e) || s3_checksum_announce(s, &kind, e) ||
+	if (s3_lock_read(s, &w.lock, e) || s3_checksum_announce(s, &kind, e) ||
 	    upload_begin(s->o, &w, &upload, e))
 		return -1;
 	s3_reply_expiry(s, &upload);

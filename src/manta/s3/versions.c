@@ -2,7 +2,6 @@
 #include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"
-#include "base/version.h"
 
 #include <errno.h>
 
@@ -117,6 +116,5 @@ int s3_versioning_put(struct s3 *s, struct err *e)
 		return s3_malformed(s, "Status must be Enabled or Suspended", e);
 	c.object.versioning.status =
 		str_is(status, "Enabled") ? VERSIONING_ENABLED : VERSIONING_SUSPENDED;
-	return records_need(s->r, RECORDS_VERSIONS, "versioning", e)
-	               ?: object_command(s->o, CMD_BUCKET_VERSIONING, &c, NULL, e);
+	return object_command(s->o, CMD_BUCKET_VERSIONING, &c, NULL, e);
 }

@@ -150,7 +150,7 @@ void copies_sweep(struct node_role *n, struct view_txn *t)
 		log_failed("images cannot be read", &e);
 		return;
 	}
-	if (s.census.tracked && !n->holdings_in_flight)
+	if (!n->holdings_in_flight)
 		record_holdings(&s);
 	take_next(&s, s.census.images.v, s.census.images.n);
 	looked_forget(&s.looked);

@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "codec/crypto/sha256.h"
 #include "image/pullproto.h"
@@ -308,12 +307,10 @@ static int architecture_cmp(const void *x, const void *y)
 static int mixed_architectures(struct node_role *n, struct arena *a, struct strs *out, struct err *e)
 {
 	auto_view t = { 0 };
-	struct cluster dc = { 0 };
 	struct nodes nodes = { 0 };
 	struct strs all = { 0 };
 
-	if (view_begin(n->view, &t, e) || view_get(&t, a, STR("m/cluster"), cluster_fields, &dc, e) < 0 ||
-	    view_list(&t, a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+	if (view_begin(n->view, &t, e) || view_list(&t, a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n && all.n <= IMAGE_ALTERNATES_MAX; i++) {
 		struct str name = architecture_name(nodes.v[i].arch);
@@ -322,7 +319,7 @@ static int mixed_architectures(struct node_role *n, struct arena *a, struct strs
 			strs_add(a, &all, name);
 	}
 	qsort(all.v, all.n, sizeof *all.v, architecture_cmp);
-	if (all.n > 1 && dc.records >= RECORDS_ALTERNATES)
+	if (all.n > 1)
 		*out = all;
 	return 0;
 }

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/build.h"
 #include "model/tidy.h"
@@ -134,12 +133,9 @@ static bool is_building(struct node_role *n)
 void tidy_sweep(struct node_role *n, struct view_txn *t)
 {
 	int64_t bytes = tidy_bytes_lacking(n);
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
 
 	if (!bytes || removed_may_give_room() || self.accounts.n ||
-	    clock_mono_ms() < self.rested_ms || view_cluster(t, &a, &dc, NULL) != 1 ||
-	    dc.records < RECORDS_TIDY)
+	    clock_mono_ms() < self.rested_ms)
 		return;
 	auto_records all = view_keys(t, STR(KEY_ACCOUNT "/"), NULL);
 

@@ -79,9 +79,7 @@ static int backends_read(struct planning *p)
 /* Read on first use, since most nodes lead to few of the services. */
 static const struct backends *backends_of(struct planning *p)
 {
-	if (!p->s->service.n)
-		return &p->s->backends;
-	if (!p->backends_read && backends_read(p))
+	if (!p->backends_read && p->s->service.n && backends_read(p))
 		p->backends.n = 0;
 	p->backends_read = true;
 	return &p->backends;

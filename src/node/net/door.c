@@ -5,7 +5,6 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/crypto/privkey.h"
 #include "codec/rec.h"
 #include "door/listen.h"
@@ -64,7 +63,6 @@ static struct {
 	bool listening, complained, news;
 	struct loop_timer closing;
 
-	bool notes_known; /* RECORDS_DOOR_NOTES */
 	int64_t noted_ms; /* when the plans' problem was last reported */
 
 	bool on_managers;
@@ -105,13 +103,7 @@ static void report(struct node_role *n, const struct door_report *r)
 
 static void answers_report(struct node_role *n, const struct door_reports *all)
 {
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-	auto_view t = { 0 };
-
-	if (!all->n || view_begin(n->view, &t, NULL) || view_cluster(&t, &a, &dc, NULL) != 1)
-		return;
-	for (size_t i = 0; dc.records >= RECORDS_PROJECTS && i < MIN(all->n, DOOR_NAMES_MAX); i++)
+	for (size_t i = 0; i < MIN(all->n, DOOR_NAMES_MAX); i++)
 		report(n, &all->v[i]);
 }
 
@@ -188,8 +180,7 @@ static void state_take(struct door_link *k, struct ipc_msg *m, const struct door
 		if (str_to_u64(state->open.v[i].val, &open))
 			map_count_set(&k->open, state->open.v[i].key, MIN(open, INT32_MAX) + 1);
 	for (size_t i = 0; i < MIN(state->reports.n, DOOR_NAMES_MAX); i++)
-		if (state->reports.v[i].subject < ABOUT_PLAN || self.notes_known)
-			report(k->n, &state->reports.v[i]);
+		report(k->n, &state->reports.v[i]);
 	answers_report(k->n, &state->answers);
 }
 
@@ -470,13 +461,9 @@ static void problem_note(struct node_role *n, struct view_txn *t)
 	struct str problem = plans_problem(n), stored = STR_NONE;
 	int64_t wait_ms = self.noted_ms + RETRY_MS - clock_mono_ms();
 	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
 
-	if (!self.notes_known)
-		self.notes_known =
-			view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_DOOR_NOTES;
 	view_get_raw(t, &a, door_plan_problem_key(&a, n->id), &stored, NULL);
-	if (!self.notes_known || str_eq(problem, stored))
+	if (str_eq(problem, stored))
 		return;
 	scan_within(n, wait_ms > 0 ? wait_ms : RETRY_MS);
 	if (wait_ms > 0)
@@ -626,14 +613,6 @@ static void claim(struct node_role *n)
 	             claim_answered, n);
 }
 
-static bool leader_takes_self_checks(struct view_txn *t)
-{
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-
-	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_PROJECTS;
-}
-
 /* Orders come before self-checks, and those before inquiries. */
 static void idle_use(struct door_link *k, struct view_txn *t)
 {
@@ -641,10 +620,9 @@ static void idle_use(struct door_link *k, struct view_txn *t)
 	struct door_plan plan = { 0 };
 
 	claim(k->n);
-	if (self.claimed[0] || !k->inquires || !self.notes_known)
+	if (self.claimed[0] || !k->inquires)
 		return;
-	if ((leader_takes_self_checks(t) &&
-	     self_check_next(&self.self_checks, &self.routes, now, &plan.self_check)) ||
+	if (self_check_next(&self.self_checks, &self.routes, now, &plan.self_check) ||
 	    inquiry_next(&self.round, &self.routes, now, &plan.inquiry)) {
 		plan_send(k, t, false, plan);
 		return;

@@ -1,7 +1,6 @@
 #include "node/net/door_routes.h"
 
 #include "base/map_values.h"
-#include "base/version.h"
 #include "model/command.h"
 #include "overlay/port_list.h"
 #include "store/view_records.h"
@@ -227,14 +226,6 @@ static struct next_order next_order(const struct door_routes *all)
 	return first;
 }
 
-static bool leader_makes_notes(struct view_txn *t)
-{
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-
-	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_DOOR_NOTES;
-}
-
 int door_routes_follow(struct door_routes *all, struct view_txn *t, struct arena *a,
                        const struct routes_reader *reader, struct routes_news *news, struct err *e)
 {
@@ -246,8 +237,7 @@ int door_routes_follow(struct door_routes *all, struct view_txn *t, struct arena
 	if (all->is_current && changed == all->changed && !all->doubted.n)
 		return 0;
 	changed_all = view_get_number(t, STR(KEY_DOOR_CHANGED_ALL));
-	r.everything = !all->is_current || changed_all != all->changed_all ||
-	               (changed != all->changed && !all->notes_known);
+	r.everything = !all->is_current || changed_all != all->changed_all;
 	if (notes_compare(all, t, e) || (r.everything && routes_begin(t, &r.arena, &r.common, e)) ||
 	    accounts_read(&r, &all->doubted, e))
 		return -1;
@@ -256,7 +246,6 @@ int door_routes_follow(struct door_routes *all, struct view_txn *t, struct arena
 	all->is_current = true;
 	all->changed = changed;
 	all->changed_all = changed_all;
-	all->notes_known = all->notes_known || leader_makes_notes(t);
 	return 0;
 }
 

@@ -29,7 +29,6 @@ struct door_routes {          /* all 0 at first */
 	/* private */
 	struct arena arena;           /* of `common` */
 	bool is_current;              /* false: everything must be read again */
-	bool notes_known;             /* the leader says whose backends change */
 	int64_t changed, changed_all; /* KEY_DOOR_CHANGED and KEY_DOOR_CHANGED_ALL, as last read */
 	struct map notes;             /* login -> its note below KEY_DOOR_ACCOUNT, as last read */
 	struct map doubted;           /* the accounts that must be read again */

@@ -4,7 +4,6 @@
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/deflate.h"
 #include "codec/rec.h"
 #include "node/life.h"
@@ -283,17 +282,14 @@ static int tidy(struct tick *t, struct err *e)
 
 /* --- one time ----------------------------------------------------------------------------------------- */
 
-/* The number of our last roll-up that was counted, or that there is nobody yet who can count. */
-static int counted(struct tick *t, int64_t *seq, bool *can, struct err *e)
+/* The number of our last roll-up that was counted. */
+static int counted(struct tick *t, int64_t *seq, struct err *e)
 {
 	struct usage_seen seen = { 0 };
-	struct cluster all = { 0 };
 
-	if (view_get(&t->view, t->a, key_make(t->a, "U", t->n->id, STR_NONE, STR_NONE), usage_seen_fields, &seen, e) < 0 ||
-	    view_get(&t->view, t->a, STR("m/cluster"), cluster_fields, &all, e) < 0)
+	if (view_get(&t->view, t->a, key_make(t->a, "U", t->n->id, STR_NONE, STR_NONE), usage_seen_fields, &seen, e) < 0)
 		return -1;
 	*seq = seen.seq;
-	*can = all.records >= RECORDS_USAGE;
 	return 0;
 }
 
@@ -303,9 +299,9 @@ static int tick(struct tick *t, bool now, struct meter_said *out, struct err *e)
 	struct str boot_id;
 	struct buf lines = BUF_INIT(LINES_MAX);
 	int64_t wall = clock_wall_ns(), boot_ms = clock_boot_ms(), seq;
-	bool can, tell;
+	bool tell;
 
-	if (db_boot_id(boot, e) || counted(t, &seq, &can, e) || meter_last_read(t->a, t->dir, &t->last, e) < 0)
+	if (db_boot_id(boot, e) || counted(t, &seq, e) || meter_last_read(t->a, t->dir, &t->last, e) < 0)
 		return -1;
 	boot_id = str_of(boot);
 	meter_begin(&t->meter, t->a, &t->last, wall, boot_ms, boot_id);
@@ -320,7 +316,7 @@ static int tick(struct tick *t, bool now, struct meter_said *out, struct err *e)
 	t->last.boot = boot_id;
 	t->last.boot_ms = boot_ms;
 	t->last.consumed = t->journal - 1;
-	tell = can && meter_cut(t->a, &t->last, seq, now || meter_due(wall, t->n->id));
+	tell = meter_cut(t->a, &t->last, seq, now || meter_due(wall, t->n->id));
 	if (meter_last_write(t->dir, &t->last, e))
 		return -1;
 	if (tell)

@@ -1,6 +1,7 @@
 /* After a forced recovery, a node that rejoins may hold containers and volumes that the recovered
  * state never heard of. Garbage collection would delete them; they go to fs/orphans instead. So
- * does, before RECORDS_REMOVED, a volume that was removed or restored while this node was lost. */
+ * does, from a release before 0.5.0, a volume that was removed or restored while this node was
+ * lost. */
 #ifndef NODE_VOLUME_ORPHANS_H
 #define NODE_VOLUME_ORPHANS_H
 

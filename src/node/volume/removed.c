@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/map_values.h"
 #include "base/rand.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/tidy.h"
 #include "model/volume_restore.h"
@@ -449,8 +448,7 @@ static void look(struct loop_timer *timer)
 	struct err e;
 
 	(void)timer;
-	if (!n->settled || view_begin(n->view, &t, &e) || view_cluster(&t, &a, &dc, &e) != 1 ||
-	    dc.records < RECORDS_REMOVED)
+	if (!n->settled || view_begin(n->view, &t, &e) || view_cluster(&t, &a, &dc, &e) != 1)
 		return;
 	life_events(n, &t);
 	if (removed_list(n, &t, &a, STR(""), &all, &e)) {

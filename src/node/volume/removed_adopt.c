@@ -1,4 +1,4 @@
-/* Releases before RECORDS_REMOVED kept the old files of moves and restores in fs/moves, and those
+/* Releases before 0.5.0 kept the old files of moves and restores in fs/moves, and those
  * of failovers in fs/orphans, where a recovery still puts them. The node asks for a record of each,
  * and moves the directory once that is there. The id follows from the path, so it keeps no state.
  */

@@ -3,7 +3,6 @@
 #include "node/volume/transfer.h"
 
 #include "base/log.h"
-#include "base/version.h"
 #include "node/child.h"
 #include "os/fd.h"
 #include "os/path.h"
@@ -90,13 +89,10 @@ static enum tracking refusal_of(struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct str setting = STR_NONE;
-	struct cluster dc = { 0 };
 
 	if (view_get_raw(t, &a, STR(KEY_TRACK_WRITES), &setting, NULL) < 0 ||
 	    str_is(setting, "off"))
 		return TRACKING_OFF;
-	if (view_cluster(t, &a, &dc, NULL) < 0 || dc.records < RECORDS_PATCHES)
-		return TRACKING_UPGRADING;
 	return is_distrusted() ? TRACKING_DISTRUSTED : TRACKING_UNUSED;
 }
 

@@ -83,8 +83,7 @@ static int add_volume(struct local_transfer *t, struct str name, struct str home
 		return outdated(e);
 	if (t->call->kind == TRANSFER_MIGRATION && drbd_volumes_has(&t->txn, v.account, name))
 		return 0; /* the target has its files */
-	if ((t->call->kind == TRANSFER_CLONE || t->call->kind == TRANSFER_PACK) &&
-	    drbd_volumes_check(t->n, &t->txn, v.account, name, e))
+	if (t->call->kind == TRANSFER_PACK && drbd_volumes_check(t->n, &t->txn, v.account, name, e))
 		return -1;
 	add(t, TREE_VOLUME, name, volume_quota(&v), created_ns);
 	return 0;
@@ -220,9 +219,7 @@ static struct copy_worker worker_of(struct local_transfer *t, bool staged, int s
 		.copy.trees = arena_new_n(t->a, struct copy_tree, t->count),
 		.copy.count = t->count,
 		.copy.stream = copy_stream_of(stream),
-		.copy.archive = t->call->kind != TRANSFER_MIGRATION &&
-		                t->call->kind != TRANSFER_CLONE && !t->restore.from_tree,
-		.copy.temporary = t->call->kind == TRANSFER_CLONE,
+		.copy.archive = t->call->kind != TRANSFER_MIGRATION && !t->restore.from_tree,
 		.dir = t->n->rt.data,
 		.control = -1,
 		.tracker = -1,
@@ -325,7 +322,7 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 	if (stream < 0 ||
 	    (t.call->kind == TRANSFER_MIGRATION && !str_eq(t.migration.source, t.n->id)))
 		return outdated(e);
-	w = worker_of(&t, t.call->kind == TRANSFER_ARCHIVE, stream);
+	w = worker_of(&t, false, stream);
 	if (t.restore.from_tree ? tree_source_set(&t, &w, e) : sources_ensure(&t, &w, e))
 		return -1;
 	w.control = control;
@@ -341,8 +338,7 @@ static int staging_ensure(struct local_transfer *t, const struct member *m, stru
 	const char *path = arena_printf(t->a, "%s/%s", m->paths.staging, m->paths.name).p;
 	auto_fd dir = path_mkdirs(t->n->rt.data, path, 0700, e);
 
-	if (dir < 0 ||
-	    (t->call->kind != TRANSFER_CLONE && runtime_limit_tree(&t->n->rt, path, m->quota, e)))
+	if (dir < 0 || runtime_limit_tree(&t->n->rt, path, m->quota, e))
 		return -1;
 	if (m->kind == TREE_VOLUME && mkdirat(dir, "_data", 0700) && errno != EEXIST)
 		return err_sys(e, "make %s/_data", path);

@@ -2,8 +2,8 @@
  *
  * A copy grows in fs/moves/<id>/{volumes,containers,logs,checkpoints}/<name>, and is renamed into
  * place once it is verified. A standby keeps its copy there too. After a migration the source
- * keeps the old trees of its containers under the same names. Before RECORDS_REMOVED it does so
- * with volumes as well, and so does a home whose volume was restored in place. */
+ * keeps the old trees of its containers under the same names. Releases before 0.5.0 did so
+ * with volumes as well, and so did a home whose volume was restored in place. */
 #ifndef NODE_VOLUME_TRANSFER_H
 #define NODE_VOLUME_TRANSFER_H
 

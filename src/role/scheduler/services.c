@@ -141,14 +141,11 @@ static void nodes_look(struct service_driver *d)
 	unsigned char now[sizeof d->nodes_seen];
 	auto_view t = { 0 };
 	auto_records nodes = { 0 };
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
 	struct sha256 hash;
 
-	if (view_begin(d->view, &t, NULL) || view_cluster(&t, &a, &dc, NULL) < 0)
+	if (view_begin(d->view, &t, NULL))
 		return;
 	sha256_init(&hash);
-	sha256_add(&hash, &dc.records, sizeof dc.records);
 	for (nodes = view_keys(&t, STR(KEY_NODE "/"), NULL); view_keys_next(&nodes);)
 		sha256_add(&hash, nodes.val.p, nodes.val.n);
 	sha256_end(&hash, now);

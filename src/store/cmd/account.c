@@ -40,25 +40,17 @@ static int account_save(struct command_env *c, const struct account *a, struct e
 	return txn_put(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE), account_fields, a, e);
 }
 
-static int limits_heeded(struct command_env *c, const struct limits *l, struct err *e)
-{
-	if ((limits_any(l) && !records_known(c, RECORDS_LIMITS)) || ((l->storage || l->objects) && !records_known(c, RECORDS_OBJECTS)))
-		return err_set(e, EPERM, "limits of accounts wait until every node has a build of triton that knows them");
-	return 0;
-}
-
 COMMAND(cmd_account_put)
 {
 	struct account *a = &((struct account_put *)in)->account;
 
-	if (operators_only(c, e) || account_login_check(a->login, e) || tenancy_limit_account(c, a, e) || limits_heeded(c, &a->limits, e))
+	if (operators_only(c, e) || account_login_check(a->login, e) || tenancy_limit_account(c, a, e))
 		return -1;
 	if (txn_has(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE)))
 		return err_set(e, EEXIST, "account %.*s exists", STR_ARG(a->login));
 	a->created.ns = c->now_ns;
 	a->counts_standbys = true;
-	a->own_localhost = true;
-	a->usage_by_id = records_known(c, RECORDS_SUSPENSION);
+	a->own_localhost = a->usage_by_id = true;
 	if (!a->id.n)
 		a->id = alloc_uuid(c);
 	if (account_save(c, a, e) || network_make_bridge(c, a->login, e))
@@ -238,7 +230,7 @@ COMMAND(cmd_account_limit)
 	if (q->limits.objects >= 0)
 		a.limits.objects = q->limits.objects;
 	*result = rec_encode_arena(c->a, account_fields, &a);
-	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) || removed_trim(c, a.login, e) ? -1 : 0;
+	return account_save(c, &a, e) || removed_trim(c, a.login, e) ? -1 : 0;
 }
 
 COMMAND(cmd_account_update)

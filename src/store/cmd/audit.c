@@ -10,7 +10,7 @@ COMMAND(cmd_audit_syslog)
 	struct log_dest checked;
 
 	if (operators_only(c, e) || (url.n && audit_syslog_parse(url, &checked, e)) ||
-	    cluster_load(c, &dc, e) || records_require(c, RECORDS_AUDIT, "audit-syslog", e))
+	    cluster_load(c, &dc, e))
 		return -1;
 	if (str_eq(url, dc.audit_syslog.url))
 		return 0;

@@ -1,5 +1,4 @@
 /* The steps of a rotation (model/authority.h). Each can be sent again. */
-#include "base/version.h"
 #include "store/cmd.h"
 #include "store/record.h"
 #include "store/sealed.h"
@@ -43,8 +42,6 @@ COMMAND(cmd_authority_rotate)
 		                       .unfinished = true };
 
 	if (authority_load(c, &was, e))
-		return -1;
-	if (records_require(c, RECORDS_ROTATION, "a rotation", e))
 		return -1;
 	if (strs_has(&was.former, q->replaces)) /* another operator was first */
 		return 0;

@@ -2,7 +2,6 @@
 #include "model/backup.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup_rotation.h"
 #include "store/cmd.h"
@@ -145,7 +144,7 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 {
 	struct backup_run run = take_run(&s->runs, q->name, c->now_ns);
 
-	if (!s->scheduled.recorded && records_known(c, RECORDS_READ_BACK))
+	if (!s->scheduled.recorded)
 		s->scheduled = (struct scheduled_backups){ .recorded = true,
 			                                   .good = backup_scheduled_good(s) };
 	if (str_is(q->action, "begin"))
@@ -195,7 +194,7 @@ COMMAND(cmd_backup_step)
 	struct backup_status s = { 0 };
 	struct str secret;
 
-	if (operators_only(c, e) || records_require(c, RECORDS_BACKUP, "a backup with data", e))
+	if (operators_only(c, e))
 		return -1;
 	if (!str_is_name(q->name, 1, 64))
 		return err_set(e, EINVAL, "a backup needs a name");

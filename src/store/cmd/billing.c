@@ -14,7 +14,7 @@ static int settings_load(struct command_env *c, struct billing *b, struct err *e
 {
 	if (billing_load(c, b, e))
 		return -1;
-	return records_require(c, RECORDS_BILLING, "billing", e);
+	return 0;
 }
 
 static int64_t first_changeable_day(struct command_env *c, const struct billing *b)

@@ -45,8 +45,7 @@ int container_save(struct command_env *c, struct container *ct, struct err *e)
 		return txn_del(c->t, work, e);
 	if (txn_set(c->t).n == written && txn_has(c->t, work))
 		return 0;
-	if (records_known(c, RECORDS_WORK_REVISION))
-		val = arena_printf(c->a, "%.*s/%lld", STR_ARG(ct->account), (long long)c->revision);
+	val = arena_printf(c->a, "%.*s/%lld", STR_ARG(ct->account), (long long)c->revision);
 	return txn_put_raw(c->t, work, val, e);
 }
 
@@ -244,8 +243,7 @@ static void reset_fields(struct command_env *c, struct container *ct)
 {
 	struct account owner = { 0 };
 
-	if (records_known(c, RECORDS_SUSPENSION))
-		account_get(c, c->account, &owner, &(struct err){ 0 });
+	account_get(c, c->account, &owner, &(struct err){ 0 });
 	ct->account = c->account;
 	ct->account_id = owner.id;
 	ct->suspended = ct->suspended_auto_remove = false;
@@ -276,7 +274,7 @@ COMMAND(cmd_container_create)
 	struct container_create *q = in;
 	struct container *ct = &q->c;
 
-	if (failover_check_label(c, ct, e) || tenancy_admit_vm(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
+	if (failover_check_label(ct, e) || tenancy_admit_vm(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
 		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);

@@ -106,8 +106,7 @@ static int domain_is_available(struct command_env *c, const struct domain_change
 		return 0;
 	if (str_eq(above->key, in->domain))
 		return refuse_overlap(in->domain, above, e);
-	return records_require(c, RECORDS_OPERATIONS, "a name below another account's domain", e)
-	               ?: domain_is_unused(c, &all, above, in->domain, e);
+	return domain_is_unused(c, &all, above, in->domain, e);
 }
 
 static int domain_add(struct command_env *c, const struct domain_change *in, struct str key,
@@ -140,7 +139,7 @@ COMMAND(cmd_domain_change)
 	const struct domain_change *change = in;
 	struct str key;
 
-	if (operators_only(c, e) || records_require(c, RECORDS_DOOR, "the door", e))
+	if (operators_only(c, e))
 		return -1;
 	if (!door_name_is_valid(change->domain) || change->account.n > 64)
 		return err_set(e, EINVAL, "not an account and a domain");
@@ -182,8 +181,7 @@ static int dns_name_check(struct command_env *c, const struct door *door, struct
 	struct str name, owner, domain;
 	struct strs keys;
 
-	if (records_require(c, RECORDS_OPERATIONS, "--dns", e) ||
-	    door_dns_name_parse(c->a, door->dns_name, &name, e) ||
+	if (door_dns_name_parse(c->a, door->dns_name, &name, e) ||
 	    door_dns_domain_check(name, door->domain, e) ||
 	    txn_keys(c->t, c->a, STR(KEY_DOMAIN "/"), SIZE_MAX, &keys, e))
 		return -1;
@@ -242,7 +240,7 @@ int door_account_replace(struct command_env *c, struct str key, struct str thumb
 
 	if (txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, e) < 0)
 		return -1;
-	if (!door.account_key.n || !key.n || !records_known(c, RECORDS_ACME))
+	if (!door.account_key.n || !key.n)
 		return 0;
 	if (door.acme.n &&
 	    sealed_put(c, key_make(c->a, KEY_ACME_FORMER, door.thumbprint), door.account_key, e))
@@ -269,9 +267,7 @@ COMMAND(cmd_door_set)
 	struct door *door = in, was = { 0 };
 	bool new_ca;
 
-	if (operators_only(c, e) || records_require(c, RECORDS_DOOR, "the door", e) ||
-	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
-	    (door->proxies.n && records_require(c, RECORDS_SITES, "trusted proxies", e)) ||
+	if (operators_only(c, e) || txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
 	    domain_is_free(c, STR_NONE, door->domain, e) ||
 	    (door_dns_name(door).n && dns_name_check(c, door, e)) ||
 	    (door->enabled && !door->address.n && ports_are_free(c, e)))

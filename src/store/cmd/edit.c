@@ -55,12 +55,7 @@ int edit_locate(struct edit *x, struct command_env *c, const struct object_chang
 	x->login = w->path.login;
 	if (!c->operator_ && !str_eq(x->login, c->account))
 		return err_set(e, ENOENT, "/%.*s does not exist", STR_ARG(x->login));
-	return records_require(c, RECORDS_OBJECTS, "the object store", e);
-}
-
-int keys_check_upgraded(struct command_env *c, struct err *e)
-{
-	return records_support(c, RECORDS_VERSIONS, "a version, or a key that is no path,", e);
+	return 0;
 }
 
 /* Charges the time up to now at the old size. `last`: the account is being removed. */
@@ -195,8 +190,7 @@ static int extend(struct edit *x, struct object_walk *w, struct err *e)
 			return -1;
 	} else {
 		m = walk_map(w, FLAT_CURRENT);
-		if (keys_check_upgraded(x->c, e) ||
-		    (w->place == PLACE_FLAT && flat_branches_add(x->c, &m, w->key, e)))
+		if (w->place == PLACE_FLAT && flat_branches_add(x->c, &m, w->key, e))
 			return -1;
 	}
 	w->depth++;

@@ -30,7 +30,7 @@ static int check_nodes(struct command_env *c, struct err *e)
 {
 	struct nodes all = { 0 };
 
-	if (records_require(c, RECORDS_ENCRYPTION, "encryption", e) || nodes_list(c, &all, e))
+	if (nodes_list(c, &all, e))
 		return -1;
 	for (const struct node *n = all.v; n < all.v + all.n; n++)
 		if (n->server && !str_is(n->wireguard, WIREGUARD_READY))
@@ -98,8 +98,6 @@ COMMAND(cmd_tunnel_report)
 	if (record_load(c, key, node_fields, &n, e, "No such node: %.*s", STR_ARG(c->node)))
 		return -1;
 	rekeyed = !str_eq(n.tunnel.key, r->key);
-	if (records_require(c, RECORDS_ENCRYPTION, "encryption", e))
-		return -1;
 	if (r->stage < ENCRYPTION_OFF || r->stage > ENCRYPTION_ENFORCED)
 		return err_set(e, EINVAL, "encryption has no stage %lld", (long long)r->stage);
 	if (rekeyed && check_key(c, r->key, e))

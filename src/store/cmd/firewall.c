@@ -7,13 +7,6 @@
 
 #include <errno.h>
 
-static int require_upgrade(struct command_env *c, struct err *e)
-{
-	if (records_known(c, RECORDS_FIREWALL))
-		return 0;
-	return err_set(e, EPERM, "the firewall needs every node upgraded; see triton node list");
-}
-
 static struct str rule_key(struct command_env *c, struct str id)
 {
 	return key_make(c->a, KEY_FWRULE, c->account, str_head(id, 64));
@@ -31,8 +24,7 @@ static int rule_new(struct command_env *c, struct fwrule *out, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct strs keys;
 
-	if (require_upgrade(c, e) || account_there(c, e) ||
-	    txn_keys(c->t, &a, prefix, FWRULES_MAX, &keys, e))
+	if (account_there(c, e) || txn_keys(c->t, &a, prefix, FWRULES_MAX, &keys, e))
 		return -1;
 	if (keys.n == FWRULES_MAX)
 		return err_set(e, EPERM, "account %.*s has %d firewall rules; remove one first",
@@ -92,7 +84,7 @@ int firewall_guard(struct command_env *c, const struct container *ct, bool on, s
 		return err_set(e, EINVAL,
 		               "with --network container:NAME the firewall of that "
 		               "container applies; turn it on there");
-	return require_upgrade(c, e) ? -1 : txn_put_raw(c->t, key, STR(""), e);
+	return txn_put_raw(c->t, key, STR(""), e);
 }
 
 int firewall_from_label(struct command_env *c, const struct container *ct, struct err *e)

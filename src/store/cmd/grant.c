@@ -106,13 +106,12 @@ COMMAND(cmd_account_grant)
 	struct account a = { 0 };
 	const struct {
 		const char *name;
-		int64_t records;
 		bool *held;
 	} grants[] = {
-		{ GRANT_NET_ADMIN, RECORDS_NET_ADMIN, &a.net_admin },
-		{ GRANT_NESTING, RECORDS_NESTING, &a.nesting },
-		{ GRANT_OVERCOMMIT, RECORDS_OVERCOMMIT, &a.overcommit },
-		{ GRANT_UNFILTERED, RECORDS_TENANTS, &a.unfiltered },
+		{ GRANT_NET_ADMIN, &a.net_admin },
+		{ GRANT_NESTING, &a.nesting },
+		{ GRANT_OVERCOMMIT, &a.overcommit },
+		{ GRANT_UNFILTERED, &a.unfiltered },
 		{ 0 },
 	}, *grant = grants;
 
@@ -125,8 +124,6 @@ COMMAND(cmd_account_grant)
 		               "there is no grant \"%.*s\"; use net-admin, nesting, overcommit or "
 		               "unfiltered",
 		               STR_ARG(str_head(q->grant, 40)));
-	if (records_require(c, grant->records, "this grant", e))
-		return -1;
 	if (record_load(c, key, account_fields, &a, e, "No such account: %.*s",
 	                STR_ARG(str_head(q->login, 64))))
 		return -1;

@@ -125,7 +125,7 @@ static int note_first_copy(struct command_env *c, struct str id, struct err *e)
 
 	if (txn_keys(c->t, c->a, STR("d/"), 2, &nodes, e))
 		return -1;
-	return nodes.n > 1 && records_known(c, RECORDS_FAILOVER) ? txn_put_raw(c->t, key_make(c->a, "H", c->node, c->account, id), STR(""), e) : 0;
+	return nodes.n > 1 ? txn_put_raw(c->t, key_make(c->a, "H", c->node, c->account, id), STR(""), e) : 0;
 }
 
 /* A load, or a pull of one platform, knows of none. */

@@ -1,7 +1,6 @@
 /* Keeps a container's initial files (model/initial_files.h), or ties it to its node. */
 #include "model/initial_files.h"
 
-#include "base/version.h"
 #include "model/secrets_key.h"
 #include "store/cmd.h"
 #include "store/record.h"
@@ -14,9 +13,6 @@
 static int load_container(struct command_env *c, const struct initial_chunk *q,
                           struct container *ct, struct err *e)
 {
-	if (records_support(c, RECORDS_INITIAL_FILES,
-	                    "copying into a container that has not started", e))
-		return -1;
 	if (container_load(c, q->id, ct, e))
 		return -1;
 	if (!str_eq(ct->node, q->node))

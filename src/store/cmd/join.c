@@ -1,7 +1,6 @@
 /* How machines come in: tokens that let one join, the record that a machine gets when it shows one, and what it is called. */
 #include "store/cmd.h"
 
-#include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
@@ -229,7 +228,7 @@ static int joins_as_worker(struct command_env *c, const struct node_join *j, con
 
 	if (t->role.n)
 		return str_is(t->role, "worker");
-	if (!(t->for_key || j->system_image) || !records_known(c, RECORDS_WORKERS))
+	if (!(t->for_key || j->system_image))
 		return 0;
 	if (nodes_list(c, &all, e))
 		return -1;

@@ -375,7 +375,7 @@ static int resize(struct command_env *c, const struct container *before, struct 
 		return -1;
 	if (new_package)
 		container_show_package(c, ct);
-	ct->former = may_run && had->memory > ct->resources.memory && records_known(c, RECORDS_LIMITS) ? *had : (struct resources){ 0 };
+	ct->former = may_run && had->memory > ct->resources.memory ? *had : (struct resources){ 0 };
 	if (ct->disk_most < before->resources.disk)
 		ct->disk_most = before->resources.disk;
 	for (size_t i = 0; i < ct->mounts.n; i++)

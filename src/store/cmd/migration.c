@@ -1,7 +1,6 @@
 /* The record of a migration and its transitions. */
 #include "store/migration.h"
 
-#include "base/version.h"
 #include "codec/rec.h"
 #include "store/drbd_volume.h"
 #include "store/loss.h"
@@ -230,7 +229,7 @@ COMMAND(cmd_migration_begin)
 		.vacates = q->vacates,
 		.leaves_volumes = q->leaves_volumes,
 		.with_project = q->automatic && !q->alone && !q->if_idle && !q->leaves_volumes,
-		.handover = records_known(c, RECORDS_HANDOVER),
+		.handover = true,
 		.created.ns = c->now_ns,
 	};
 

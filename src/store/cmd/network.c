@@ -1,6 +1,5 @@
 /* Networks of an account: names, subnets, VXLAN identifiers. */
 #include "base/ip.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/messages.h"
 #include "store/cmd.h"

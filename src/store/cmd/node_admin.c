@@ -1,6 +1,5 @@
 /* What operators and the scheduler decide about nodes: availability, labels, lost and back again, removal; and moving
  * containers away from a node. */
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/authority.h"
 #include "model/node_kind.h"
@@ -125,8 +124,6 @@ COMMAND(cmd_node_kind)
 	if (operators_only(c, e) || node_load(c, q->id, &n, e))
 		return -1;
 	if (n.worker != q->worker) {
-		if (records_support(c, RECORDS_WORKERS, "a worker", e))
-			return -1;
 		n.worker = q->worker;
 		if ((n.worker && other_manager_check(c, &n, e)) || node_save(c, &n, "update", e))
 			return -1;
@@ -333,20 +330,11 @@ static int is_alone(struct command_env *c, const struct container *ct, struct er
 	return s.found ? err_set(e, EPERM, "container %.*s cannot move: another one shares its namespaces", STR_ARG(ct->id)) : 0;
 }
 
-/* Its node starts it now, or as good as: then nobody but that node knows what runs of it. */
-static bool start_is_due(const struct command_env *c, const struct container *ct)
-{
-	bool again = ct->status == STATUS_RESTARTING && ct->next_start.ns <= c->now_ns + START_SOON_NS;
-
-	return ct->want == WANT_RUNNING && !container_is_running(ct) && (ct->gen < ct->start_gen || again);
-}
-
 COMMAND(cmd_container_move)
 {
 	struct container_move *q = in;
 	struct container ct = { 0 };
 	struct node n = { 0 };
-	struct container elsewhere;
 	bool lost;
 
 	(void)result;
@@ -364,21 +352,5 @@ COMMAND(cmd_container_move)
 		return failover_replace(c, &ct, !q->leased, e);
 	if (ct.task.id.n)
 		return err_set(e, EPERM, "container %.*s is a task, which its service replaces", STR_ARG(ct.id));
-	if (records_known(c, RECORDS_MIGRATIONS))
-		return container_vacate(c, &ct, &n, e);
-	if (start_is_due(c, &ct))
-		return err_set(e, EAGAIN, "container %.*s is being started", STR_ARG(ct.id));
-	if (container_is_running(&ct)) {
-		elsewhere = ct;
-		if (ct.move)
-			return err_set(e, EALREADY, "container %.*s is being moved", STR_ARG(ct.id));
-		if (place_choose(c, &elsewhere, e))   /* do not stop what has no place to go */
-			return -1;
-		ct.move = true;
-		ct.stop_signal = STR_NONE;
-		ct.stop_timeout_s = container_stop_timeout(&ct);
-		return container_save(c, &ct, e);
-	}
-	ct.move = false;
-	return container_relocate(c, &ct, e) || container_save(c, &ct, e) ? -1 : 0;
+	return container_vacate(c, &ct, &n, e);
 }

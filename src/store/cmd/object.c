@@ -45,10 +45,9 @@ static int update(struct edit *x, struct object_walk *w, struct object_change *q
 	return object_meta_check(&obj->meta, e) ? -1 : edit_save(x, w, e);
 }
 
-static bool has_md5_now_or_later(const struct edit *x, const struct object *obj, bool in_entry)
+static bool has_md5_now_or_later(const struct object *obj, bool in_entry)
 {
-	return obj->md5.n == 16 || (!obj->md5.n && obj->parts_etag.n && !in_entry &&
-	                            records_known(x->c, RECORDS_LATE_MD5));
+	return obj->md5.n == 16 || (!obj->md5.n && obj->parts_etag.n && !in_entry);
 }
 
 static int put(struct edit *x, struct object_walk *w, struct object_change *q, struct err *e)
@@ -68,9 +67,9 @@ static int put(struct edit *x, struct object_walk *w, struct object_change *q, s
 		*obj = directory_new(x->c);
 		obj->meta = meta;
 		obj->versioning = versioning;
-		return bucket_versioning_check(x->c, &versioning, e) ?: edit_write(x, w, obj, e);
+		return bucket_versioning_check(&versioning, e) ?: edit_write(x, w, obj, e);
 	}
-	if (!has_md5_now_or_later(x, obj, in_entry) || obj->size < 0 ||
+	if (!has_md5_now_or_later(obj, in_entry) || obj->size < 0 ||
 	    obj->size > (in_entry ? OBJECT_INLINE_MAX : OBJECT_SIZE_MAX) ||
 	    (int64_t)obj->data.n != (in_entry ? obj->size : 0) ||
 	    (in_entry && object_path_in(&w->path, "uploads")))

@@ -37,7 +37,6 @@ int edit_locate(struct edit *x, struct command_env *c, const struct object_chang
 int edit_finish(struct edit *x, struct err *e);
 int edit_record(struct edit *x, struct err *e);      /* without the check */
 int edit_close_usage(struct edit *x, struct err *e); /* of an account that is removed */
-int keys_check_upgraded(struct command_env *c, struct err *e);
 struct object directory_new(struct command_env *c);
 
 /* In a bucket with versioning, these two keep the object as a version, whichever API asks. */
@@ -78,8 +77,7 @@ int key_remove(struct edit *x, struct object_walk *w, bool destroy, struct objec
                struct err *e);
 /* ENOTEMPTY if the bucket has something outside the tree. */
 int bucket_check_empty(struct edit *x, const struct object_walk *w, struct err *e);
-int bucket_versioning_check(struct command_env *c, const struct bucket_versioning *v,
-                            struct err *e);
+int bucket_versioning_check(const struct bucket_versioning *v, struct err *e);
 
 /* --- multipart uploads (cmd/upload.c) --- */
 

@@ -3,20 +3,49 @@
 #include "store/project/project.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
+#include "store/project/mixed.h"
 
 #include <errno.h>
 
 #define FINGERPRINT_MAX 64
 #define TIMEOUT_MAX_MS  (7 * NS_PER_DAY / NS_PER_MS)
 
-static int operation_save(struct command_env *c, struct operation *op, struct err *e)
+int operation_save(struct command_env *c, struct operation *op, struct err *e)
 {
 	op->version++;
 	return txn_put(c->t, operation_key(c->a, op->account, op->project, op->number),
 	               operation_fields, op, e);
+}
+
+int operation_load_running(struct command_env *c, const struct project_record *p,
+                           struct operation *op, struct operation_request *request, struct err *e)
+{
+	*request = (struct operation_request){ 0 };
+	if (!p->operation)
+		return err_set(e, EINVAL, "only an operation changes the releases of %.*s",
+		               STR_ARG(p->name));
+	if (operation_get(command_state(c), c->account, p->name, p->operation, operation_fields, op,
+	                  e) < 0 ||
+	    txn_get(c->t, c->a, operation_request_key(c->a, c->account, p->name),
+	            operation_request_fields, request, e) < 0)
+		return -1;
+	return 0;
+}
+
+struct deploy_begin deploy_of_operation(struct command_env *c, const struct operation *op,
+                                        const struct deploy_begin *asked)
+{
+	struct deploy_begin deploy = *asked;
+
+	deploy.project = op->project;
+	deploy.holder = operation_holder(c->a, op);
+	deploy.author = op->author.user_id.n ? op->author.login : op->account;
+	deploy.stops = op->kind == OPERATION_RESTORE;
+	deploy.snapshot = STR_NONE;
+	deploy.restored = false;
+	return deploy;
 }
 
 /* --- old ones --- */
@@ -73,26 +102,6 @@ static int request_check(struct command_env *c, const struct operation_begin *q,
 	return deploy_sizes_check(&r->deploy, e);
 }
 
-/* The operation goes on with the deploy that the client has begun. */
-static int adopt(struct command_env *c, const struct operation_begin *q, struct project_record *p,
-                 const struct operation *op, struct err *e)
-{
-	struct deploy_begin deploy;
-
-	if (project_get(command_state(c), c->account, q->project, p, e) < 0 ||
-	    deploying_get(command_state(c), c->account, q->project, &deploy, e) < 0)
-		return -1;
-	if (!p->name.n || p->lock_version != q->lock_version || !project_is_left(p, c->now_ns) ||
-	    older_client_check_idle(c, p->name, e))
-		return err_set(e, EBUSY, "a client has come back to %.*s", STR_ARG(q->project));
-	if (p->lock_holder.n)
-		p->superseded.ns = c->now_ns;
-	if (!deploy.project.n)
-		return 0;
-	deploy.holder = operation_holder(c->a, op);
-	return txn_put(c->t, deploying_key(c, p->name), deploy_begin_fields, &deploy, e);
-}
-
 static struct operation operation_of(struct command_env *c, const struct operation_begin *q,
                                      int64_t number)
 {
@@ -110,12 +119,7 @@ static struct operation operation_of(struct command_env *c, const struct operati
 		.began.ns = c->now_ns,
 		.node = c->node,
 		.term = 1,
-		.progress = { .phase = q->adopted_phase ?: operation_phase_after(kind, 0),
-		              .has_begun = q->adopted_phase && kind != OPERATION_REMOVE,
-		              .snapshot = q->adopted_phase ? q->request.deploy.snapshot : STR_NONE,
-		              .error = q->adopted_phase == PHASE_GOING_BACK
-		                               ? STR("its client was interrupted")
-		                               : STR_NONE },
+		.progress.phase = operation_phase_after(kind, 0),
 	};
 }
 
@@ -126,9 +130,8 @@ COMMAND(cmd_operation_begin)
 	struct operation last, op;
 	struct project_record p;
 
-	if (records_require(c, RECORDS_OPERATIONS, "an operation", e) || request_check(c, q, e) ||
-	    operation_get(command_state(c), c->account, q->project, 0, operation_head_fields, &last,
-	                  e) < 0)
+	if (request_check(c, q, e) || operation_get(command_state(c), c->account, q->project, 0,
+	                                            operation_head_fields, &last, e) < 0)
 		return -1;
 	if (q->holder.n && str_eq(q->holder, last.client)) {
 		*result = rec_encode_arena(c->a, operation_head_fields, &last);
@@ -137,13 +140,13 @@ COMMAND(cmd_operation_begin)
 	if (last.number && !operation_has_ended(&last))
 		return project_refuse_busy(q->project, operation_holder(c->a, &last), e);
 	op = operation_of(c, q, last.number + 1);
-	if (q->adopted_phase ? adopt(c, q, &p, &op, e)
-	                     : project_load_locked(c, q->project, q->holder, &p, e))
+	if (project_load_locked(c, q->project, q->holder, &p, e))
 		return -1;
 	p.operation = op.number;
+	p.deploy_began.ns = 0;
 	p.lock_holder = operation_holder(c->a, &op);
 	p.lock_version++;
-	if ((op.number == 1 && removals_expire(c, e)) ||
+	if ((op.number == 1 && removals_expire(c, e)) || deploying_withdraw(c, p.name, e) ||
 	    operations_trim(c, p.name, op.number - OPERATIONS_KEPT + 1, e) ||
 	    txn_put(c->t, operation_request_key(c->a, c->account, p.name), operation_request_fields,
 	            &q->request, e) ||
@@ -204,24 +207,18 @@ COMMAND(cmd_in_operation)
 
 /* --- its end --- */
 
-/* Whatever has become of it, it leaves nothing unfinished. */
+/* Ending an operation always releases the project's lock. */
 static int lock_release(struct command_env *c, const struct operation *op, struct err *e)
 {
-	struct deploy_begin deploy;
 	struct project_record p;
 
 	if (project_get(command_state(c), c->account, op->project, &p, e) < 0 ||
-	    deploying_get(command_state(c), c->account, op->project, &deploy, e) < 0)
+	    deploying_withdraw(c, op->project, e))
 		return -1;
 	if (p.operation != op->number)
 		return 0;
-	if (str_eq(deploy.holder, p.lock_holder)) {
-		p.deploy_began.ns = 0;
-		if (txn_del(c->t, deploying_key(c, p.name), e))
-			return -1;
-	}
 	p.removing &= op->kind != OPERATION_REMOVE;
-	p.operation = 0;
+	p.operation = p.deploy_began.ns = 0;
 	return project_unlock(c, &p, e);
 }
 

@@ -114,8 +114,6 @@ COMMAND(cmd_pool_add)
 
 	if (operators_only(c, e) || pool_parse(p, r, e) || pools_load(c, &all, e))
 		return -1;
-	if (records_require(c, RECORDS_POOLS, "an address pool", e))
-		return -1;
 	if (txn_has(c->t, pool_key(c, p->name)))
 		return err_set(e, EEXIST, "pool %.*s already exists", STR_ARG(p->name));
 	if (all.n == POOLS_MAX)

@@ -1,4 +1,4 @@
-/* The record of a project, and the beginning and the end of a deploy. Whoever has the lock changes
+/* The record of a project, and the beginning and the end of a deploy. Its operation changes
  * the services in between, with ordinary requests, or with CMD_RELEASE_APPLY if it goes back. */
 #include "store/project/project.h"
 
@@ -10,6 +10,8 @@
 #include "model/rbac.h"
 #include "store/gate/gate.h"
 #include "store/project/data.h"
+#include "store/project/mixed.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 
@@ -26,11 +28,6 @@ int project_delete(struct command_env *c, struct project_record *p, struct err *
 	return releases_drop(c, p, e) ?: former_release_drop(c, p, e)
 	               ?: operations_trim(c, p->name, INT64_MAX, e)
 	               ?: txn_del(c->t, project_key(c->a, c->account, p->name), e);
-}
-
-struct str deploying_key(struct command_env *c, struct str project)
-{
-	return key_make(c->a, KEY_DEPLOYING, c->account, project);
 }
 
 struct str sender_login(struct command_env *c)
@@ -54,7 +51,7 @@ static int retired_evict(struct command_env *c, struct err *e)
 
 	while (SCAN_NEXT(&all, &p)) {
 		if (p.current || p.first_has_failed || p.failover || p.lock_holder.n ||
-		    p.lock_renewed.ns >= oldest_ns || txn_has(c->t, deploying_key(c, p.name)) ||
+		    p.lock_renewed.ns >= oldest_ns ||
 		    project_get(command_state(c), c->account, p.name, &seen, e) < 0 ||
 		    seen.has_volume || seen.copy_of.project.n || seen.snapshots.n)
 			continue;
@@ -118,7 +115,7 @@ int project_retire(struct command_env *c, struct project_record *p, struct err *
 		p->former_services = names;
 	p->current = p->previous = p->deploy_began.ns = 0;
 	p->first_has_failed = false;
-	return releases_trim(c, p, 0, e) ?: txn_del(c->t, deploying_key(c, p->name), e);
+	return releases_trim(c, p, 0, e);
 }
 
 static bool has_saved_data(struct command_env *c, const struct project_record *p)
@@ -153,9 +150,24 @@ int project_follow_removal(struct command_env *c, const struct service *s, struc
 
 	if (project_get(command_state(c), c->account, labels_project(&s->spec.labels), &p,
 	                &unknown) <= 0 ||
-	    project_is_locked(c, &p) || older_client_check_idle(c, p.name, &unknown))
+	    project_is_locked(c, &p))
 		return 0;
 	return project_save_or_retire(c, &p, !gate_sender(c).n, e);
+}
+
+int project_configs_remove(struct command_env *c, struct str project, struct err *e)
+{
+	auto_scan all = scan_copies(c, key_prefix(c->a, KEY_SECRET, c->account), secret_fields, e);
+	struct err in_use;
+	struct secret s;
+
+	while (SCAN_NEXT(&all, &s))
+		if (s.is_config && str_starts(s.name, project) &&
+		    (str_is(str_drop(s.name, project.n), CONFIG_OF_HISTORY) ||
+		     str_is(str_drop(s.name, project.n), CONFIG_OF_LOCK)))
+			command_nest(c, CMD_SECRET_REMOVE, by_id_fields, &(struct by_id){ s.id },
+			             NULL, &in_use);
+	return all.rc;
 }
 
 /* --- a deploy --- */
@@ -199,34 +211,33 @@ int deploy_sizes_check(const struct deploy_begin *q, struct err *e)
 	return 0;
 }
 
-/* A deploy that takes the place of an interrupted one goes back to the same release if it fails. It
- * also keeps that one's snapshot, since its own may have half a migration in it. */
+/* A driver that has lost the answer repeats this. */
 COMMAND(cmd_deploy_begin)
 {
-	struct deploy_begin *q = in, interrupted;
+	const struct deploy_begin *q = in;
+	struct operation_request request;
 	struct release_record target;
+	struct deploy_begin deploy;
 	struct project_record p;
+	struct operation op;
 
-	if (deploy_sizes_check(q, e) || project_load_locked(c, q->project, q->holder, &p, e) ||
-	    copy_confirm_filled(c, &p, e) ||
-	    deploying_get(command_state(c), c->account, p.name, &interrupted, e) < 0)
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
+	    operation_load_running(c, &p, &op, &request, e) || copy_confirm_filled(c, &p, e))
 		return -1;
-	if (!interrupted.project.n && !p.first_has_failed &&
-	    ((!p.releases.n && earlier_release_add(c, &p, q, e)) || release_add_drift(c, &p, e) ||
+	if (p.deploy_began.ns)
+		return 0;
+	deploy = deploy_of_operation(c, &op, &request.deploy);
+	if (!p.first_has_failed &&
+	    ((!p.releases.n && earlier_release_add(c, &p, &deploy, e)) ||
+	     release_add_drift(c, &p, e) ||
 	     (q->snapshot.n && p.releases.n && project_snapshot_add(c, &p, q->snapshot, e))))
 		return -1;
-	if (q->release && release_get(command_state(c), c->account, p.name, q->release, &target, e))
+	if (op.target && release_get(command_state(c), c->account, p.name, op.target, &target, e))
 		return -1;
-	q->author = sender_login(c);
-	if (interrupted.project.n || !p.current)
-		q->snapshot = interrupted.stops == q->stops ? interrupted.snapshot : STR_NONE;
-	q->as_before.n = q->as_now.n = 0;
-	q->restored = false;
-	p.deploy_began.ns = p.deploy_began.ns ?: c->now_ns;
+	p.deploy_began.ns = c->now_ns;
 	p.removing = p.removed = false;
 	p.removed_volumes.n = 0;
-	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, q, e)
-	               ?: project_save(c, &p, e);
+	return deploying_publish(c, &deploy, e) ?: project_save(c, &p, e);
 }
 
 /* Keeps the previous rollback target if this deploy has changed no spec. */
@@ -242,23 +253,26 @@ static int success_record(struct command_env *c, struct project_record *p,
 		p->current = deploy->release;
 	else if (release_add(c, p, members, deploy, e))
 		return -1;
-	return older_client_forget(c, p->name, e);
+	return project_configs_remove(c, p->name, e);
 }
 
 COMMAND(cmd_deploy_end)
 {
 	const struct deploy_end *q = in;
 	struct stack_members members;
+	struct operation_request request;
 	struct deploy_begin deploy;
 	struct project_record p;
+	struct operation op;
 	struct strs names;
 
 	if (project_load_locked(c, q->project, q->holder, &p, e) ||
-	    deploying_get(command_state(c), c->account, p.name, &deploy, e) < 0 ||
+	    operation_load_running(c, &p, &op, &request, e) ||
 	    stack_members_read(command_state(c), c->account, p.name, &members, e))
 		return -1;
-	if (!deploy.project.n)
+	if (!p.deploy_began.ns)
 		return err_set(e, EINVAL, "no deploy of %.*s has begun", STR_ARG(p.name));
+	deploy = deploy_of_operation(c, &op, &request.deploy);
 	if (q->succeeded && success_record(c, &p, &members, &deploy, q->changed, e))
 		return -1;
 	p.first_has_failed = !p.current && members.n;
@@ -268,10 +282,9 @@ COMMAND(cmd_deploy_end)
 	release_periods_follow(c, &p);
 	p.deploy_began.ns = 0;
 	if (project_service_names(c, p.name, &names, e) || releases_trim(c, &p, RELEASES_KEPT, e) ||
-	    txn_del(c->t, deploying_key(c, p.name), e) || project_save(c, &p, e))
+	    deploying_withdraw(c, p.name, e) || project_save(c, &p, e))
 		return -1;
-	/* The deploy that ends an interrupted one has already built its own images. */
-	return str_eq(deploy.holder, q->holder) ? project_collect_garbage(c, p.name, &names, e) : 0;
+	return project_collect_garbage(c, p.name, &names, e);
 }
 
 /* The API has planned the stored spec. The gate judges it as it does `docker service rollback`. */

@@ -41,8 +41,7 @@ static int64_t keep_ns(struct command_env *c)
 
 int keep_removed_set(struct command_env *c, struct str value, struct err *e)
 {
-	if (keep_removed_parse(value, &(int64_t){ 0 }, e) ||
-	    records_require(c, RECORDS_REMOVED, "keep-removed", e))
+	if (keep_removed_parse(value, &(int64_t){ 0 }, e))
 		return -1;
 	return txn_put_raw(c->t, STR(KEY_KEEP_REMOVED), value, e);
 }
@@ -346,18 +345,15 @@ static int keep(struct command_env *c, struct removed_volume it, struct err *e)
 	struct volume_restore last = { 0 };
 	struct drbd_volume m;
 
-	if (!records_known(c, RECORDS_REMOVED) || !volume_has_files(v))
+	if (!volume_has_files(v))
 		return 0;
 	if (drbd_volume_load(c, v->account, v->name, &m, e) < 0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_RESTORE, v->account, v->name),
 	            volume_restore_fields, &last, e) < 0)
 		return -1;
-	if (records_known(c, RECORDS_VOLUME_ID)) {
-		it.installed.ns = MAX(v->created.ns, last.origin_installed.ns);
-		it.origin = last.origin.n
-		                    ? (struct files_origin){ last.origin, last.origin_installed }
-		                    : last.had_origin;
-	}
+	it.installed.ns = MAX(v->created.ns, last.origin_installed.ns);
+	it.origin = last.origin.n ? (struct files_origin){ last.origin, last.origin_installed }
+	                          : last.had_origin;
 	if (m.id.n && it.move.n)
 		return 0;
 	if (m.formatted)
@@ -411,8 +407,6 @@ int removed_keep_container(struct command_env *c, const struct container *ct, st
 		.removed.ns = c->now_ns,
 	};
 
-	if (!records_known(c, RECORDS_LOSSES))
-		return 0;
 	it.id = str_head(alloc_id(c), 32);
 	it.volume.name = arena_printf(c->a, "files-of-%.*s", STR_ARG(str_head(ct->name, 128)));
 	*key = removed_volume_key(c->a, &it);
@@ -435,8 +429,7 @@ static int adopt(struct command_env *c, const struct removed_report *q, struct e
 
 	if (!str_is_hex(q->id, 32) || volume_name_check(q->name, e))
 		return err_set(e, EINVAL, "invalid id or name of a removed volume");
-	if (records_require(c, RECORDS_REMOVED, "keeping removed volumes", e) ||
-	    account_get(c, c->account, &owner, e) < 0 ||
+	if (account_get(c, c->account, &owner, e) < 0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_VOLUME, c->account, q->name), volume_fields,
 	            &it.volume, e) < 0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_MIGRATION, c->account, it.move),

@@ -1,7 +1,6 @@
 /* The record of a restore in place and its transitions. */
 #include "store/restore.h"
 
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup_schedule.h"
 #include "model/binds.h"
@@ -138,8 +137,7 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 	struct node home = { 0 };
 	struct project_record owner;
 
-	if (records_require(c, RECORDS_RESTORE, "a restore in place", e) ||
-	    volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0 ||
+	if (volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0 ||
 	    project_get(command_state(c), c->account, volume_name_project(v.name), &owner, e) < 0)
 		return -1;
 	r.folder = r.from_tree && !owner.has_volume ? q->folder : owner.folder;
@@ -204,7 +202,7 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	v.hold = STR(HOLD_REPLACE);
 	r->switched = true;
 	r->switch_time.ns = c->now_ns;
-	r->recorded = records_known(c, RECORDS_REMOVED);
+	r->recorded = true;
 	if (volume_rehome(c, &v, r->target, e) || restore_hold_users(c, r, e) ||
 	    snapshot_plan_cancel(c, &v, e) || reruns_follow_restore(c, &v, r, e))
 		return -1;
@@ -218,8 +216,7 @@ static void identity_restore(struct command_env *c, struct volume *v,
 {
 	const struct volume *old = &was->volume;
 
-	if (records_known(c, RECORDS_VOLUME_ID) && str_eq(v->name, old->name) &&
-	    volume_id(v) != volume_id(old))
+	if (str_eq(v->name, old->name) && volume_id(v) != volume_id(old))
 		v->past = (struct volume_past){ .id = volume_id(old),
 			                        .from.ns =
 			                                MAX(old->created.ns, old->past.returned.ns),

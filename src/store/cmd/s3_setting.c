@@ -85,8 +85,6 @@ COMMAND(cmd_s3_setting)
 	if (!kind->name || q->value.n > S3_SETTING_MAX)
 		return err_set(e, EINVAL, "the setting is unknown, or longer than %d KiB",
 		               S3_SETTING_MAX >> 10);
-	if (records_support(c, RECORDS_S3, "a bucket's setting", e))
-		return -1;
 	if (edit_begin(&x, c, path, &w, e))
 		return -1;
 	if (w.depth != 2 || !w.chain[2].directory || !str_eq(w.chain[2].name, q->bucket))

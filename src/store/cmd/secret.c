@@ -119,14 +119,12 @@ COMMAND(cmd_secret_put)
 	size_t before, after;
 	bool new_bytes;
 
-	if (records_require(c, RECORDS_SECRETS, "a secret or config", e))
-		return -1;
 	if (account_there(c, e) || attributes_check("labels", &q->labels, e) ||
 	    held_bytes(c, &before, e) || (q->id.n ? update : create)(c, q, &s, e))
 		return -1;
 	/* The stored fingerprint may lack the key's id. */
 	new_bytes = q->bytes.n && !(s.fingerprint.n && str_ends(q->fingerprint, s.fingerprint));
-	if (content_check(&s, q, new_bytes, e) || older_client_follow_lock(c, &s, q, e))
+	if (content_check(&s, q, new_bytes, e))
 		return -1;
 	s.labels = q->labels;
 	s.version++;

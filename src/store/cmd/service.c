@@ -132,29 +132,13 @@ static int volumes_follow(struct command_env *c, struct spec_change *change, str
 	               ?: service_volumes_apply(c, change, e);
 }
 
-static bool has_compose_rules(struct command_env *c, const struct service_spec *spec)
-{
-	return pairs_get(&spec->labels, STR(LABEL_DEPLOY_RULES)) &&
-	       records_known(c, RECORDS_PROJECTS);
-}
-
-/* A spec may have asked for them before all nodes knew them. */
-static int rules_follow(struct command_env *c, struct service *s, struct err *e)
-{
-	if (s->spec.compose || s->removed || !has_compose_rules(c, &s->spec))
-		return 0;
-	s->spec.compose = true;
-	return service_event(c, s, "update", e);
-}
-
 /* The planner may roll the spec back. */
 static int advance(struct command_env *c, struct service *s, struct err *e)
 {
 	struct spec_change change = { .service = s, .undone_author = s->spec.schedules_author };
 	int64_t version = s->version;
 
-	if (mounts_load(c, s, &change.before, e) || rules_follow(c, s, e) ||
-	    service_advance(c, s, e))
+	if (mounts_load(c, s, &change.before, e) || service_advance(c, s, e))
 		return -1;
 	return s->version == version ? 0 : volumes_follow(c, &change, e);
 }
@@ -267,8 +251,6 @@ COMMAND(cmd_service_put)
 	struct spec_change change = { .service = &s, .request = q->rollback ? NULL : q };
 	int same;
 
-	if (records_require(c, RECORDS_SERVICES, "a service", e))
-		return -1;
 	if (secrets_pin(c, q, e) || project_binds_route(c, &q->template.container.mounts, e) < 0 ||
 	    copy_check_service(c, q, e) ||
 	    project_claims_check(command_state(c), c->account, &q->spec, &q->template.container,
@@ -276,7 +258,7 @@ COMMAND(cmd_service_put)
 		return -1;
 	if (!q->id.n && stop_order_yield(c, q->spec.name, e))
 		return -1;
-	q->spec.compose = has_compose_rules(c, &q->spec);
+	q->spec.compose = pairs_get(&q->spec.labels, STR(LABEL_DEPLOY_RULES));
 	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);
 	if (same < 0)
 		return -1;

@@ -266,8 +266,6 @@ COMMAND(cmd_node_shutdown)
 
 	if (record_load(c, key, node_fields, &s.node, e, "No such node: %.*s", STR_ARG(c->node)))
 		return -1;
-	if (records_require(c, RECORDS_SHUTDOWN, "a handover", e))
-		return -1;
 	if (!s.node.shutdown && announce(&s, key, e))
 		return -1;
 	if (!str_is(s.node.state, "lost") && advance(&s, q->stage, e))

@@ -2,7 +2,6 @@
 #include "store/restore.h"
 
 #include "base/backoff.h"
-#include "base/version.h"
 #include "model/failover.h"
 #include "store/migration.h"
 #include "store/worker.h"
@@ -132,7 +131,7 @@ static int review(struct command_env *c, struct str volume, bool update, struct 
 	if (volume_load(c, volume, &v, e) || restore_load(c, volume, &restore, e) < 0 ||
 	    standby_load(c, volume, &s, e) < 0)
 		return -1;
-	if (!volume_fails_over(&v.options) || !v.node.n || !records_known(c, RECORDS_STANDBY))
+	if (!volume_fails_over(&v.options) || !v.node.n)
 		return txn_del(c->t, key_of(c, volume), e);
 	if (update)
 		s.wanted++;

@@ -41,7 +41,7 @@ static int step_begin(struct step *s, struct command_env *c, struct str login, s
 	*s = (struct step){ .c = *c, .until = txn_set(c->t).n + STEP_BYTES };
 	s->c.account = login;
 	s->c.operator_ = false;
-	if (operators_only(c, e) || records_require(c, RECORDS_SUSPENSION, "a suspension", e))
+	if (operators_only(c, e))
 		return -1;
 	return record_load(c, key_make(c->a, KEY_ACCOUNT, login), account_fields, a, e,
 	                   "No such account: %.*s", STR_ARG(str_head(login, 64)));

@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/snapshot_lineage.h"
 #include "object/reserved.h"
@@ -111,14 +110,12 @@ static struct str account_of(const struct object_path *p)
 	return str_is(p->login, EXPENDABLE_LOGIN) && p->names.n > 1 ? p->names.v[1] : p->login;
 }
 
-/* An older leader would charge a pack of both kinds to whoever lets go of it last. */
 static bool may_share(struct edit *x, const struct object_path *source, struct str target)
 {
 	struct object_path to;
 
 	return str_eq(source->login, x->login) ||
-	       (records_known(x->c, RECORDS_OPERATIONS) &&
-	        object_path_parse(x->c->a, target, &to, &(struct err){ 0 }) == 0 &&
+	       (object_path_parse(x->c->a, target, &to, &(struct err){ 0 }) == 0 &&
 	        str_eq(account_of(source), account_of(&to)));
 }
 
@@ -150,7 +147,7 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
 	struct strs shared = { 0 };
 	struct command_env *c = x->c;
 
-	if (!records_known(c, RECORDS_PACKS) || size < 0)
+	if (size < 0)
 		return err_set(e, EINVAL, "snapshots share packs only when every node is upgraded");
 	for (size_t i = 1; i < before.n; i++)
 		map_put(&shareable, before.v[i].id, &before.v[i]);
@@ -189,7 +186,7 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 	*obj = (struct object){
 		.id = upload->id,
 		.md5 = obj->md5,
-		.parts_etag = records_known(x->c, RECORDS_PARTS_ETAG) ? obj->parts_etag : STR_NONE,
+		.parts_etag = obj->parts_etag,
 		.checksum = obj->checksum,
 		.copies = upload->copies,
 		.meta = q->packed.n ? obj->meta : upload->meta,

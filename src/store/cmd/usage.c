@@ -114,8 +114,6 @@ COMMAND(cmd_usage_put)
 	struct usage_seen seen = { 0 };
 
 	(void)result;
-	if (!records_known(c, RECORDS_USAGE))
-		return err_set(e, EPERM, "totals of usage wait until every node has a build of triton that knows them");
 	if (!txn_has(c->t, key_make(c->a, "d", c->node, STR_NONE, STR_NONE)))
 		return err_set(e, EPERM, "node %.*s is not of this data center", STR_ARG(c->node));
 	if (q->rows.n > USAGE_ROWS_MAX || q->seq < 1)

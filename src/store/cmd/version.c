@@ -232,14 +232,14 @@ int bucket_check_empty(struct edit *x, const struct object_walk *w, struct err *
 	return found;
 }
 
-int bucket_versioning_check(struct command_env *c, const struct bucket_versioning *v, struct err *e)
+int bucket_versioning_check(const struct bucket_versioning *v, struct err *e)
 {
 	if (v->status < 0 || v->status > VERSIONING_SUSPENDED || v->days < 0 || v->years < 0 ||
 	    v->days > LOCK_YEARS_MAX * 365 || v->years > LOCK_YEARS_MAX)
 		return err_set(e, EINVAL, "a retention has at most %d years", LOCK_YEARS_MAX);
 	if (v->lock && v->status != VERSIONING_ENABLED)
 		return err_set(e, EALREADY, "object lock needs versioning to be and stay enabled");
-	return v->status ? keys_check_upgraded(c, e) : 0;
+	return 0;
 }
 
 static int bucket_edit(struct edit *x, struct command_env *c, struct str path,
@@ -267,7 +267,7 @@ COMMAND(cmd_bucket_versioning)
 	if (wanted.lock)
 		*now = wanted;
 	now->status = wanted.status;
-	return bucket_versioning_check(c, now, e) ?: edit_save(&x, &w, e);
+	return bucket_versioning_check(now, e) ?: edit_save(&x, &w, e);
 }
 
 COMMAND(cmd_object_lock)

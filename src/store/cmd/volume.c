@@ -54,8 +54,6 @@ static int type_allowed(struct command_env *c, const struct volume *v, struct er
 
 	if (str_is(v->driver, DRIVER_SHARED) && type)
 		return err_set(e, EINVAL, "the option type is for the driver local");
-	if ((str_is(v->driver, DRIVER_SHARED) || volume_is_nfs(&v->options)) && records_support(c, RECORDS_SHARES, "a shared volume", e))
-		return -1;
 	return type && type->n && !str_is(*type, "tmpfs") ? operators_only(c, e) : 0;
 }
 
@@ -137,7 +135,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		v->node = STR_NONE;
 	if (!v->driver.n)
 		v->driver = STR("local");
-	if (failover_admit(c, v, e) || volume_scope_admit(c, v, e) || volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
+	if (failover_admit(c, v, e) || volume_scope_admit(v, e) || volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
 		return -1;
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
@@ -145,7 +143,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 /* It is a new volume to the nodes. It gets its id back, and two copies are placed, once the files are there. */
 int volume_recreate(struct command_env *c, struct volume *v, struct err *e)
 {
-	if (event_time(c, &v->created.ns, e) || failover_admit(c, v, e) || volume_scope_admit(c, v, e) || drbd_volume_check_new(c, v, e))
+	if (event_time(c, &v->created.ns, e) || failover_admit(c, v, e) || volume_scope_admit(v, e) || drbd_volume_check_new(c, v, e))
 		return -1;
 	return volume_save(c, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
@@ -153,11 +151,7 @@ int volume_recreate(struct command_env *c, struct volume *v, struct err *e)
 /* Its files on a lost node may be newer than any snapshot. */
 static int leave_home(struct command_env *c, const struct volume *v, struct str successor, struct err *e)
 {
-	if (!place_lost(c, v->node) || !records_known(c, RECORDS_MIGRATIONS))
-		return 0;
-	if (records_known(c, RECORDS_REMOVED))
-		return removed_keep_lost(c, v, successor, e);
-	return txn_put_raw(c->t, key_make(c->a, KEY_ORPHAN, v->node, v->account, v->name), STR(""), e);
+	return place_lost(c, v->node) ? removed_keep_lost(c, v, successor, e) : 0;
 }
 
 int volume_rehome(struct command_env *c, struct volume *v, struct str node, struct err *e)
@@ -180,7 +174,7 @@ static int drop(struct command_env *c, struct str account, struct str name, bool
 
 	if (rc <= 0)
 		return rc;
-	if (keep && records_known(c, RECORDS_REMOVED) ? removed_keep(c, &v, REASON_REMOVED, e) : leave_home(c, &v, STR_NONE, e))
+	if (keep ? removed_keep(c, &v, REASON_REMOVED, e) : leave_home(c, &v, STR_NONE, e))
 		return -1;
 	if (reruns_follow_removal(c, &v, e))
 		return -1;

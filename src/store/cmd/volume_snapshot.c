@@ -26,37 +26,6 @@ static struct str key_of(struct command_env *c, const struct volume *v)
 	return key_make(c->a, KEY_SNAPSHOT_PLAN, v->account, v->name);
 }
 
-/* Before RECORDS_DURATIONS an interval was whole days, or hours, minutes and seconds. */
-static bool is_old_spelling(struct str option)
-{
-	struct str interval, rest;
-	uint64_t days;
-
-	str_cut(option, ',', &interval, &rest);
-	if (str_ends(interval, STR("d")))
-		return str_to_u64(str_head(interval, interval.n - 1), &days);
-	for (size_t i = 0; i < interval.n; i++)
-		if (!strchr("0123456789.hms", interval.p[i]))
-			return false;
-	return true;
-}
-
-static int check_upgraded(struct command_env *c, struct err *e)
-{
-	return records_require(c, RECORDS_SCHEDULES, "a change of schedule", e);
-}
-
-/* Also the value "off" would make an older node reject the options. */
-static int check_tiers(struct command_env *c, const struct pairs *options, struct err *e)
-{
-	struct str schedule = pairs_value(options, "snapshot");
-
-	if (!pairs_get(options, STR("keep-hourly")) && !pairs_get(options, STR("keep-daily")) &&
-	    !str_contains(schedule, "keep-"))
-		return 0;
-	return records_require(c, RECORDS_SNAPSHOT_TIERS, "keep-hourly or keep-daily", e);
-}
-
 int snapshot_plan_create(struct command_env *c, const struct volume *v, struct err *e)
 {
 	struct snapshot_plan plan = { .account = v->account, .volume = v->name };
@@ -66,21 +35,10 @@ int snapshot_plan_create(struct command_env *c, const struct volume *v, struct e
 		return err_set(e, EINVAL,
 		               "a mount cannot restore a snapshot; first run docker volume create "
 		               "-o from=SNAPSHOT");
-	if (snapshot_schedule_effective(&v->options, &schedule, e) ||
-	    check_tiers(c, &v->options, e))
+	if (snapshot_schedule_effective(&v->options, &schedule, e))
 		return -1;
-	for (size_t i = 0; i < v->options.n; i++)
-		if (str_is(v->options.v[i].val, "off") && check_upgraded(c, e))
-			return -1;
 	if (!schedule.interval_ns)
 		return 0;
-	if (records_require(c, schedule.failover ? RECORDS_RESTORE : RECORDS_MIGRATIONS,
-	                    "a schedule of snapshots", e))
-		return -1;
-	if (!records_known(c, RECORDS_DURATIONS) &&
-	    !is_old_spelling(pairs_value(&v->options, "snapshot")))
-		return err_set(e, EPERM,
-		               "until every node is upgraded, write the interval like 7d or 1h30m");
 	plan.due.ns = c->now_ns + schedule.interval_ns;
 	return txn_put(c->t, key_of(c, v), snapshot_plan_fields, &plan, e);
 }
@@ -256,8 +214,7 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return -1;
 	if (pairs_get(&options, STR("type")))
 		return err_set(e, EINVAL, "only volumes without a type have snapshots");
-	if (check_upgraded(c, e) || check_tiers(c, &options, e) ||
-	    drbd_volume_options_check(&options, v->size, e) || volume_scope_check(&options, e))
+	if (drbd_volume_options_check(&options, v->size, e) || volume_scope_check(&options, e))
 		return -1;
 	v->options = options;
 	if (!is_switched)

@@ -1,6 +1,5 @@
 #include "store/gate/author.h"
 
-#include "base/version.h"
 #include "model/author.h"
 #include "model/rbac.h"
 #include "store/cmd.h"
@@ -11,7 +10,7 @@
 
 int author_check_named(struct command_env *c, const struct container *ct, struct err *e)
 {
-	if (!ct->author.n && records_known(c, RECORDS_AUTHORS))
+	if (!ct->author.n)
 		return err_set(e, EPERM,
 		               "the command does not say for whom it creates a container");
 	if (ct->author.n && gate_sender(c).n && !str_eq(ct->author, gate_sender(c)))

@@ -116,7 +116,7 @@ static int route_secret_check(struct gate *g, struct str name, struct err *e)
 	return more;
 }
 
-/* The client of 0.6.0 finds its history and its lock by their names. */
+/* The history of a project of 0.6.0 is found by its name. */
 static int secret_check(struct gate *g, const struct change *change, struct err *e)
 {
 	struct secret before = { 0 }, after = { 0 };
@@ -124,8 +124,7 @@ static int secret_check(struct gate *g, const struct change *change, struct err 
 	if (change_before(g->all, change, secret_fields, &before, e) < 0 ||
 	    change_after(g->all, change, secret_fields, &after, e) < 0)
 		return -1;
-	if ((str_ends(after.name, STR(CONFIG_OF_HISTORY)) ||
-	     str_ends(after.name, STR(CONFIG_OF_LOCK))) &&
+	if (str_ends(after.name, STR(CONFIG_OF_HISTORY)) &&
 	    project_check(g, str_head(after.name, (size_t)str_rfind(after.name, '.')), e))
 		return -1;
 	if (after.revision != before.revision && !after.is_config && !before.is_config &&

@@ -1,6 +1,5 @@
 #include "store/project/failover.h"
 
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/drbd_volume.h"
 #include "model/instance.h"
@@ -68,8 +67,7 @@ COMMAND(cmd_project_failover)
 	struct project_volumes all;
 	struct project_record p;
 
-	if (records_require(c, RECORDS_OPERATIONS, "a project's failover", e) ||
-	    project_load_locked(c, q->project, q->holder, &p, e) ||
+	if (project_load_locked(c, q->project, q->holder, &p, e) ||
 	    (q->on && failover_check_managers(command_state(c), e)) ||
 	    project_volumes_get(command_state(c), &p, &all, e))
 		return -1;

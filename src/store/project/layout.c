@@ -428,8 +428,7 @@ COMMAND(cmd_project_layout)
 	const struct project_layout_set *q = in;
 	struct project_record p;
 
-	if (records_require(c, RECORDS_LAYOUT, "the layout of a project", e) ||
-	    project_load_locked(c, q->project, q->holder, &p, e))
+	if (project_load_locked(c, q->project, q->holder, &p, e))
 		return -1;
 	p.layout = q->layout;
 	return project_save(c, &p, e);

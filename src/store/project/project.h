@@ -21,7 +21,8 @@ int project_save_or_retire(struct command_env *c, struct project_record *p, bool
                            struct err *e);
 int deploy_sizes_check(const struct deploy_begin *q, struct err *e);
 struct str sender_login(struct command_env *c);
-struct str deploying_key(struct command_env *c, struct str project);
+/* Removes the configs in which the client of 0.6.0 kept its history and its lock. */
+int project_configs_remove(struct command_env *c, struct str project, struct err *e);
 
 /* Ends its releases, but for those of its snapshots, and the deploy that is under way. */
 int project_retire(struct command_env *c, struct project_record *p, struct err *e);
@@ -40,6 +41,13 @@ int project_unlock(struct command_env *c, struct project_record *p, struct err *
 
 /* --- cmd/operation.c --- */
 
+int operation_save(struct command_env *c, struct operation *op, struct err *e);
+/* The one that has the project's lock, and its request. EINVAL if a client has that. */
+int operation_load_running(struct command_env *c, const struct project_record *p,
+                           struct operation *op, struct operation_request *request, struct err *e);
+/* `asked` is that of its request. */
+struct deploy_begin deploy_of_operation(struct command_env *c, const struct operation *op,
+                                        const struct deploy_begin *asked);
 /* Deletes those with lower numbers that have ended. */
 int operations_trim(struct command_env *c, struct str project, int64_t below, struct err *e);
 /* Ends the one that runs, once the project is gone. */
@@ -127,15 +135,5 @@ int copy_check_connect(struct command_env *c, const struct container *ct, struct
 /* At the end of a data center's restore. The data of copies is in no backup, so their tasks would
  * wait for the old nodes for ever. */
 int copies_remove_unrestored(struct command_env *c, struct err *e);
-
-/* --- older_client.c --- */
-
-/* EBUSY while a client of 0.6.0 deploys the project. */
-int older_client_check_idle(struct command_env *c, struct str project, struct err *e);
-/* Called before `was` becomes `q`, since it may be such a client's lock. */
-int older_client_follow_lock(struct command_env *c, const struct secret *was,
-                             const struct secret_put *q, struct err *e);
-/* Removes its history, which a deploy has outdated, and its lock. */
-int older_client_forget(struct command_env *c, struct str project, struct err *e);
 
 #endif

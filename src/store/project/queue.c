@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/find.h"
-#include "base/version.h"
+#include "model/messages.h"
 
 #include <errno.h>
 
@@ -39,8 +39,6 @@ static void holder_set(struct command_env *c, struct project_record *p, struct s
 {
 	if (!str_eq(holder, p->lock_holder))
 		p->layout = (struct project_layout){ 0 };
-	if (holder.n && p->lock_holder.n && !str_eq(holder, p->lock_holder))
-		p->superseded.ns = c->now_ns;
 	p->lock_holder = holder;
 	p->lock_version++;
 	p->lock_renewed.ns = c->now_ns;
@@ -49,8 +47,7 @@ static void holder_set(struct command_env *c, struct project_record *p, struct s
 int project_unlock(struct command_env *c, struct project_record *p, struct err *e)
 {
 	holder_set(c, p, STR_NONE);
-	return txn_has(c->t, deploying_key(c, p->name)) ? project_save(c, p, e)
-	                                                : project_save_or_retire(c, p, false, e);
+	return project_save_or_retire(c, p, false, e);
 }
 
 /* Takes out those that have fallen silent, and `leaver`. */
@@ -67,11 +64,7 @@ static void queue_thin(struct command_env *c, struct project_record *p, struct s
 
 static bool is_next(struct command_env *c, const struct project_record *p, struct str holder)
 {
-	struct err busy;
-
-	return !project_is_locked(c, p) &&
-	       (!p->waiting.n || str_eq(p->waiting.v->holder, holder)) &&
-	       older_client_check_idle(c, p->name, &busy) == 0;
+	return !project_is_locked(c, p) && (!p->waiting.n || str_eq(p->waiting.v->holder, holder));
 }
 
 static int queue_join(struct command_env *c, struct project_record *p, struct str holder,
@@ -104,20 +97,14 @@ static int queue_leave(struct command_env *c, struct project_record *p, struct s
 	return project_save(c, p, e);
 }
 
-/* As the client of 0.7.0 takes, renews and releases it. */
-static int lock_exchange(struct command_env *c, struct project_record *p,
-                         const struct project_lock *q, struct err *e)
+/* Unlike a wait, this never takes a lock that its client has lost. */
+static int lock_renew(struct command_env *c, struct project_record *p, const struct project_lock *q,
+                      struct err *e)
 {
-	bool takes = q->holder.n && !str_eq(q->holder, p->lock_holder);
-
-	if (p->operation || q->version != p->lock_version || (takes && project_is_locked(c, p)))
+	if (!str_eq(q->holder, p->lock_holder))
+		return err_set(e, ENOTSUP, MSG_CLIENT_TOO_OLD);
+	if (p->operation || q->version != p->lock_version)
 		return project_refuse_busy(p->name, p->lock_holder, e);
-	if (takes && p->waiting.n)
-		return project_refuse_busy(p->name, p->waiting.v->holder, e);
-	if (takes && older_client_check_idle(c, p->name, e))
-		return -1;
-	if (!q->holder.n)
-		return project_unlock(c, p, e);
 	holder_set(c, p, q->holder);
 	return project_save(c, p, e);
 }
@@ -128,16 +115,14 @@ COMMAND(cmd_project_lock)
 	struct project_record p;
 	int found = project_get(command_state(c), c->account, q->project, &p, e);
 
-	if (found < 0 ||
-	    records_require(c, q->waits || q->leaves ? RECORDS_OPERATIONS : RECORDS_PROJECTS,
-	                    "a project", e))
+	if (found < 0)
 		return -1;
-	if (q->holder.n > HOLDER_MAX || ((q->waits || q->leaves) && !q->holder.n))
+	if (q->holder.n > HOLDER_MAX || !q->holder.n)
 		return err_set(e, EINVAL, "the holder of a lock has 1 to %d bytes", HOLDER_MAX);
 	if (q->leaves)
 		return found ? queue_leave(c, &p, q->holder, e) : 0;
 	if (!found && project_create(c, q->project, &p, e))
 		return -1;
 	queue_thin(c, &p, STR_NONE);
-	return q->waits ? queue_join(c, &p, q->holder, e) : lock_exchange(c, &p, q, e);
+	return q->waits ? queue_join(c, &p, q->holder, e) : lock_renew(c, &p, q, e);
 }

@@ -49,11 +49,25 @@ int project_get(struct object_tree state, struct str account, struct str name,
 	return found;
 }
 
-int deploying_get(struct object_tree state, struct str account, struct str name,
-                  struct deploy_begin *out, struct err *e)
+int project_change_get(struct object_tree state, const struct project_record *p,
+                       struct project_change *out, struct err *e)
 {
-	*out = (struct deploy_begin){ 0 };
-	return record_get(state, KEY_DEPLOYING, account, name, deploy_begin_fields, out, e);
+	struct deploy_begin mixed = { 0 }; /* store/project/mixed.h */
+	struct operation op;
+
+	*out = (struct project_change){ 0 };
+	if (!p->operation || !p->deploy_began.ns)
+		return 0;
+	if (operation_get(state, p->account, p->name, p->operation, operation_head_fields, &op, e) <
+	            0 ||
+	    record_get(state, KEY_DEPLOYING, p->account, p->name, deploy_begin_fields, &mixed, e) <
+	            0)
+		return -1;
+	*out = (struct project_change){ true, op.kind == OPERATION_RESTORE, .release = op.target };
+	out->has_switched =
+		out->is_restore && (mixed.restored || (op.progress.phase >= PHASE_INSTALLING &&
+	                                               op.progress.phase != PHASE_GOING_BACK));
+	return 0;
 }
 
 int operation_get(struct object_tree state, struct str account, struct str project, int64_t number,
@@ -90,63 +104,6 @@ bool project_lock_holds(const struct project_record *p, int64_t now_ns)
 {
 	return p->lock_holder.n &&
 	       (p->operation || now_ns - p->lock_renewed.ns < DEPLOY_LEASE_SECONDS * NS_PER_SECOND);
-}
-
-bool project_is_left(const struct project_record *p, int64_t now_ns)
-{
-	int64_t last_ns = p->lock_renewed.ns;
-
-	for (size_t i = 0; i < p->waiting.n; i++)
-		last_ns = MAX(last_ns, p->waiting.v[i].renewed.ns);
-	return !p->operation && now_ns - last_ns >= ADOPTION_DELAY_SECONDS * NS_PER_SECOND;
-}
-
-enum project_remnant project_remnant_of(const struct project_record *p,
-                                        const struct deploy_begin *deploying)
-{
-	if (p->removing)
-		return REMNANT_REMOVAL;
-	if (p->copy_of.project.n && !p->copy_of.filled)
-		return REMNANT_COPY;
-	if (!deploying->project.n)
-		return REMNANT_NONE;
-	return deploying->stops ? REMNANT_RESTORE : REMNANT_DEPLOY;
-}
-
-int project_unfinished(struct object_tree state, const struct project_record *p, struct str *out,
-                       struct err *e)
-{
-	enum project_remnant remnant;
-	struct deploy_begin deploy;
-
-	*out = STR("");
-	if (deploying_get(state, p->account, p->name, &deploy, e) < 0)
-		return -1;
-	remnant = project_remnant_of(p, &deploy);
-	if (remnant == REMNANT_REMOVAL)
-		*out = arena_printf(
-			state.a, "its removal was interrupted; repeat `triton project remove %.*s`",
-			STR_ARG(p->name));
-	else if (remnant == REMNANT_COPY)
-		*out = arena_printf(
-			state.a,
-			"the copy was not completed; repeat `triton deploy -p %.*s --from %.*s`",
-			STR_ARG(p->name), STR_ARG(p->copy_of.project));
-	else if (remnant == REMNANT_RESTORE)
-		*out = arena_printf(
-			state.a,
-			"a restore was interrupted %s the data went back; start the release that "
-			"belongs to the data with `triton deploy --rollback -p %.*s`",
-			deploy.restored ? "after" : "before", STR_ARG(p->name));
-	else if (remnant == REMNANT_DEPLOY && p->current)
-		*out = arena_printf(
-			state.a,
-			"its last deploy has not come to its end; deploy it again, or go "
-			"back with `triton deploy --rollback -p %.*s`",
-			STR_ARG(p->name));
-	else if (remnant == REMNANT_DEPLOY)
-		*out = STR("its first deploy has not come to its end; deploy it again");
-	return 0;
 }
 
 static bool has_service_at_zero(const struct release_record *r)

@@ -12,8 +12,15 @@ int project_get(struct object_tree state, struct str account, struct str name,
 /* Also that of a removed project, which project_get() takes for absent. */
 int project_get_any(struct object_tree state, struct str account, struct str name,
                     struct project_record *out, struct err *e);
-int deploying_get(struct object_tree state, struct str account, struct str name,
-                  struct deploy_begin *out, struct err *e);
+/* What the running operation is doing to the services. All is zero before it has begun with that.
+ */
+struct project_change {
+	bool has_begun;
+	bool is_restore, has_switched; /* its data has gone back */
+	int64_t release;               /* to which it returns, or 0 */
+};
+int project_change_get(struct object_tree state, const struct project_record *p,
+                       struct project_change *out, struct err *e);
 /* With `number` 0, the one that runs or has run last. */
 int operation_get(struct object_tree state, struct str account, struct str project, int64_t number,
                   const struct field *f, struct operation *out, struct err *e);
@@ -22,23 +29,6 @@ int operation_check_fence(const struct operation *op, const struct operation_fen
                           struct err *e);
 
 bool project_lock_holds(const struct project_record *p, int64_t now_ns);
-/* Whether no client has had its lock, or waited for it, for ADOPTION_DELAY_SECONDS. */
-bool project_is_left(const struct project_record *p, int64_t now_ns);
-
-/* What a client of 0.7.0 has begun and not ended. */
-enum project_remnant {
-	REMNANT_NONE,
-	REMNANT_REMOVAL,
-	REMNANT_COPY,
-	REMNANT_RESTORE,
-	REMNANT_DEPLOY
-};
-enum project_remnant project_remnant_of(const struct project_record *p,
-                                        const struct deploy_begin *deploying);
-/* That, with its remedy; or nothing. For a data center that cannot finish it yet. */
-int project_unfinished(struct object_tree state, const struct project_record *p, struct str *out,
-                       struct err *e);
-
 /* ENOENT unless the release is kept. */
 int release_get(struct object_tree state, struct str account, struct str project, int64_t number,
                 struct release_record *out, struct err *e);

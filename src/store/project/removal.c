@@ -104,7 +104,7 @@ static int rest_remove(struct command_env *c, struct project_record *p, struct e
 		if (volume_drop(c, c->account, p->removed_volumes.v[i], e))
 			return -1;
 	if (networks_remove(c, p->name, e) || project_remove_images(c, p, e) ||
-	    older_client_forget(c, p->name, e))
+	    project_configs_remove(c, p->name, e))
 		return -1;
 	p->removing = p->failover = false;
 	p->removed = true;

@@ -1,5 +1,5 @@
 /* Makes a project's migrations due in the transaction that takes its data back, and holds services
- * by the rules of sched/rerun.h. It does nothing before RECORDS_OPERATIONS. Private to store/. */
+ * by the rules of sched/rerun.h. Private to store/. */
 #ifndef STORE_PROJECT_RERUN_H
 #define STORE_PROJECT_RERUN_H
 

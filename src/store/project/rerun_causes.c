@@ -137,7 +137,7 @@ static int volume_went_back(struct command_env *c, const struct volume *v, int64
 	struct command_env owner = *c;
 	struct strs names = { 0 };
 
-	if (!v->node.n || !records_known(c, RECORDS_OPERATIONS))
+	if (!v->node.n)
 		return 0;
 	owner.account = v->account;
 	owner.a = &scratch;
@@ -195,7 +195,7 @@ int reruns_follow_switch(struct command_env *c, struct project_record *p, int64_
 {
 	struct services project;
 
-	if (!q->volumes.n || !records_known(c, RECORDS_OPERATIONS))
+	if (!q->volumes.n)
 		return 0;
 	p->restored.ns = c->now_ns;
 	p->data_release = data_release;

@@ -62,24 +62,24 @@ static int project_obstacle(struct command_env *c, const struct service *job,
 {
 	struct str name = service_project(&job->spec);
 	struct backup_status backup = { 0 };
-	struct deploy_begin deploy;
+	struct project_change change;
 	struct project_record p;
 	bool before_switch;
 
 	if (project_get(command_state(c), c->account, name, &p, e) < 0 ||
-	    deploying_get(command_state(c), c->account, name, &deploy, e) < 0 ||
+	    project_change_get(command_state(c), &p, &change, e) ||
 	    txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &backup, e) < 0)
 		return -1;
-	before_switch = deploy.stops && !deploy.restored;
+	before_switch = change.is_restore && !change.has_switched;
 	round->facts.timeless = backup.restoring.n;
-	if ((!deploy.project.n || before_switch) && are_all_stopped(&round->project)) {
-		round->facts.timeless |= !deploy.project.n;
+	if ((!change.has_begun || before_switch) && are_all_stopped(&round->project)) {
+		round->facts.timeless |= !change.has_begun;
 		*out = STR("it waits until the project's services are started");
-	} else if (deploy.release && !before_switch &&
+	} else if (change.release && !before_switch &&
 	           !migration_is_of_release(c, job, p.current) &&
-	           !migration_is_of_release(c, job, deploy.release)) {
+	           !migration_is_of_release(c, job, change.release)) {
 		*out = arena_printf(c->a, "it waits for the return to release %lld",
-		                    (long long)deploy.release);
+		                    (long long)change.release);
 	}
 	return 0;
 }
@@ -226,7 +226,7 @@ int rerun_round_begin(struct command_env *c, struct service *s, struct rerun_rou
 	                  pairs_get(&s->spec.labels, STR(LABEL_DEPLOY_AFTER));
 
 	*round = (struct rerun_round){ .facts.was_open = job_run_is_open(&s->run) };
-	if (!takes_part || !records_known(c, RECORDS_OPERATIONS))
+	if (!takes_part)
 		return 0;
 	if (!service_is_migration(&s->spec))
 		s->rerun = (struct job_rerun){ 0 };
@@ -240,8 +240,8 @@ int rerun_round_end(struct command_env *c, struct rollout *r, struct rerun_round
 	struct service *s = r->service, *stored = FIND_BY(&round->project, id, s->id);
 	const struct service was = stored ? *stored : (struct service){ 0 };
 
-	if (service_is_migration(&s->spec) && !s->removed && records_known(c, RECORDS_OPERATIONS) &&
-	    rerun_plan(r, &round->facts) && snapshots_hasten(c, service_project(&s->spec), e))
+	if (service_is_migration(&s->spec) && !s->removed && rerun_plan(r, &round->facts) &&
+	    snapshots_hasten(c, service_project(&s->spec), e))
 		return -1;
 	if (rerun_is_due(&was) == rerun_is_due(s) && was.rerun.overdue == s->rerun.overdue)
 		return 0;

@@ -9,6 +9,8 @@
  * current release is the one that belongs to the data. */
 #include "store/project/project.h"
 
+#include "store/project/mixed.h"
+
 #include "store/project/data.h"
 #include "store/project/rerun.h"
 #include "store/restore.h"
@@ -84,32 +86,47 @@ static int volume_switch(struct command_env *c, struct str volume, struct str ho
 	return restore_switch(c, &r, e);
 }
 
+/* The phase passes in the same transaction, so it says whether the data has gone back. */
+static int switch_note(struct command_env *c, struct operation *op, struct deploy_begin deploy,
+                       struct str undo, struct err *e)
+{
+	deploy = deploy_of_operation(c, op, &deploy);
+	deploy.snapshot = undo;
+	deploy.restored = true;
+	if (!records_known(c, RECORDS_0_9))
+		return deploying_publish(c, &deploy, e);
+	op->progress.phase = PHASE_INSTALLING;
+	op->progress.snapshot = undo;
+	return operation_save(c, op, e);
+}
+
 COMMAND(cmd_project_switch)
 {
 	const struct project_restore *q = in;
-	struct deploy_begin deploy;
+	struct operation_request request;
+	struct project_change change;
 	struct project_record p;
+	struct operation op;
 	int64_t data_release;
 
 	if (project_load_locked(c, q->project, q->holder, &p, e) ||
-	    deploying_get(command_state(c), c->account, p.name, &deploy, e) < 0)
+	    project_change_get(command_state(c), &p, &change, e))
 		return -1;
-	if (!deploy.release || !str_eq(deploy.holder, q->holder))
+	if (!change.is_restore)
 		return err_set(e, EINVAL, "no restore of %.*s has begun", STR_ARG(p.name));
-	if (deploy.restored) /* the answer was lost */
+	if (change.has_switched) /* the answer was lost */
 		return 0;
 	data_release = snapshot_data_release(&p, q->snapshot); /* the next one may displace it */
-	if (q->undo.n && project_snapshot_add(c, &p, q->undo, e))
+	if (operation_load_running(c, &p, &op, &request, e) ||
+	    (q->undo.n && project_snapshot_add(c, &p, q->undo, e)))
 		return -1;
 	for (size_t i = 0; i < q->volumes.n; i++)
 		if (volume_switch(c, q->volumes.v[i], q->holder, e))
 			return -1;
-	if (p.current != deploy.release)
+	if (p.current != change.release)
 		p.previous = p.current;
-	p.current = deploy.release;
-	deploy.snapshot = deploy.snapshot.n ? deploy.snapshot : q->undo;
-	deploy.restored = true;
-	return txn_put(c->t, deploying_key(c, p.name), deploy_begin_fields, &deploy, e)
+	p.current = change.release;
+	return switch_note(c, &op, request.deploy, q->undo, e)
 	               ?: reruns_follow_switch(c, &p, data_release, q, e)
-	               ?: older_client_forget(c, p.name, e) ?: project_save(c, &p, e);
+	               ?: project_configs_remove(c, p.name, e) ?: project_save(c, &p, e);
 }

@@ -89,7 +89,7 @@ COMMAND(cmd_project_snapshot)
 	if (q->forget) {
 		if ((listed = FIND_BY(&p.snapshots, label, q->label)))
 			entry_remove(&p.snapshots, listed);
-	} else if (!p.current || txn_has(c->t, deploying_key(c, p.name))) {
+	} else if (!p.current || p.deploy_began.ns) {
 		return err_set(e, EBUSY, "%.*s %s; finish a deploy of it first", STR_ARG(p.name),
 		               p.current ? "is between two releases" : "runs no release");
 	} else if (release_add_drift(c, &p, e) || project_snapshot_add(c, &p, q->label, e)) {

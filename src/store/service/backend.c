@@ -17,7 +17,7 @@ static struct str port_key(struct command_env *c, int64_t port)
 
 static int change_note(struct command_env *c, struct str key, struct err *e)
 {
-	if (records_known(c, RECORDS_DOOR_NOTES) && number_put(c, key, c->revision, e))
+	if (number_put(c, key, c->revision, e))
 		return -1;
 	return number_put(c, STR(KEY_DOOR_CHANGED), c->revision, e);
 }
@@ -94,9 +94,6 @@ static struct route_requests routes_of(struct command_env *c, const struct conta
 	struct route_requests routes;
 
 	route_labels_parse(c->a, &ct->config, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
-		if (!records_known(c, route_request_records(&routes.v[i])))
-			return (struct route_requests){ 0 };
 	return routes;
 }
 
@@ -132,7 +129,7 @@ int door_backend_save(struct command_env *c, const struct container *ct, struct 
 {
 	struct route_requests routes;
 
-	if (!route_labels_present(&ct->config.labels) || !records_known(c, RECORDS_DOOR))
+	if (!route_labels_present(&ct->config.labels))
 		return 0;
 	routes = routes_of(c, ct);
 	if (ct->task.retired || !routes.n)
@@ -248,8 +245,6 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
 	struct str prefix = key_prefix(c->a, KEY_DOOR_BACKEND, r->service->id);
 	struct strs keys, wanted = templates_wanted(c->a, r);
 
-	if (!records_known(c, RECORDS_REACH))
-		return 0;
 	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {

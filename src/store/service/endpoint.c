@@ -1,7 +1,6 @@
 /* A service's address in each of its networks, and what is behind it. See service_endpoint.h. */
 #include "store/service/endpoint.h"
 
-#include "base/version.h"
 #include "model/compose_rules.h"
 #include "store/pool.h"
 
@@ -177,45 +176,10 @@ int service_backend_save(struct command_env *c, const struct task *t, struct err
 	struct str key = key_make(c->a, KEY_TASK_SERVING, t->account, t->service, t->id);
 	struct backend b;
 
-	if (!(t->serving || t->compose.reachable) || !records_known(c, RECORDS_SERVING))
+	if (!(t->serving || t->compose.reachable))
 		return publish(c, key, backend_fields, NULL, e);
 	b = backend_of(c->a, t);
 	return publish(c, key, backend_fields, &b, e);
-}
-
-/* Older nodes read the whole list from the endpoint. */
-static void backends_list(struct arena *a, const struct rollout *r, struct service_endpoint *now)
-{
-	now->backends.v = arena_new_n(a, struct backend, r->tasks.n);
-	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
-		struct backend b;
-
-		if (!t->serving)
-			continue;
-		b = backend_of(a, t);
-		backend_relate(&b, now, r->service->spec.template);
-		b.template = b.gateway = STR_NONE;
-		now->backends.v[now->backends.n++] = b;
-	}
-}
-
-/* The first step after an upgrade gives each task in rotation its record. From then on, they are
- * saved with the tasks. */
-static int backends_follow(struct command_env *c, const struct rollout *r,
-                           struct service_endpoint *now, struct err *e)
-{
-	now->backends = (struct backends){ 0 };
-	if (!records_known(c, RECORDS_SERVING)) {
-		now->service = now->template = STR_NONE;
-		backends_list(c->a, r, now);
-		return 0;
-	}
-	for (size_t i = 0; !now->service.n && i < r->tasks.n; i++)
-		if (service_backend_save(c, &r->tasks.v[i], e))
-			return -1;
-	now->service = r->service->id;
-	now->template = r->service->spec.template;
-	return 0;
 }
 
 /* --- the pool address --- */
@@ -283,6 +247,18 @@ static int claim(struct command_env *c, const struct service *s, struct service_
 	return service_ports_claim(c, s, &template.container.config.labels, &was, now, e);
 }
 
+int service_endpoint_link(struct command_env *c, const struct service *s, struct err *e)
+{
+	struct service_endpoint it;
+	int found = load(c, s, &it, e);
+
+	if (found <= 0 || it.service.n)
+		return found < 0 ? -1 : 0;
+	it.service = s->id;
+	it.template = s->spec.template;
+	return save(c, s, &it, e);
+}
+
 int service_endpoint_claim(struct command_env *c, const struct service *s, struct err *e)
 {
 	struct service_endpoint was, now;
@@ -323,8 +299,9 @@ int service_endpoint_follow(struct command_env *c, const struct rollout *r, stru
 	    any_enters_by(&r->tasks, was.entry.network_id))
 		now.entry = was.entry;
 	now.holds = r->holds;
-	if (backends_follow(c, r, &now, e) || vips_release(c, wanted, &r->tasks, &now, e) ||
-	    announcer_choose(c, r, &now, e))
+	now.service = s->id;
+	now.template = s->spec.template;
+	if (vips_release(c, wanted, &r->tasks, &now, e) || announcer_choose(c, r, &now, e))
 		return -1;
 	return save(c, s, &now, e);
 }

@@ -29,4 +29,7 @@ int service_ports_taken_on(struct command_env *c, struct str account, struct str
 
 struct str service_holder(struct arena *a, const struct service_endpoint *s);
 
+/* Gives an endpoint from before 0.5.0 the id of its service, by which nodes find its tasks. */
+int service_endpoint_link(struct command_env *c, const struct service *s, struct err *e);
+
 #endif

@@ -2,7 +2,6 @@
  */
 #include "store/service/endpoint.h"
 
-#include "base/version.h"
 #include "model/listeners.h"
 #include "model/project.h"
 #include "store/address_use.h"
@@ -266,8 +265,7 @@ static bool is_taken(struct command_env *c, const struct service_endpoint *was,
 	if (is_among(was, p, true))
 		return port_is_ingress(&p->asked) && has_in_host_mode(was, p) &&
 		       sharers_of(c, now, p).ids.n;
-	if (!port_is_ingress(&p->asked) && p->asked.published && records_known(c, RECORDS_STACKS) &&
-	    sharers_of(c, now, p).ids.n)
+	if (!port_is_ingress(&p->asked) && p->asked.published && sharers_of(c, now, p).ids.n)
 		return false;
 	return txn_keys(c->t, c->a,
 	                arena_printf(c->a, KEY_PORT "/%.*s/%lld/", STR_ARG(p->asked.protocol),

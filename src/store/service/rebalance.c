@@ -1,7 +1,6 @@
 /* When services are spread (sched/rebalance.c), in the leader's transaction. */
 #include "store/service/task.h"
 
-#include "base/version.h"
 #include "model/failover.h"
 #include "model/keys.h"
 #include "model/reach.h"
@@ -52,7 +51,7 @@ int rebalance_node_opened(struct command_env *c, struct err *e)
 
 	if (txn_keys(c->t, c->a, STR(KEY_SERVICE "/"), 1, &services, e))
 		return -1;
-	if (!services.n || str_is(setting(c), "off") || !records_known(c, RECORDS_REBALANCE))
+	if (!services.n || str_is(setting(c), "off"))
 		return 0;
 	return number_put(c, STR(KEY_REBALANCE), c->now_ns, e);
 }
@@ -65,8 +64,6 @@ int rebalance_set(struct command_env *c, struct str value, struct err *e)
 	if (!str_is(value, "on") && !str_is(value, "off"))
 		return err_set(e, EINVAL, "rebalance is on or off, not \"%.*s\"",
 		               STR_ARG(str_head(value, 40)));
-	if (records_require(c, RECORDS_REBALANCE, "rebalancing", e))
-		return -1;
 	if (str_is(value, "off"))
 		return txn_put_raw(c->t, STR(KEY_REBALANCE), value, e);
 	if (txn_del(c->t, STR(KEY_REBALANCE), e) || rebalance_node_opened(c, e) ||

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/domain.h"
 #include "base/map_values.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/command.h"
 #include "model/keys.h"
@@ -405,16 +404,15 @@ static int wildcards_read(struct view_txn *t, struct arena *a, struct routes *al
 int routes_begin(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
 {
 	struct nodes nodes = { 0 };
-	struct cluster dc = { 0 };
 
 	*out = (struct routes){ 0 };
 	if (door_read(t, a, &out->door, e) || view_nodes(t, a, &nodes, e) ||
-	    view_cluster(t, a, &dc, e) < 0 || domains_read_sorted(t, a, &out->domains, e))
+	    domains_read_sorted(t, a, &out->domains, e))
 		return -1;
 	for (const struct node *node = nodes.v; node < nodes.v + nodes.n; node++) {
 		if (str_is(node->state, "lost"))
 			strs_add(a, &out->lost_nodes, node->id);
-		if (dc.records >= RECORDS_ACME && pairs_get(&node->listeners, STR("dns")))
+		if (pairs_get(&node->listeners, STR("dns")))
 			out->has_dns_server = true;
 	}
 	return certificate_read(t, a, out->door.api_name, &out->of_api, e);
@@ -487,12 +485,8 @@ int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struc
 
 bool routes_need_new_door(const struct routes *all)
 {
-	for (size_t i = 0; i < all->backends.n; i++) {
-		struct route_request route = all->backends.v[i].route;
-
-		route.id = STR_NONE; /* a door does not see it */
-		if (route_request_records(&route) >= RECORDS_SITES)
+	for (size_t i = 0; i < all->backends.n; i++)
+		if (route_needs_new_door(&all->backends.v[i].route))
 			return true;
-	}
 	return all->door.proxies.n;
 }

@@ -1,7 +1,6 @@
 /* What the order of stopping needs of a project's other services. See task.h. */
 #include "store/service/task.h"
 
-#include "base/version.h"
 #include "sched/stop_order.h"
 
 #include <sys/param.h>
@@ -89,7 +88,7 @@ int stop_order_follow(struct command_env *c, struct rollout *r, struct err *e)
 	struct dependents dependents;
 	struct services all;
 
-	if (!stop_order_applies(s) || !records_known(c, RECORDS_OPERATIONS)) {
+	if (!stop_order_applies(s)) {
 		s->stop_phase = STOP_NONE;
 		return 0;
 	}

@@ -2,7 +2,6 @@
  * up a task's grace period, and visitors wait meanwhile if no other task serves. See task.h. */
 #include "store/service/task.h"
 
-#include "base/version.h"
 #include "sched/stop_order.h"
 #include "store/service/backend.h"
 
@@ -15,7 +14,7 @@ int streams_follow(struct command_env *c, const struct rollout *r, struct err *e
 {
 	const struct task *first = r->tasks.v, *end = first + r->tasks.n;
 
-	if (r->service->removed || !records_known(c, RECORDS_OPERATIONS))
+	if (r->service->removed)
 		return 0;
 	for (const struct task *t = first; t < end; t++)
 		if (t->serving)
@@ -64,7 +63,7 @@ int streams_task_lingers(struct command_env *c, const struct container *ct, stru
 	                       &s, e) < 0))
 		return -1;
 	if (!stop_order_applies(&s) || service_is_to_stop(&s, false) || !t.ready.ns ||
-	    !records_known(c, RECORDS_OPERATIONS) || task_has_sibling(c, &t, serves))
+	    task_has_sibling(c, &t, serves))
 		return 0;
 	has_route = door_streams_close(c, ct->id, true, e);
 	if (has_route)

@@ -2,7 +2,6 @@
 #include "store/service/task.h"
 
 #include "base/ip.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/task_ended.h"
 #include "store/service/endpoint.h"
@@ -32,7 +31,7 @@ static int ended_save(struct command_env *c, const struct task *t, struct err *e
 {
 	struct str key = key_make(c->a, KEY_TASK_ENDED, t->account, t->service, t->id);
 
-	if (task_has_ended(t) && task_log_is_open(t) && records_known(c, RECORDS_SERVING))
+	if (task_has_ended(t) && task_log_is_open(t))
 		return txn_put_raw(c->t, key, t->node, e);
 	return txn_del(c->t, key, e);
 }
@@ -42,7 +41,7 @@ static int survey_save(struct command_env *c, const struct task *t, struct err *
 	struct str key = key_make(c->a, KEY_TASK_SURVEYED, t->account, t->service, t->id);
 
 	if ((t->compose.asked.ns && t->goal == GOAL_RUN && !task_has_ended(t)) ||
-	    (task_shows_listeners(t) && records_known(c, RECORDS_OPERATIONS)))
+	    task_shows_listeners(t))
 		return txn_put_raw(c->t, key, t->container, e);
 	return txn_del(c->t, key, e);
 }
@@ -322,7 +321,7 @@ static int survey_note(struct command_env *c, const struct container *ct,
 	found = task_of(c, ct, &t, e);
 	if (found <= 0 || t.goal != GOAL_RUN)
 		return found < 0 ? -1 : 0;
-	if (task_shows_listeners(&t) && records_known(c, RECORDS_OPERATIONS))
+	if (task_shows_listeners(&t))
 		t.listening = q->listening;
 	if (t.compose.activity)
 		t.compose.activity = q->busy ? ACTIVITY_BUSY : ACTIVITY_IDLE;

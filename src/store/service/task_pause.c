@@ -1,8 +1,6 @@
 /* A task that stops and later starts again, for a move or for its node's reboot. See task.h. */
 #include "store/service/task.h"
 
-#include "base/version.h"
-
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -24,7 +22,7 @@ int task_withdraw(struct command_env *c, struct task *t, struct err *e)
 	if (!t->serving || t->draining.ns)
 		return 0;
 	t->draining.ns = c->now_ns;
-	t->compose.withdrawn = records_known(c, RECORDS_OPERATIONS);
+	t->compose.withdrawn = true;
 	return task_save_and_wake(c, t, e);
 }
 

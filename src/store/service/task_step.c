@@ -1,7 +1,6 @@
 /* One round of a service: read, plan, save, and carry out the steps. See task.h. */
 #include "store/service/task.h"
 
-#include "base/version.h"
 #include "model/keys.h"
 #include "sched/limits.h"
 #include "sched/rules.h"
@@ -381,9 +380,6 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	r.suspended = account_is_suspended(c, s->account);
 	if (anchors_read(c, &r, e) || service_scale(c, &r, e) || stop_order_follow(c, &r, e))
 		return -1;
-	r.reports_activity = records_known(c, RECORDS_OPERATIONS);
-	r.keeps_dormant = records_known(c, RECORDS_DORMANT);
-	r.keeps_logs = records_known(c, RECORDS_KEPT_LOGS);
 	rollout_plan(c->a, &r);
 	if (rerun_round_end(c, &r, &rerun, e))
 		return -1;

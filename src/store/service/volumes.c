@@ -165,10 +165,6 @@ static int schedule_apply(struct command_env *c, struct spec_change *change, str
 	                                e);
 	if (changed <= 0)
 		return changed;
-	if (q && q->keep_schedules)
-		return err_set(e, EPERM,
-		               "to change its schedule, a user needs deletevolume on the service's "
-		               "volumes");
 	if (change->warnings.n < WARNINGS_MAX)
 		strs_add(c->a, &change->warnings,
 		         arena_printf(c->a, "Volume %.*s now has %s; it had %s", STR_ARG(v->name),

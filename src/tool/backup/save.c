@@ -4,7 +4,6 @@
 
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/rec.h"
 #include "model/bucket.h"
 #include "model/messages.h"
@@ -241,8 +240,7 @@ static int tree_save(struct saver *s, const struct state_tree *w, bool shares, s
 /* A damaged snapshot must not keep its volume out of the backup. */
 static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
 {
-	int rc = tree_save(s, w, !w->is_disk && s->contents.cluster.records >= RECORDS_OPERATIONS,
-	                   e);
+	int rc = tree_save(s, w, !w->is_disk, e);
 
 	return rc > 0 ? tree_save(s, w, false, e) : rc;
 }

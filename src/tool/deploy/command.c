@@ -182,11 +182,6 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 	subset_plan(d, &plan);
 	if (d->no_snapshot || d->project.is_copy) /* a snapshot would be in the backups */
 		plan.snapshots.n = 0;
-	if (json_at(d->dc.history, "base") && !json_has(d->dc.history, "record/operation")) {
-		note(&d->findings,
-		     "the last deploy has not come to its end; this one takes its place");
-		plan.changes = true;
-	}
 	plan.changes |= d->rollback ? d->release != json_int(d->dc.history, "record/current")
 	                            : !json_has(d->dc.history, "record/current");
 	return plan;

@@ -132,11 +132,8 @@ struct watcher { /* zeroed, but for `d` */
 void watcher_show(struct watcher *w, const struct json *operation);
 int operation_watch(struct deploy *d, int64_t number, struct err *e); /* sets d->operation */
 
-/* --- local.c --- */
+/* --- site_check.c --- */
 
-/* For a data center of 0.7.0. Sets d->operation. */
-int operation_run_here(struct deploy *d, enum operation_kind kind,
-                       const struct operation_request *q, struct err *e);
 int sites_verify_here(struct deploy *d, struct err *e);
 
 /* --- copy.c; nothing happens for a project that is no copy --- */
@@ -207,7 +204,6 @@ void history_take_over(struct deploy *d, struct deploy_begin *q);
 
 int lock_request(struct deploy *d, struct err *e); /* it gets the lock, or a place in the queue */
 int lock_await(struct deploy *d, struct err *e);
-int lock_verify(struct deploy *d, struct err *e); /* EBUSY: another deploy has taken over */
 void lock_release(struct deploy *d);
 
 /* --- images.c --- */

@@ -463,7 +463,7 @@ static int version_compare(struct deploy *d, const char *live, const char *versi
 	*f = (struct folder){ .live = live,
 		              .version = version,
 		              .rules = { .prune = d->prune, .folder = d->folder_id } };
-	if (!json_at(d->dc.history, "base"))
+	if (!json_has(d->dc.history, "record/operation"))
 		f->present = stack_version_at(d->a, &d->dc.stack, live);
 	if (tree_open(d, e) || folder_read_version(&d->dc, f, e))
 		return -1;

@@ -15,7 +15,6 @@ struct operation_request deploy_request(struct deploy *d)
 		            .release = d->release },
 		.timeout_ms = d->timeout_ms,
 		.untouched = d->dc.untouched,
-		.resumes = json_at(d->dc.history, "base"),
 		.origin = str_of(d->dc.origin),
 		.overwrites = d->overwrites,
 		.folder = d->folder_id,
@@ -59,8 +58,7 @@ const char *operation_outcome(const struct json *op)
 
 const char *operation_undo_label(const struct json *restore)
 {
-	return json_text(restore,
-	                 json_has(restore, "earlier_snapshot") ? "earlier_snapshot" : "snapshot");
+	return json_text(restore, "snapshot");
 }
 
 static void services_end_show(struct deploy *d, const struct json *op)
@@ -177,8 +175,6 @@ int deploy_hand_over(struct deploy *d, enum operation_kind kind, struct operatio
 		                               .request = *q };
 	const struct json *answer;
 
-	if (!remote_has_operations(&d->dc))
-		return operation_run_here(d, kind, q, e) ?: end_show(d, e);
 	deploy_on_interruption(
 		"\nInterrupted during the hand-over; `triton project show` says whether "
 		"an operation has begun.\n");

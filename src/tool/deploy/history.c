@@ -113,14 +113,17 @@ static void lost_images_refuse(struct deploy *d, const struct json *release)
 	}
 }
 
-/* In the middle of a deploy, the one before is that with which it began. An interrupted rollback
- * keeps its target. */
+/* In the middle of a deploy, the one before is that with which it began. A rollback that is under
+ * way keeps its target. */
 static int64_t number_before(const struct json *history)
 {
-	if (json_has(history, "deploying/release") && !json_has(history, "deploying/stops"))
-		return json_int(history, "deploying/release");
-	if (json_at(history, "base") ||
-	    (json_has(history, "record/operation") && json_is(history, "operation/kind", "deploy")))
+	bool runs = json_has(history, "record/operation");
+
+	if (runs && json_is(history, "operation/kind", "rollback") &&
+	    json_has(history, "operation/target"))
+		return json_int(history, "operation/target");
+	if (runs && (json_is(history, "operation/kind", "deploy") ||
+	             json_has(history, "operation/has_begun")))
 		return json_int(history, "record/current");
 	return json_int(history, "record/previous");
 }

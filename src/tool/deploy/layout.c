@@ -71,7 +71,7 @@ int layout_ask(struct deploy *d, const struct plan *plan, const char *holder, st
 	if (!body)
 		return 0;
 	if (!(answer = remote_send(&d->dc, "POST", project_target(&d->dc, "/layout"), body, e)))
-		return strstr(e->msg, MSG_NO_SUCH_PAGE) ? 0 : -1; /* a node of 0.7.0 */
+		return -1;
 	served_note(d, plan, answer);
 	return 0;
 }

@@ -1,5 +1,5 @@
 /* The project's lock (store/project/queue.c), which a client has from its confirmed plan to the
- * hand-over. A data center of 0.7.0 has no queue, and there it has the lock to the end. */
+ * hand-over. */
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #define HEARTBEAT_MS 2000
-#define SILENCE_MS   20000 /* after which a holder counts as gone; no two clocks are compared */
 #define WATCH_MS     200
 
 static struct json *state_read(struct deploy *d, struct arena *a, struct err *e)
@@ -46,23 +45,12 @@ static int queue_post(struct deploy *d, const char *wish, struct err *e)
 }
 
 /* Names the version that it has read, so it never takes the lock from somebody else. */
-static int exchange(struct deploy *d, const struct json *state, const char *holder, struct err *e)
+static int extend(struct deploy *d, const struct json *state, struct err *e)
 {
 	return lock_post(d,
-	                 json_make(d->dc.a, "{'holder':'%s','version':%lld}", holder,
+	                 json_make(d->dc.a, "{'holder':'%s','version':%lld}", d->lock.token,
 	                           (long long)json_int(state, "record/lock_version")),
 	                 e);
-}
-
-int lock_verify(struct deploy *d, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	const struct json *state = state_read(d, &a, e);
-
-	if (!state || is_ours(d, state))
-		return state ? 0 : -1;
-	return err_set(e, EBUSY, "another deploy has taken over %s, or the stack was removed",
-	               d->project.name);
 }
 
 /* --- the process that keeps it --- */
@@ -72,13 +60,13 @@ static int renew(struct deploy *d, bool has_ended, struct err *e)
 {
 	const struct json *state;
 
-	if (has_ended && remote_has_operations(&d->dc))
+	if (has_ended)
 		return queue_post(d, "leaves", e);
 	if (!(state = state_read(d, d->dc.a, e)))
 		return -1;
 	d->lock.is_held |= is_ours(d, state);
 	if (is_ours(d, state))
-		return exchange(d, state, has_ended ? "" : d->lock.token, e);
+		return extend(d, state, e);
 	return d->lock.is_held ? 0 : queue_post(d, "waits", e);
 }
 
@@ -132,24 +120,6 @@ void lock_release(struct deploy *d)
 
 /* --- taking it --- */
 
-/* One heartbeat may still have been on its way when its deploy was killed; two show that it lives.
- */
-static int take_unless_alive(struct deploy *d, struct err *e)
-{
-	const struct json *state = state_read(d, d->a, e);
-	int64_t first = json_int(state, "record/lock_version"),
-		until_ms = clock_mono_ms() + SILENCE_MS;
-
-	if (*holder_of(state))
-		deploy_say(d, "Waiting to see whether another deploy is still under way");
-	while (*holder_of(state) && clock_mono_ms() < until_ms &&
-	       json_int(state, "record/lock_version") < first + 2) {
-		clock_sleep_ms(WATCH_MS);
-		state = state_read(d, d->a, e);
-	}
-	return state ? exchange(d, state, d->lock.token, e) : -1;
-}
-
 int lock_request(struct deploy *d, struct err *e)
 {
 	const struct json *state;
@@ -157,8 +127,7 @@ int lock_request(struct deploy *d, struct err *e)
 
 	gethostname(host, sizeof host - 1);
 	d->lock.token = arena_printf(d->a, "%s on %s", rand_hex(d->a, 12).p, host).p;
-	if ((remote_has_operations(&d->dc) ? queue_post(d, "waits", e) : take_unless_alive(d, e)) ||
-	    !(state = state_read(d, d->a, e)))
+	if (queue_post(d, "waits", e) || !(state = state_read(d, d->a, e)))
 		return -1;
 	d->lock.is_held = is_ours(d, state) && !json_has(d->dc.history, "locked");
 	return keeper_start(d, e);

@@ -183,32 +183,10 @@ static int platform_fit(struct deploy *d, struct json *service, struct err *e)
 	return 0;
 }
 
-/* An older data center would ignore the label that has the address. */
-static int addresses_check(struct deploy *d, const struct json *service, struct err *e)
-{
-	JSON_EACH (on, json_at(service, "networks")) {
-		const struct json *verdict;
-
-		if (!json_has(on, "ipv4_address") && !json_has(on, "ipv6_address"))
-			continue;
-		verdict = remote_send(
-			&d->dc, "POST", STR("/triton/v1/services/check"),
-			json_make(d->a, "{'TaskTemplate':{'ContainerSpec':{'Image':'any'}}}"), e);
-		if (!verdict)
-			return -1;
-		if (!json_has(verdict, "compose"))
-			refuse(&d->findings,
-			       "%s: a fixed address needs triton 0.7.0 on all nodes; upgrade them, "
-			       "or use the service's name",
-			       service->name);
-	}
-	return 0;
-}
-
 int model_fit(struct deploy *d, struct err *e)
 {
 	JSON_EACH (service, json_at(d->project.compose, "services"))
-		if (platform_fit(d, service, e) || addresses_check(d, service, e))
+		if (platform_fit(d, service, e))
 			return -1;
 	return 0;
 }

@@ -330,24 +330,20 @@ void show_plan(struct deploy *d, const struct plan *plan)
 void show_snapshots(struct deploy *d)
 {
 	const char *label = json_text(d->operation, "snapshot");
-	const char *earlier = json_text(d->operation, "earlier_snapshot");
 	struct plan present =
 		release_plan(d->a, &d->dc.stack, release_of_stack(d->a, &d->dc.stack), true);
-	bool has_release = json_int(json_find(json_at(d->dc.history, "record/snapshots"), "label",
-	                                      *earlier ? earlier : label),
-	                            "release");
+	bool has_release = json_int(
+		json_find(json_at(d->dc.history, "record/snapshots"), "label", label), "release");
 	struct strs paths = shared_paths(d, &present);
 	struct str volume, name;
 
 	if (!has_release && !json_has(d->operation, "snapshots"))
 		return;
 	deploy_say(d,
-	           "Data is not rolled back. To get it as it was before %s deploy, without later "
-	           "writes:",
-	           *earlier ? "the interrupted" : "this");
+	           "Data is not rolled back. To get it as it was before this deploy, without later "
+	           "writes:");
 	if (has_release)
-		deploy_say(d, "  triton project restore %s %s", d->project.name,
-		           *earlier ? earlier : label);
+		deploy_say(d, "  triton project restore %s %s", d->project.name, label);
 	JSON_EACH (it, json_at(d->operation, "snapshots")) {
 		str_cut(str_of(it->text), '@', &volume, &name);
 		if (!str_is(volume, BIND_TREE) && !has_release)

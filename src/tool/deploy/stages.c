@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "tool/act_as.h"
 #include "tool/docker_context.h"
+#include "tool/profile.h"
 #include "tool/sync.h"
 #include "tool/tty.h"
 
@@ -49,6 +50,15 @@ struct remote deploy_remote(struct admin *c)
 	return (struct remote){ &c->arena, .http = &c->http, .open = request_open };
 }
 
+static struct str cloudapi_of(struct admin *c)
+{
+	struct profile own = { 0 };
+	struct err none;
+
+	return c->as && profile_load(&c->arena, c->as, &own, &none) == 0 ? own.cloudapi
+	                                                                 : STR("https://NODE:8443");
+}
+
 int deploy_project_read(struct deploy *d, struct err *e)
 {
 	if (!project_name_is_valid(str_of(d->project.name)))
@@ -57,7 +67,10 @@ int deploy_project_read(struct deploy *d, struct err *e)
 		               "one with -p",
 		               PROJECT_NAME_MAX);
 	d->dc.project = d->project.name;
-	if (deploy_account_choose(&d->admin, e) || remote_read(&d->dc, e))
+	if (deploy_account_choose(&d->admin, e))
+		return -1;
+	d->dc.cloudapi = cloudapi_of(&d->admin);
+	if (remote_read(&d->dc, e))
 		return -1;
 	d->project.is_copy = d->copy.from || json_has(d->dc.history, "record/copy_of/project");
 	if (!d->copy.from)
@@ -140,7 +153,7 @@ int deploy_queue(struct deploy *d, struct err *e)
 	if (!d->turn.attempts)
 		d->turn.known = json_int(history, "operation/number") -
 		                json_has(history, "record/operation");
-	if (d->dry_run || d->lock.token || !remote_has_operations(&d->dc) ||
+	if (d->dry_run || d->lock.token ||
 	    !(json_has(history, "locked") || json_has(history, "record/waiting")))
 		return 0;
 	return lock_request(d, e);
@@ -164,7 +177,7 @@ int64_t deploy_repeats(const struct deploy *d)
 
 static int refuse_outdated(struct deploy *d, struct err *e)
 {
-	return err_set(e, remote_has_operations(&d->dc) ? ESTALE : EBUSY,
+	return err_set(e, ESTALE,
 	               "another deploy has changed %s since the plan was made; try again",
 	               d->project.name);
 }
@@ -193,9 +206,9 @@ static int confirm(struct deploy *d, const char *question, struct err *e)
 
 static bool history_is_same(const struct json *was, const struct json *now)
 {
-	static const char *const compared[] = { "record/releases",  "record/current",
-		                                "deploying",        "record/has_volume",
-		                                "record/operation", "operation/number" };
+	static const char *const compared[] = { "record/releases", "record/current",
+		                                "record/has_volume", "record/operation",
+		                                "operation/number" };
 
 	for (size_t i = 0; i < sizeof compared / sizeof *compared; i++)
 		if (!json_alike(json_at(now, compared[i]), json_at(was, compared[i])))
@@ -222,42 +235,12 @@ static int plan_verify(struct deploy *d, struct err *e)
 	return same ? 0 : refuse_outdated(d, e);
 }
 
-/* A client of 0.7.0 was interrupted after its last request. That version may have served for weeks,
- * so the next failure must not go back beyond it. */
-static bool has_reached_its_goal(struct remote *dc)
-{
-	JSON_EACH (service, dc->stack.services)
-		if (!json_has(service, "Progress/settled") &&
-		    !json_has(service, "Progress/schedule"))
-			return false;
-	return json_at(dc->history, "base") && !json_first(dc->stack.containers) &&
-	       json_has(dc->history, "deploying/stops") ==
-	               json_has(dc->history, "deploying/restored") &&
-	       !release_plan(dc->a, &dc->stack, json_at(dc->history, "deploying/goal"), false)
-	                .changes;
-}
-
-static int interrupted_deploy_end(struct deploy *d, struct err *e)
-{
-	struct remote *dc = &d->dc;
-	bool changed = release_plan(d->a, &dc->stack, json_at(dc->history, "base"), true).changes;
-	const struct json *body = json_make(d->a, "{'holder':'%s','succeeded':true,'changed':%s}",
-	                                    d->lock.token, JSON_BOOL_ARG(changed));
-	struct json *now;
-
-	if (!remote_send(dc, "POST", project_target(dc, "/end"), body, e) ||
-	    !(now = history_read(dc, e)))
-		return -1;
-	dc->history = now;
-	return 0;
-}
-
 int deploy_lock_confirmed(struct deploy *d, const char *question, struct err *e)
 {
 	if (confirm(d, question, e) || (!d->lock.token && lock_request(d, e)) || lock_await(d, e) ||
 	    plan_verify(d, e))
 		return -1;
-	return has_reached_its_goal(&d->dc) ? interrupted_deploy_end(d, e) : 0;
+	return 0;
 }
 
 void deploy_release(struct deploy *d)

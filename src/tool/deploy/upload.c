@@ -201,7 +201,7 @@ void checkouts_plan(struct deploy *d, struct plan *plan)
 
 /* --- all of it --- */
 
-/* The client of 0.6.0 knows the folder only by this link. */
+/* Until its data has moved to the project, the next deploy knows the folder by this link. */
 static int origin_write(struct deploy *d, struct err *e)
 {
 	const struct sync_message link = { SYNC_ENTRY, tree_path(&d->dc, "/origin"),

@@ -76,10 +76,6 @@ int project_failover(struct project_call *c, struct err *e)
 	struct operation_request q;
 	int go;
 
-	if (!remote_has_operations(&d->dc))
-		return err_set(
-			e, ENOTSUP,
-			"failover needs this release of triton on every node; finish the upgrade");
 	if (on && json_has(c->shown, "failover_refusal"))
 		return err_set(e, EINVAL, "%s", json_text(c->shown, "failover_refusal"));
 	if (json_has(c->shown, "failover") == on) {

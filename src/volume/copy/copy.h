@@ -40,7 +40,6 @@ struct copy {
 	 * emptied. */
 	bool has_note;
 	int note_fd;
-	bool temporary;                               /* the receiver need not sync */
 	int (*report)(struct copy *c, struct err *e); /* a few times a second; may be NULL */
 	/* As write_barrier_wait() in os/writers.h. If it is NULL, every pass reads the files that
 	 * are open for writing. */

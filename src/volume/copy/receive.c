@@ -197,7 +197,7 @@ static int on_file(struct receiver *r, const struct copy_frame *f, struct err *e
 /* Lets the disk work while the network does. Small files are cheaper to sync all at once. */
 static void start_writeback(struct receiver *r, int64_t least)
 {
-	if (r->copy->temporary || r->dirty < least)
+	if (r->dirty < least)
 		return;
 	sync_file_range(r->file, 0, 0, SYNC_FILE_RANGE_WRITE);
 	r->dirty = 0;
@@ -322,11 +322,11 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 	     !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST))))
 		return err_set(e, EBADMSG,
 		               "the restored files do not match the archive's checksum");
-	if (r->copy->count && !r->copy->temporary && !options.sync && syncfs(r->root))
+	if (r->copy->count && !options.sync && syncfs(r->root))
 		return err_sys(e, "sync the copy");
 	if (r->copy->has_note && note_write(r, r->note_length, e))
 		return -1;
-	r->synced = !r->copy->temporary;
+	r->synced = true;
 	map_release(&r->touched);
 	r->touched_inodes = 0;
 	return send_digest(r->copy, e);

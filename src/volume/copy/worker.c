@@ -165,9 +165,6 @@ static void run_receiver(struct copy_worker *w)
 	if (copy_receive(&w->copy, &e) == 0 && w->copy.archive)
 		await_hangup(w->copy.stream.fd);
 	fd_close(&w->copy.stream.fd);
-	/* At once and at the account's cost: frequent snapshots would outrun the node's sweep. */
-	if (w->copy.temporary)
-		copy_discard(&w->copy, NULL);
 }
 
 static void run_packer(struct copy_worker *w)

@@ -20,7 +20,7 @@ static void begin(bool task)
 {
 	c = (struct container){ .node = STR("a"), .mounts.v = mounts };
 	c.task.id = task ? STR("task") : STR_NONE;
-	sites = (struct sites){ site, RECORDS_REACH };
+	sites = (struct sites){ site };
 }
 
 static struct site *add(enum kind kind, const char *home)
@@ -64,14 +64,6 @@ TEST(each_kind_of_mount_has_its_cost)
 		CHECK_INT(reach_on(&c, NULL, REACH_ELSEWHERE).cost,
 		          of_container_and_task[i / 2][i % 2]);
 	}
-}
-
-TEST(a_bind_is_served_only_when_all_nodes_can)
-{
-	begin(true);
-	add(READ_BIND, "a");
-	sites.records--;
-	CHECK_INT(reach_on(&c, &sites, STR("b")).cost, REACH_MOVE);
 }
 
 TEST(a_volume_that_is_served_already_is_no_tie)

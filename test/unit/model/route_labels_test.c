@@ -133,41 +133,37 @@ TEST(each_route_of_a_container_has_only_its_own_labels)
 	arena_release(&arena);
 }
 
-static int records_of(const char *text)
+static bool needs_new_door(const char *text)
 {
 	struct route_requests all;
 	struct err e;
 
 	REQUIRE_OK(parse_all(text, &all, &e), e);
-	return route_request_records(&all.v[0]);
+	return route_needs_new_door(&all.v[0]);
 }
 
-TEST(what_older_nodes_would_misread_needs_newer_records)
+TEST(what_an_old_door_cannot_serve_is_known)
 {
-	CHECK_INT(records_of("host=a.test protocol=h2c"), RECORDS_DOOR);
-	CHECK_INT(records_of("host=a.test redirect=b.test"), RECORDS_ROUTES);
-	CHECK_INT(records_of("host=a.test,*.a.test"), RECORDS_SITES);
-	CHECK_INT(records_of("host=a.test redirect=*.a.test"), RECORDS_SITES);
-	CHECK_INT(records_of("host=a.test protocol=https"), RECORDS_SITES);
-	CHECK_INT(records_of("host=a.test timeout=1m"), RECORDS_SITES);
-	CHECK_INT(records_of("host=a.test,"), RECORDS_SITES);
-	CHECK_INT(records_of("host=a.test\nb.test"), RECORDS_SITES);
-	CHECK_INT(records_of("ui.host=a.test"), RECORDS_SITES);
+	CHECK(!needs_new_door("host=a.test protocol=h2c"));
+	CHECK(!needs_new_door("host=a.test redirect=b.test"));
+	CHECK(needs_new_door("host=a.test,*.a.test"));
+	CHECK(needs_new_door("host=a.test redirect=*.a.test"));
+	CHECK(needs_new_door("host=a.test protocol=https"));
+	CHECK(needs_new_door("host=a.test timeout=1m"));
 	arena_release(&arena);
 }
 
-TEST(quotes_and_white_space_around_a_value_need_the_new_release)
+TEST(quotes_and_white_space_around_a_value_are_no_part_of_it)
 {
 	struct route_request r;
 	struct err e;
 
 	REQUIRE_OK(parse(LABEL_HTTP "port", "8080 \n", &r, &e), e);
-	CHECK(r.port == 8080 && route_request_records(&r) == RECORDS_SITES);
+	CHECK(r.port == 8080);
 	REQUIRE_OK(parse(LABEL_HTTP "allow", "\"192.0.2.1, 192.0.2.2\"", &r, &e), e);
 	CHECK_STR(r.options.allow, "192.0.2.1,192.0.2.2");
-	CHECK_INT(route_request_records(&r), RECORDS_SITES);
 	REQUIRE_OK(parse(LABEL_HTTP "allow", " 192.0.2.1 ", &r, &e), e);
-	CHECK_INT(route_request_records(&r), RECORDS_ROUTES);
+	CHECK_STR(r.options.allow, "192.0.2.1");
 	REQUIRE_OK(parse(LABEL_HTTP "http2", "false", &r, &e), e);
-	CHECK(r.options.http1_only && route_request_records(&r) == RECORDS_SITES);
+	CHECK(r.options.http1_only);
 }

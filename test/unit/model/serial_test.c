@@ -9,7 +9,7 @@ static bool is_newer(uint32_t a, uint32_t b) /* RFC 1982 */
 TEST(a_restore_raises_the_serial_whatever_the_age_of_the_backup)
 {
 	for (int64_t age_s = 1; age_s < 10LL * 365 * 86400; age_s *= 3) {
-		struct cluster then = { .records = RECORDS_SERIAL, .serial_base = 0xfff00000 };
+		struct cluster then = { .serial_base = 0xfff00000 };
 		struct cluster restored = then, again = then;
 
 		restored.serial_base += serial_restore_step(age_s);
@@ -18,11 +18,4 @@ TEST(a_restore_raises_the_serial_whatever_the_age_of_the_backup)
 		if (age_s < 365 * 86400)
 			CHECK(is_newer(serial_of(&again, 500), serial_of(&restored, 1500)));
 	}
-}
-
-TEST(nodes_of_two_releases_agree_on_the_serial)
-{
-	struct cluster dc = { .records = RECORDS_SERIAL - 1, .serial_base = SERIAL_RESTORE_STEP };
-
-	CHECK_INT(serial_of(&dc, 500), 500);
 }

@@ -164,7 +164,7 @@ static struct world *with_accounts(void)
 	sim_init(&w->disk, 1);
 	REQUIRE_OK(open_replica(w, true), e);
 	init(w);
-	command(w, VOLUMES_MAX, CMD_NODE_REGISTER, node_fields, &(struct node){ .id = STR("node1"), .name = STR("n1"), .records = RECORDS_LIMITS });
+	command(w, VOLUMES_MAX, CMD_NODE_REGISTER, node_fields, &(struct node){ .id = STR("node1"), .name = STR("n1"), .records = triton_records });
 	command(w, VOLUMES_MAX, CMD_ACCOUNT_PUT, account_put_fields, &(struct account_put){ .account.login = STR("alice") });
 	command(w, VOLUMES_MAX, CMD_ACCOUNT_PUT, account_put_fields, &(struct account_put){ .account.login = STR("bob") });
 	REQUIRE_OK(replica_run(w->r, &e), e);

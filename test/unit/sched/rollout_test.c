@@ -56,6 +56,7 @@ static struct rollout_node *node_of(const struct task *t)
 static void set_state(struct task *t, enum task_state state)
 {
 	t->state = state;
+	t->log_complete = task_has_ended(t);
 	t->changed.ns = w.now;
 	w.changed = true;
 }
@@ -105,8 +106,11 @@ static void launch(struct task *t, const struct rollout_step *step)
 	if (possible && step->may_start && (!w.room || (size_t)live(NULL) < w.room)) {
 		t->node = node;
 		t->container = t->id;
-		set_state(t, TASK_PREPARING);
-		w.launches++;
+		if (step->dormant)
+			step->dormant->dormant = false;
+		t->dormant = t->reservation;
+		set_state(t, t->reservation ? TASK_SHUTDOWN : TASK_PREPARING);
+		w.launches += !t->reservation;
 	} else if (!(t->fits = possible && step->replaces.n)) {
 		t->refusals++;
 		t->not_before.ns = w.now + S;

@@ -36,7 +36,7 @@ static void begin(void)
 
 	fixture_open(&f);
 	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
-	dc.records = RECORDS_ROTATION;
+	dc.records = triton_records;
 	put("m/cluster", cluster_fields, &dc);
 	f.operator_ = true;
 	key_new(&former);

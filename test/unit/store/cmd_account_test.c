@@ -262,7 +262,7 @@ TEST(unknown_and_malformed_commands)
 	fixture_close(&f);
 }
 
-TEST(limits_are_an_operators_and_wait_for_every_node)
+TEST(limits_are_an_operators)
 {
 	struct account alice = { 0 };
 	struct container c = { 0 };
@@ -270,9 +270,7 @@ TEST(limits_are_an_operators_and_wait_for_every_node)
 	fixture_open(&f);
 	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 0, 0, 0, 0, 0, 0 } }), f.e, "only an operator");
 	f.operator_ = true;
-	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, -1, -1, 0, 0, 0 } }), f.e, "until every node");
-	CHECK_ERR(RUN(&f, CMD_ACCOUNT_PUT, account_put, { { .login = STR("bob"), .limits.disk = 1 } }), f.e, "until every node");
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = STR("node1"), .name = STR("n1"), .records = RECORDS_LIMITS }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = STR("node1"), .name = STR("n1"), .records = triton_records }), f.e);
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, 5, -1, 0, 0, 0 } }), f.e);
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { -1, 0, 100ll << 30, 0, 0, 0 } }), f.e);
 	REQUIRE(fixture_get(&f, STR("a/alice"), account_fields, &alice));

@@ -32,7 +32,7 @@ static void begin(const char *acme)
 
 	fixture_open(&f);
 	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
-	dc.records = RECORDS_ACME;
+	dc.records = triton_records;
 	put("m/cluster", cluster_fields, &dc);
 	f.operator_ = true;
 	f.now_ns = 20000 * NS_PER_DAY; /* 2024-10-04 */
@@ -310,17 +310,11 @@ static int domain_add(const char *domain)
 	return RUN(&f, CMD_DOMAIN_CHANGE, domain_change, { STR("ann"), .domain = str_of(domain) });
 }
 
-TEST(the_doors_name_needs_this_release_and_hides_no_domain)
+TEST(the_doors_name_hides_no_domain)
 {
-	struct cluster dc = { 0 };
-
 	begin(ACME_DEFAULT);
 	f.from_node = false;
 	put("a/ann", account_fields, &(struct account){ .login = STR("ann") });
-	CHECK_ERR(name_set("door.example.com", ""), f.e, "finish the upgrade");
-	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
-	dc.records = RECORDS_OPERATIONS;
-	put("m/cluster", cluster_fields, &dc);
 	REQUIRE_OK(domain_add("shop.example.com"), f.e);
 	CHECK_ERR(name_set("shop.example.com", ""), f.e, "would hide the sites");
 	CHECK_ERR(name_set("door.example.com", "192.0.2.1"), f.e, "floating address");
@@ -338,7 +332,6 @@ TEST(a_name_below_a_domain_goes_to_another_account_unless_it_is_served)
 {
 	struct str names[] = { STR("*.shop.test"), STR("*.old.shop.test") },
 		   alias = STR("www.shop.test");
-	struct cluster dc = { 0 };
 
 	begin(ACME_DEFAULT);
 	f.from_node = false;
@@ -348,10 +341,6 @@ TEST(a_name_below_a_domain_goes_to_another_account_unless_it_is_served)
 		    .account = STR("ann"),
 		    .route = { .names = { names, 2 }, .redirects = { &alias, 1 } } });
 	REQUIRE_OK(domain_give("ann", "shop.test"), f.e);
-	CHECK_ERR(domain_give("alice", "staging.shop.test"), f.e, "finish the upgrade");
-	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
-	dc.records = RECORDS_OPERATIONS;
-	put("m/cluster", cluster_fields, &dc);
 	CHECK_ERR(domain_give("alice", "shop.test"), f.e, "a domain of account ann");
 	CHECK_OK(domain_give("ann", "a.other.test"), f.e);
 	CHECK_ERR(domain_give("alice", "other.test"), f.e, "a domain of account ann");

@@ -8,11 +8,11 @@
 static struct fixture f;
 static const char zeros[INITIAL_CHUNK_BYTES];
 
-static void open_with(int64_t records)
+static void open_with(void)
 {
 	fixture_open(&f);
 	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
-	               { .id = STR("node1"), .name = STR("n1"), .records = records }),
+	               { .id = STR("node1"), .name = STR("n1"), .records = triton_records }),
 	           f.e);
 }
 
@@ -47,7 +47,7 @@ TEST(they_count_against_the_account_until_the_container_is_removed)
 	int64_t before;
 	int archives = 0;
 
-	open_with(RECORDS_INITIAL_FILES);
+	open_with();
 	before = held(0);
 	REQUIRE_OK(fixture_create(&f, "web", &c), f.e);
 	while (add(&c, archives, sizeof zeros) == 0)
@@ -66,7 +66,7 @@ TEST(they_leave_the_account_room_for_records)
 {
 	struct container c = { 0 };
 
-	open_with(RECORDS_INITIAL_FILES);
+	open_with();
 	held(ACCOUNT_HELD_MAX / 2);
 	REQUIRE_OK(fixture_create(&f, "web", &c), f.e);
 	CHECK(add(&c, 0, 1024));
@@ -78,7 +78,7 @@ TEST(a_copy_to_a_node_that_the_container_has_left_is_rejected)
 {
 	struct container c = { 0 };
 
-	open_with(RECORDS_INITIAL_FILES);
+	open_with();
 	REQUIRE_OK(fixture_create(&f, "web", &c), f.e);
 	c.node = STR("node2");
 	CHECK(add(&c, 0, 1024));

@@ -23,9 +23,9 @@ static void begin(void)
 {
 	fixture_open(&f);
 	f.operator_ = f.from_node = true;
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
-	               { .id = STR("node1"), .records = RECORDS_OBJECTS }),
-	           f.e);
+	REQUIRE_OK(
+		RUN(&f, CMD_NODE_REGISTER, node, { .id = STR("node1"), .records = triton_records }),
+		f.e);
 }
 
 static void submit(struct job_phase *phases, size_t n, int inputs)

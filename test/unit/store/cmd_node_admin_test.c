@@ -132,14 +132,13 @@ static int64_t memory_for_containers(const char *node)
 	return room.has.memory;
 }
 
-TEST(reserves_hold_once_all_nodes_know_them)
+TEST(a_nodes_reserve_is_kept_from_containers)
 {
-	struct node in = { .cpus = 8, .memory = 8 * GIB, .memory_reserve = place_memory_reserve(8 * GIB), .records = RECORDS_MEMORY_RESERVE };
+	struct node in = { .cpus = 8, .memory = 8 * GIB, .memory_reserve = place_memory_reserve(8 * GIB), .records = triton_records };
 
 	open_nodes(2);
 	f.node = in.id = STR("node1");
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &in, NULL, NULL), f.e);
-	CHECK_INT(memory_for_containers("node1"), 8 * GIB);
 	f.node = in.id = STR("node2");
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &in, NULL, NULL), f.e);
 	CHECK_INT(memory_for_containers("node1"), 8 * GIB - GIB / 2);
@@ -247,71 +246,6 @@ TEST(who_shares_its_network_stays_with_those)
 	CHECK_ERR(move(c.id, c.node), f.e, "shares its namespaces");
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop, { .id = d.id }), f.e);
 	REQUIRE_OK(move(c.id, c.node), f.e);
-	fixture_close(&f);
-}
-
-TEST(drains_stop_before_they_start)
-{
-	struct container c, now;
-	struct str other;
-
-	open_nodes(2);
-	c = running("unless-stopped");
-	other = str_is(c.node, "node1") ? STR("node2") : STR("node1");
-	drain(arena_cstr(&f.a, c.node), "drain");
-	REQUIRE_OK(move(c.id, c.node), f.e);
-	now = fixture_container(&f, c.id);
-	CHECK(now.move);
-	CHECK_STR(now.node, c.node);
-	CHECK_INT(now.status, STATUS_RUNNING);
-	CHECK(waits_on(c.node, c.id) && !waits_on(other, c.id));
-	CHECK_ERR(move(c.id, c.node), f.e, "is being moved");
-	fixture_exited(&f, c.id, 143);
-	now = fixture_container(&f, c.id);
-	CHECK_STR(now.node, other);
-	CHECK(!now.move && now.want == WANT_RUNNING && now.start_gen == c.start_gen + 1);
-	CHECK(waits_on(other, c.id) && waits_on(c.node, c.id)); /* the old one has files to delete */
-	CHECK_INT(room_of(c.node).containers, 0);
-	CHECK_INT(room_of(other).containers, 1);
-	fixture_close(&f);
-}
-
-/* Its node may have made it run, which nobody else knows yet: a second one must not run beside it. */
-TEST(what_is_being_started_moves_when_it_runs)
-{
-	struct container c;
-
-	open_nodes(2);
-	c = starting("always");
-	drain(arena_cstr(&f.a, c.node), "drain");
-	CHECK_ERR(move(c.id, c.node), f.e, "is being started");
-	CHECK_INT(f.e.code, EAGAIN);                  /* the scheduler asks again */
-	fixture_started(&f, c.id);
-	REQUIRE_OK(move(c.id, c.node), f.e);
-	CHECK(fixture_container(&f, c.id).move);
-	fixture_close(&f);
-}
-
-TEST(a_drain_without_room_stops_nothing)
-{
-	struct container c, now;
-
-	open_nodes(1);
-	c = running("always");
-	drain("node1", "drain");
-	CHECK_ERR(move(c.id, c.node), f.e, "1 is drained");
-	CHECK(!fixture_container(&f, c.id).move);
-	fixture_close(&f);
-	/* ... and when the room goes while it stops, it starts where it was. */
-	open_nodes(2);
-	c = running("always");
-	drain(arena_cstr(&f.a, c.node), "drain");
-	REQUIRE_OK(move(c.id, c.node), f.e);
-	drain(str_is(c.node, "node1") ? "node2" : "node1", "drain");
-	fixture_exited(&f, c.id, 143);
-	now = fixture_container(&f, c.id);
-	CHECK_STR(now.node, c.node);
-	CHECK(!now.move && now.want == WANT_RUNNING && now.start_gen == c.start_gen + 1);
 	fixture_close(&f);
 }
 

@@ -14,7 +14,7 @@ static void begin(void)
 {
 	fixture_open(&f);
 	f.operator_ = f.from_node = true;
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node, .records = RECORDS_OBJECTS }),
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node, .records = triton_records }),
 	           f.e);
 }
 

@@ -91,7 +91,7 @@ TEST(operation_has_the_lock_until_it_ends_and_waiters_get_it_in_order)
 	f.now_ns += NS_PER_HOUR; /* the waiters' places lapse, but not the operation's lock */
 	CHECK_ERR(RUN(&f, CMD_PROJECT_LOCK, project_lock,
 	              { STR("shop"), STR("0.7.0"), .version = project().lock_version }),
-	          f.e, "is under way");
+	          f.e, "too old");
 	REQUIRE_OK(queue("second") ?: queue("third"), f.e);
 	CHECK_INT(project().waiting.n, 2);
 
@@ -140,16 +140,15 @@ TEST(operation_obeys_only_its_present_driver)
 	REQUIRE_OK(RUN(&f, CMD_OPERATION_CLAIM, operation_fence, { STR("shop"), 1, 1 }), f.e);
 	CHECK(report(1, PHASE_SAVING));
 	CHECK(fixture_run(&f, CMD_IN_OPERATION, operation_command_fields, &inner, NULL, NULL));
-	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/"), 0);
+	CHECK(!project().deploy_began.ns);
 
 	inner.fence.term = 2;
 	REQUIRE_OK(fixture_run(&f, CMD_IN_OPERATION, operation_command_fields, &inner, NULL, NULL),
 	           f.e);
-	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/"), 1);
+	CHECK(project().deploy_began.ns && !fixture_count(&f, KEY_DEPLOYING "/"));
 	CHECK_ERR(report(2, PHASE_GONE_BACK), f.e, "cannot pass from verifying to gone-back");
 	REQUIRE_OK(report(2, PHASE_FAILED), f.e);
-	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/") + fixture_count(&f, KEY_OPERATION_REQUEST),
-	          0);
+	CHECK(!project().deploy_began.ns && !fixture_count(&f, KEY_OPERATION_REQUEST));
 	fixture_close(&f);
 }
 

@@ -19,11 +19,12 @@ static struct fixture f;
 static struct str node = { "node1", 5 };
 static int blobs;
 
-static void begin(int64_t records)
+static void begin(void)
 {
 	fixture_open(&f);
 	f.operator_ = f.from_node = true;
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node, .records = records }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node, .records = triton_records }),
+	           f.e);
 }
 
 static struct str id_of(int n)
@@ -147,7 +148,7 @@ TEST(snapshots_of_both_kinds_go_in_any_order_and_the_account_pays_for_what_its_o
 	struct taken all[NAMES];
 	struct storage store = { 0 };
 
-	begin(RECORDS_OPERATIONS);
+	begin();
 	for (int i = 0; i < NAMES; i++)
 		all[i] = snapshot_named("alice", i, i % 2);
 	for (int step = 0; step < STEPS; step++) {
@@ -186,23 +187,11 @@ TEST(snapshots_of_both_kinds_go_in_any_order_and_the_account_pays_for_what_its_o
 	fixture_close(&f);
 }
 
-TEST(the_kinds_share_no_pack_while_an_older_node_could_lead)
-{
-	struct taken by_default, own, none = { 0 };
-
-	begin(RECORDS_OPERATIONS - 1);
-	by_default = snapshot_named("alice", 1, true);
-	own = snapshot_named("alice", 2, false);
-	REQUIRE_OK(take(&by_default, &none), f.e);
-	CHECK_ERR(take(&own, &by_default), f.e, "neither in the upload");
-	fixture_close(&f);
-}
-
 TEST(no_pack_passes_between_accounts)
 {
 	struct taken theirs, own, none = { 0 };
 
-	begin(RECORDS_OPERATIONS);
+	begin();
 	theirs = snapshot_named("bob", 1, true);
 	own = snapshot_named("alice", 2, false);
 	REQUIRE_OK(take(&theirs, &none), f.e);
@@ -219,7 +208,7 @@ TEST(a_running_backup_keeps_the_files_of_a_pack_that_was_the_accounts)
 	struct blob_garbage shared = { 0 }, other = { 0 };
 	int64_t began_ns;
 
-	begin(RECORDS_OPERATIONS);
+	begin();
 	own = snapshot_named("alice", 1, false);
 	by_default = snapshot_named("alice", 2, true);
 	REQUIRE_OK(take(&own, &none), f.e);

@@ -6,6 +6,7 @@
 #include "model/binds.h"
 #include "model/deploy.h"
 #include "model/object.h"
+#include "model/operation.h"
 #include "model/project.h"
 #include "model/rbac.h"
 #include "object/tree.h"
@@ -22,7 +23,8 @@ static void begin(void)
 
 static int lock(const char *project)
 {
-	return RUN(&f, CMD_PROJECT_LOCK, project_lock, { str_of(project), .holder = STR("me") });
+	return RUN(&f, CMD_PROJECT_LOCK, project_lock,
+	           { str_of(project), STR("me"), .waits = true });
 }
 
 static struct str key_of(int number)
@@ -79,9 +81,11 @@ TEST(project_whose_specs_are_too_large_begins_no_deploy)
 	begin();
 	goal.json = arena_printf(&f.a, "\"%*s\"", RELEASE_SPECS_MAX, "");
 	REQUIRE_OK(lock("p1"), f.e);
-	CHECK_ERR(RUN(&f, CMD_DEPLOY_BEGIN, deploy_begin, { STR("p1"), STR("me"), .goal = goal }),
-	          f.e, "at most 1000 KiB of specs");
-	CHECK_INT(fixture_count(&f, KEY_DEPLOYING "/"), 0);
+	CHECK_ERR(
+		RUN(&f, CMD_OPERATION_BEGIN, operation_begin,
+	            { STR("p1"), STR("me"), STR("deploy"), .request = { { .goal = goal }, 1000 } }),
+		f.e, "at most 1000 KiB of specs");
+	CHECK_INT(fixture_count(&f, KEY_OPERATION "/"), 0);
 	fixture_close(&f);
 }
 

@@ -12,13 +12,13 @@
 
 static struct fixture f;
 
-static void open_node(int64_t records)
+static void open_node(void)
 {
 	fixture_open(&f);
 	f.now_ns = NOON;
 	f.from_node = true;
 	f.node = STR("node1");
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = f.node, .name = STR("n1"), .cpus = 8, .memory = 1 << 30, .records = records }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = f.node, .name = STR("n1"), .cpus = 8, .memory = 1 << 30, .records = triton_records }), f.e);
 }
 
 static int put_rows(int64_t seq, size_t n, const char *hour, const char *account)
@@ -42,7 +42,7 @@ TEST(a_roll_up_is_counted_once)
 {
 	struct usage_total t;
 
-	open_node(RECORDS_USAGE);
+	open_node();
 	REQUIRE_OK(put_rows(1, 3, "2026-11-28T11", "alice"), f.e);
 	REQUIRE_OK(put_rows(1, 3, "2026-11-28T11", "alice"), f.e);   /* its answer was lost */
 	t = total("Y/2026-11-28T11/alice");
@@ -57,23 +57,15 @@ TEST(a_roll_up_is_counted_once)
 	CHECK_INT(t.parts.v[0].received, 30);
 	f.node = STR("node2");                        /* numbers are each node's own */
 	CHECK(put_rows(1, 1, "2026-11-28T11", "alice") && f.e.code == EPERM);
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = f.node, .name = STR("n2"), .cpus = 8, .memory = 1 << 30, .records = RECORDS_USAGE }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = f.node, .name = STR("n2"), .cpus = 8, .memory = 1 << 30, .records = triton_records }), f.e);
 	REQUIRE_OK(put_rows(1, 1, "2026-11-28T11", "alice"), f.e);
 	CHECK_INT(total("Y/2026-11-28T11/alice").parts.v[0].ms, 240000);
 	fixture_close(&f);
 }
 
-TEST(nothing_is_written_that_an_older_build_does_not_know)
-{
-	open_node(RECORDS_DONE);
-	CHECK(put_rows(1, 1, "2026-11-28T11", "alice") && f.e.code == EPERM);
-	CHECK_INT((int64_t)fixture_count(&f, "Y/"), 0);
-	fixture_close(&f);
-}
-
 TEST(nonsense_is_refused_and_a_wrong_clock_loses_nothing)
 {
-	open_node(RECORDS_USAGE);
+	open_node();
 	CHECK(put_rows(0, 1, "2026-11-28T11", "alice") && f.e.code == EINVAL);
 	CHECK(put_rows(1, 1, "2026-11-28T11", "../alice") && f.e.code == EINVAL);
 	CHECK_INT((int64_t)fixture_count(&f, "U/"), 0);
@@ -86,7 +78,7 @@ TEST(nonsense_is_refused_and_a_wrong_clock_loses_nothing)
 
 TEST(hours_become_days_and_days_end)
 {
-	open_node(RECORDS_USAGE);
+	open_node();
 	REQUIRE_OK(put_rows(1, 1, "2026-11-28T11", "alice"), f.e);
 	REQUIRE_OK(put_rows(2, 2, "2026-11-28T12", "alice"), f.e);
 	REQUIRE_OK(put_rows(3, 1, "2026-11-28T12", "bob"), f.e);
@@ -109,7 +101,7 @@ TEST(hours_become_days_and_days_end)
 /* A leader whose clock is ten years ahead for some minutes. */
 TEST(a_clock_that_jumps_ends_no_days)
 {
-	open_node(RECORDS_USAGE);
+	open_node();
 	REQUIRE_OK(put_rows(1, 1, "2026-11-28T11", "alice"), f.e);
 	f.now_ns = NOON + 73 * 3600 * S;
 	REQUIRE_OK(put_rows(2, 1, "2026-12-01T13", "alice"), f.e);
@@ -160,7 +152,7 @@ static void account_add(const char *login, bool usage_by_id)
 
 TEST(totals_of_earlier_releases_count_for_the_account_that_had_the_login_then)
 {
-	open_node(RECORDS_SUSPENSION);
+	open_node();
 	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e) ?: db_ready(&f.db, &f.e), f.e);
 	REQUIRE(api.view = view_open(test_dir(), 1000, &f.e));
 	REQUIRE_OK(put_rows(1, 1, "2026-11-28T11", "bob"), f.e);

@@ -31,11 +31,12 @@ static int change(int cmd, struct object_change c)
 	                   &made);
 }
 
-static void begin(int records)
+static void begin(void)
 {
 	fixture_open(&f);
 	f.operator_ = f.from_node = true;
-	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node, .records = records }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node, .records = triton_records }),
+	           f.e);
 	f.operator_ = f.from_node = false;
 	REQUIRE_OK(RUN(&f, CMD_OBJECT_PUT, object_change,
 	               { .path = STR(BUCKET), .object.directory = true }),
@@ -214,7 +215,7 @@ TEST(any_keys_and_versions_match_a_sorted_list_and_leave_nothing_behind)
 	unsigned seed = (unsigned)number(str_of(getenv("SEED")));
 	int64_t status = 0;
 
-	begin(RECORDS_VERSIONS);
+	begin();
 	all = arena_new_n(&f.a, struct model, KEYS);
 	for (int i = 0; i < KEYS; i++)
 		all[i].key =
@@ -252,7 +253,7 @@ TEST(manta_keeps_the_first_of_twins_and_gets_the_other_when_that_goes)
 {
 	struct object_change by_manta;
 
-	begin(RECORDS_VERSIONS);
+	begin();
 	put("a");
 	by_manta = at("a/b", STR_NONE);
 	by_manta.flat = false;
@@ -265,17 +266,6 @@ TEST(manta_keeps_the_first_of_twins_and_gets_the_other_when_that_goes)
 	CHECK_INT(content("a", STR_NONE, false), -1);
 	REQUIRE_OK(change(CMD_OBJECT_REMOVE, at("a/b", STR_NONE)), f.e);
 	CHECK_INT(content("a", STR_NONE, false), blobs);
-	fixture_close(&f);
-}
-
-TEST(older_nodes_get_no_twin_flat_key_or_version)
-{
-	begin(RECORDS_OBJECTS);
-	put("a");
-	CHECK_ERR(put_with(at("a/b", STR_NONE)), f.e, "finish the upgrade");
-	CHECK_ERR(put_with(at("a//b", STR_NONE)), f.e, "finish the upgrade");
-	CHECK_ERR(configure((struct bucket_versioning){ .status = VERSIONING_ENABLED }), f.e,
-	          "finish the upgrade");
 	fixture_close(&f);
 }
 
@@ -305,7 +295,7 @@ TEST(the_leader_expires_only_what_the_rules_say)
 {
 	struct str v[3], marker;
 
-	begin(RECORDS_VERSIONS);
+	begin();
 	set_rule((struct lifecycle_rule){ .prefix = STR("log"), .days = 2 });
 	v[0] = put("log/1");
 	put("other");
@@ -366,7 +356,7 @@ TEST(no_command_of_a_tenant_destroys_a_locked_version)
 	struct str kept;
 	int blob;
 
-	begin(RECORDS_VERSIONS);
+	begin();
 	CHECK_ERR(configure(locked), f.e, "needs versioning");
 	REQUIRE_OK(configure((struct bucket_versioning){ .status = VERSIONING_ENABLED }), f.e);
 	REQUIRE_OK(configure(locked), f.e);

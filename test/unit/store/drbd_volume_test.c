@@ -20,7 +20,7 @@ static void open_datacenter(int nodes, int with_drbd)
 			.cpus = 8,
 			.memory = 8LL << 30,
 			.disk = 800LL << 30,
-			.records = 9,
+			.records = triton_records,
 			.drbd = i > nodes - with_drbd ? STR(DRBD_READY) : STR("no module"),
 		};
 

@@ -4,7 +4,7 @@
 
 static struct fixture f;
 
-static void register_nodes(int64_t records)
+static void register_nodes(void)
 {
 	for (int i = 1; i <= 3; i++) {
 		f.node = arena_printf(&f.a, "node%d", i);
@@ -13,7 +13,7 @@ static void register_nodes(int64_t records)
 			          .cpus = 8,
 			          .memory = 8LL << 30,
 			          .disk = 800LL << 30,
-			          .records = records };
+			          .records = triton_records };
 
 		REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
 	}
@@ -23,7 +23,7 @@ static void register_nodes(int64_t records)
 static void open_datacenter(void)
 {
 	fixture_open(&f);
-	register_nodes(RECORDS_FAILOVER);
+	register_nodes();
 }
 
 static int set_default(const char *policy)
@@ -71,7 +71,13 @@ TEST(the_policy_decides_when_a_container_is_replaced_and_at_which_address)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct cluster dc = { 0 };
+
 		open_datacenter();
+		fixture_get(&f, STR(KEY_CLUSTER), cluster_fields, &dc);
+		dc.on_partition =
+			STR_NONE; /* so "stop" is no change, which a node might have missed */
+		fixture_put(&f, STR(KEY_CLUSTER), cluster_fields, &dc);
 		REQUIRE_OK(set_default(cases[i].setting), f.e);
 		struct container c = service_on_lost_node(cases[i].label, ""), now;
 
@@ -117,14 +123,12 @@ TEST(a_container_on_a_lost_node_cannot_become_fenced)
 	fixture_close(&f);
 }
 
-TEST(keep_needs_an_operator_and_a_finished_upgrade)
+TEST(keep_needs_an_operator)
 {
 	fixture_open(&f);
-	register_nodes(RECORDS_FAILOVER - 1);
+	register_nodes();
 	CHECK_ERR(RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .on_partition = STR("keep") }),
 	          f.e, "operator");
-	CHECK_ERR(set_default("keep"), f.e, "finish the upgrade");
-	register_nodes(RECORDS_FAILOVER);
 	CHECK_ERR(set_default(""), f.e, "keep or stop");
 	REQUIRE_OK(set_default("keep"), f.e);
 	fixture_close(&f);

@@ -12,14 +12,32 @@ static uint64_t number(void *ctx)
 	return test_rand();
 }
 
+/* A node that names no record format is of this build. */
+static struct str payload_of(struct fixture *f, const struct field *fields, const void *in)
+{
+	struct node_join join;
+	struct node node;
+
+	if (fields == node_fields && !((const struct node *)in)->records) {
+		node = *(const struct node *)in;
+		node.records = triton_records;
+		in = &node;
+	} else if (fields == node_join_fields && !((const struct node_join *)in)->node.records) {
+		join = *(const struct node_join *)in;
+		join.node.records = triton_records;
+		in = &join;
+	}
+	return rec_encode_arena(&f->a, fields, in);
+}
+
 int fixture_run(struct fixture *f, int cmd, const struct field *in_fields, const void *in, const struct field *of, void *out)
 {
 	int64_t event_n = 0;
-	struct str payload = rec_encode_arena(&f->a, in_fields, in), result;
+	struct str payload = payload_of(f, in_fields, in), result;
 	struct txn t;
 	struct command_env env = { .t = &t, .a = &f->a, .account = f->account, .actor = f->actor, .operator_ = f->operator_,
 		.from_node = f->from_node, .node = f->node.n ? f->node : STR("node1"), .revision = ++f->revision, .now_ns = f->now_ns += 1000000,
-		.event_n = &event_n, .random = number };
+		.operation_of = f->operation_of, .event_n = &event_n, .random = number };
 	int rc;
 
 	f->e = (struct err){ 0 };
@@ -69,6 +87,15 @@ bool fixture_get(struct fixture *f, struct str key, const struct field *fields, 
 	rc = txn_get(&t, &f->a, key, fields, out, &f->e);
 	txn_abort(&t);
 	return rc == 1;
+}
+
+void fixture_put(struct fixture *f, struct str key, const struct field *fields, const void *record)
+{
+	struct txn t;
+
+	REQUIRE_OK(txn_begin(&t, &f->db, &f->e), f->e);
+	REQUIRE_OK(record ? txn_put(&t, key, fields, record, &f->e) : txn_del(&t, key, &f->e), f->e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f->revision, 1, &f->e), f->e);
 }
 
 bool fixture_has(struct fixture *f, struct str key)

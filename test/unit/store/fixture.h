@@ -3,6 +3,7 @@
 #ifndef UNIT_STORE_FIXTURE_H
 #define UNIT_STORE_FIXTURE_H
 
+#include "base/version.h"
 #include "model/command.h"
 #include "model/keys.h"
 #include "store/cmd.h"
@@ -15,6 +16,7 @@ struct fixture {
 	struct err   e;
 	struct str   account, node;                   /* of the next command; node "" is node1 */
 	struct str   actor;                           /* the operator who acts as the account, if any */
+	struct str   operation_of;                    /* the project whose driver sends it, if any */
 	bool         operator_, from_node;
 	int64_t      revision, now_ns;
 	struct str   image_id;
@@ -29,6 +31,8 @@ int fixture_run(struct fixture *f, int cmd, const struct field *in_fields, const
 #define RUN(f, cmd, type, ...) fixture_run(f, cmd, type##_fields, &(struct type)__VA_ARGS__, NULL, NULL)
 
 bool fixture_get(struct fixture *f, struct str key, const struct field *fields, void *out);
+/* Writes a record as it is, or with `record` NULL deletes it. */
+void fixture_put(struct fixture *f, struct str key, const struct field *fields, const void *record);
 bool fixture_has(struct fixture *f, struct str key);
 size_t fixture_count(struct fixture *f, const char *prefix);
 /* Is there an event with this action (newest revision only)? */

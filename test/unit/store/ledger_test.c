@@ -24,9 +24,11 @@ static void at(int64_t seconds)
 	f.now_ns = time_of(seconds);
 }
 
-static void register_node(int64_t records)
+static void register_node(void)
 {
-	struct node n = { .id = STR("node1"), .cpus = 8, .memory = 8LL << 30, .records = records };
+	struct node n = {
+		.id = STR("node1"), .cpus = 8, .memory = 8LL << 30, .records = triton_records
+	};
 
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
 }
@@ -38,13 +40,13 @@ static void start(struct str id)
 }
 
 /* Returns a container that runs from the beginning of November. */
-static struct str begin(int64_t records)
+static struct str begin(void)
 {
 	struct container c;
 
 	fixture_open(&f);
 	f.operator_ = true;
-	register_node(records);
+	register_node();
 	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e), f.e);
 	REQUIRE_OK(db_ready(&f.db, &f.e), f.e);
 	view = view_open(test_dir(), 1000, &f.e);
@@ -112,7 +114,7 @@ static void report(struct str id, struct node_report r)
 
 TEST(seventy_seconds_are_two_minutes_however_late_and_often_reported)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 
 	at(70);
 	CHECK_INT(minutes(NOVEMBER, "running"), 2);
@@ -125,7 +127,7 @@ TEST(seventy_seconds_are_two_minutes_however_late_and_often_reported)
 
 TEST(random_runs_cost_what_a_count_of_seconds_says)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 	int64_t now = 29 * DAY, paid_until = 0, want[2] = { 1, 0 };
 
 	fixture_exited(&f, id, 0);
@@ -152,7 +154,7 @@ TEST(random_runs_cost_what_a_count_of_seconds_says)
 
 TEST(a_wrong_clock_on_the_node_changes_no_duration)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 
 	fixture_exited(&f, id, 0);
 	for (int64_t i = 1; i <= 2; i++) {
@@ -171,7 +173,7 @@ TEST(a_wrong_clock_on_the_node_changes_no_duration)
 
 TEST(a_minute_belongs_to_the_package_in_which_it_began)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 	struct bill b;
 
 	at(70);
@@ -188,7 +190,7 @@ TEST(a_minute_belongs_to_the_package_in_which_it_began)
 
 TEST(a_closed_month_never_changes)
 {
-	struct str id = begin(RECORDS_BILLING), closed;
+	struct str id = begin(), closed;
 
 	at(33 * DAY - 1);
 	REQUIRE_OK(set_price("2026-11-01", "0.026"), f.e);
@@ -218,7 +220,7 @@ TEST(a_closed_month_never_changes)
 
 TEST(a_lost_node_is_billed_when_it_is_back_but_not_for_closed_months)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 
 	at(70);
 	set_node("lost");
@@ -237,7 +239,7 @@ TEST(a_lost_node_is_billed_when_it_is_back_but_not_for_closed_months)
 
 TEST(a_power_failure_is_not_billed)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 
 	at(2 * DAY);
 	report(id, (struct node_report){ .exited = true,
@@ -248,22 +250,9 @@ TEST(a_power_failure_is_not_billed)
 	CHECK_INT(minutes(NOVEMBER, "stopped"), 0);
 }
 
-TEST(a_container_of_an_older_release_is_billed_from_its_last_start)
-{
-	struct str id = begin(RECORDS_BILLING - 1);
-
-	CHECK_ERR(set_price("today", "1"), f.e, "finish the upgrade");
-	CHECK_INT(fixture_count(&f, "bill/"), 0);
-	at(150);
-	register_node(RECORDS_BILLING);
-	CHECK_INT(minutes(NOVEMBER, "running"), 3);
-	fixture_exited(&f, id, 0);
-	CHECK_INT(minutes(NOVEMBER, "running"), 3);
-}
-
 TEST(a_new_account_does_not_inherit_the_bill_of_its_login)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_REMOVE, container_remove, { .id = id, .force = true }),
 	           f.e);
@@ -279,7 +268,7 @@ TEST(a_new_account_does_not_inherit_the_bill_of_its_login)
 /* Like a container from before billing, it has no tally. */
 TEST(an_ended_task_adds_nothing_to_an_open_bill)
 {
-	struct str id = begin(RECORDS_BILLING);
+	struct str id = begin();
 	struct container c;
 	struct txn t;
 

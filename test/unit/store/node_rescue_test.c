@@ -8,6 +8,7 @@
 #include "model/instance.h"
 #include "model/node_removal.h"
 #include "model/removed_volume.h"
+#include "model/volume_default.h"
 #include "model/volume_restore.h"
 #include "object/reserved.h"
 #include "store/image_census.h"
@@ -592,6 +593,7 @@ TEST(an_anonymous_volume_lasts_if_a_service_names_it)
 TEST(an_upgraded_data_center_is_told_how_to_get_default_snapshots)
 {
 	open_datacenter();
+	fixture_put(&f, STR(KEY_DEFAULT_SNAPSHOT), NULL, NULL);
 	CHECK(is_listed("`triton datacenter set default-snapshot 5m`"));
 	REQUIRE_OK(RUN(&f, CMD_DATACENTER_SET, datacenter_settings,
 	               { .default_snapshot = STR("off") }),

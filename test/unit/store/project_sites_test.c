@@ -196,8 +196,9 @@ static struct layout_forecast foresee(struct layout_request q)
 
 static void layout_store(struct project_layout layout)
 {
-	REQUIRE_OK(RUN(&f, CMD_PROJECT_LOCK, project_lock, { STR("shop"), .holder = STR("me") }),
-	           f.e);
+	REQUIRE_OK(
+		RUN(&f, CMD_PROJECT_LOCK, project_lock, { STR("shop"), STR("me"), .waits = true }),
+		f.e);
 	REQUIRE_OK(
 		RUN(&f, CMD_PROJECT_LAYOUT, project_layout_set, { STR("shop"), STR("me"), layout }),
 		f.e);

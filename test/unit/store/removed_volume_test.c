@@ -12,7 +12,7 @@
 
 static struct fixture f;
 
-static void open_datacenter(int64_t records)
+static void open_datacenter(void)
 {
 	fixture_open(&f);
 	for (int i = 1; i <= 3; i++) {
@@ -22,7 +22,7 @@ static void open_datacenter(int64_t records)
 			          .cpus = 8,
 			          .memory = 8LL << 30,
 			          .disk = 800LL << 30,
-			          .records = records,
+			          .records = triton_records,
 			          .drbd = STR(DRBD_READY) };
 
 		REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
@@ -158,22 +158,11 @@ static void home_says(const char *name, enum drbd_volume_verb verb)
 	           f.e);
 }
 
-TEST(nothing_is_recorded_until_every_node_is_upgraded)
-{
-	open_datacenter(RECORDS_REMOVED - 1);
-	set_node(create("aa", false), "lost");
-	remove_volume("aa");
-	CHECK(!fixture_count(&f, KEY_REMOVED "/") && fixture_count(&f, KEY_ORPHAN "/") == 1);
-	CHECK_ERR(RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .keep_removed = STR("1h") }),
-	          f.e, "upgrade");
-	fixture_close(&f);
-}
-
 TEST(the_day_counts_from_the_report_of_the_node)
 {
 	struct str home;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	home = create("aa", false);
 	remove_volume("aa");
 	f.now_ns += 3 * NS_PER_DAY;
@@ -195,7 +184,7 @@ TEST(files_that_are_being_brought_back_are_never_given_up)
 	struct volume_restore r;
 	struct str home;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	home = create("aa", false);
 	remove_volume("aa");
 	report("aa", 10 * MIB);
@@ -220,7 +209,7 @@ TEST(what_a_lost_node_had_stays_while_it_may_be_the_last_copy)
 	struct volume_restore r;
 	struct str home;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	REQUIRE_OK(RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .keep_removed = STR("off") }),
 	           f.e);
 	home = create("aa", false);
@@ -245,7 +234,7 @@ TEST(what_a_lost_node_had_goes_only_from_a_disk_that_is_nearly_full)
 {
 	struct str home;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	home = create("aa", false);
 	set_node(home, "lost");
 	restore("aa");
@@ -265,7 +254,7 @@ TEST(a_disk_limit_purges_no_last_copy)
 	struct volume_restore r;
 	struct str home;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	home = create("aa", false);
 	set_node(home, "lost");
 	r = restore("aa");
@@ -288,7 +277,7 @@ TEST(one_that_exceeds_the_disk_limit_takes_no_other_with_it)
 	static const int64_t sizes[] = { 3000, 3000, 9000, 3000 };
 	struct account_limit limit = { .limits = { -1, -1, 7000 * MIB, -1, -1, -1 } };
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	for (size_t i = 0; i < 4; i++) {
 		create(names[i], false);
 		remove_volume(names[i]);
@@ -306,7 +295,7 @@ TEST(they_go_with_their_node)
 {
 	struct str home;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	home = create("aa", false);
 	remove_volume("aa");
 	set_node(create("bb", false), "lost");
@@ -324,7 +313,7 @@ TEST(the_image_of_a_volume_with_two_copies_comes_back_with_a_new_standby)
 	struct drbd_volume before, after;
 	struct volume_restore r;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	create("aa", true);
 	home_says("aa", DRBD_VOLUME_FORMATTED);
 	home_says("aa", DRBD_VOLUME_IN_SYNC);
@@ -347,7 +336,7 @@ TEST(a_restore_of_two_copies_overwrites_the_image_only_if_that_is_not_kept)
 {
 	struct drbd_volume before;
 
-	open_datacenter(RECORDS_REMOVED);
+	open_datacenter();
 	create("aa", true);
 	home_says("aa", DRBD_VOLUME_FORMATTED);
 	before = mirror("aa");

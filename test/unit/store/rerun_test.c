@@ -5,6 +5,7 @@
 #include "base/find.h"
 #include "model/compose_rules.h"
 #include "model/deploy.h"
+#include "model/operation.h"
 #include "model/removed_volume.h"
 #include "model/suspension.h"
 #include "model/volume_default.h"
@@ -15,7 +16,7 @@
 #include "unit/api/problem/reader.h"
 #include "unit/store/fixture.h"
 
-#define HOLDER STR("me")
+#define HOLDER (project().lock_holder)
 #define SHOP   STR("shop")
 
 static struct fixture f;
@@ -202,25 +203,44 @@ static void park(int64_t release, const char *version)
 	           f.e);
 }
 
-static void lock(struct str holder)
+static void operation_end(void)
 {
-	REQUIRE_OK(RUN(&f, CMD_PROJECT_LOCK, project_lock,
-	               { SHOP, holder, .version = project().lock_version }),
-	           f.e);
+	if (project().operation)
+		REQUIRE_OK(RUN(&f, CMD_OPERATION_REPORT, operation_report,
+		               { { SHOP, project().operation, 1 }, { .phase = PHASE_DONE } }),
+		           f.e);
+}
+
+static void lock(void)
+{
+	REQUIRE_OK(
+		RUN(&f, CMD_PROJECT_LOCK, project_lock,
+	            { SHOP,
+	              HOLDER.n ? HOLDER : arena_printf(&f.a, "client %lld", (long long)f.revision),
+	              .waits = true }),
+		f.e);
 }
 
 static void begin(int64_t release, bool stops)
 {
-	lock(HOLDER);
-	REQUIRE_OK(
-		RUN(&f, CMD_DEPLOY_BEGIN, deploy_begin,
-	            { SHOP, HOLDER, .inputs.json = STR("{}"), .release = release, .stops = stops }),
-		f.e);
+	operation_end();
+	lock();
+	REQUIRE_OK(RUN(&f, CMD_OPERATION_BEGIN, operation_begin,
+	               { SHOP, HOLDER,
+	                 str_of(stops     ? "restore"
+	                        : release ? "rollback"
+	                                  : "deploy"),
+	                 .request = { { .inputs.json = STR("{}"), .release = release }, 1000 } }),
+	           f.e);
+	f.operation_of = SHOP;
+	REQUIRE_OK(RUN(&f, CMD_DEPLOY_BEGIN, deploy_begin, { SHOP, .holder = HOLDER }), f.e);
 }
 
 static void end(void)
 {
 	REQUIRE_OK(RUN(&f, CMD_DEPLOY_END, deploy_end, { SHOP, HOLDER, true, true }), f.e);
+	operation_end();
+	lock();
 }
 
 static void deploy(const char *version)
@@ -231,7 +251,7 @@ static void deploy(const char *version)
 	end();
 }
 
-static void open_shop(int64_t records)
+static void open_shop(void)
 {
 	fixture_open(&f);
 	for (int i = 1; i <= 3; i++) {
@@ -242,7 +262,7 @@ static void open_shop(int64_t records)
 		                 .cpus = 8,
 		                 .memory = 8LL << 30,
 		                 .disk = 800LL << 30,
-		                 .records = records }),
+		                 .records = triton_records }),
 		           f.e);
 	}
 	f.operator_ = true;
@@ -320,7 +340,7 @@ static void project_restore(const char *label, int64_t release)
 	put(DB(0));
 	put(WEB(0));
 	CHECK_STR(started(), "");
-	lock(HOLDER);
+	q.holder = HOLDER;
 	REQUIRE_OK(fixture_run(&f, CMD_PROJECT_STAGE, project_restore_fields, &q, NULL, NULL), f.e);
 	restore_step("stage");
 	REQUIRE_OK(fixture_run(&f, CMD_PROJECT_SWITCH, project_restore_fields, &q, NULL, NULL),
@@ -349,7 +369,7 @@ TEST(rerun_follows_only_a_restore_of_data_that_may_lack_the_migration)
 {
 	int64_t before_ns;
 
-	open_shop(triton_records);
+	open_shop();
 	before_ns = f.now_ns;
 	deploy("v2");
 	restore("rows@new", f.now_ns);
@@ -367,7 +387,7 @@ TEST(rerun_follows_the_restore_of_the_data_center)
 {
 	struct volume v;
 
-	open_shop(triton_records);
+	open_shop();
 	v = volume();
 	pairs_set(&f.a, &v.labels, STR(LABEL_CONTENT), STR("missing"));
 	record_put(key_make(&f.a, KEY_VOLUME, f.account, v.name), volume_fields, &v);
@@ -379,7 +399,7 @@ TEST(rerun_follows_an_undelete_and_runs_a_parked_job)
 {
 	struct removed_volumes kept = { 0 };
 
-	open_shop(triton_records);
+	open_shop();
 	deploy("v2");
 	begin(1, false);
 	park(1, "v1");
@@ -400,7 +420,7 @@ TEST(rerun_follows_an_undelete_and_runs_a_parked_job)
 TEST(rerun_follows_a_failover_and_is_followed_by_a_snapshot)
 {
 	db_schedule = "1h";
-	open_shop(triton_records);
+	open_shop();
 	node_lose(volume().node);
 	REQUIRE_OK(RUN(&f, CMD_RESTORE_BEGIN, volume_restore,
 	               { .volume = STR("rows"), .source = volume().node, .failover = true }),
@@ -415,7 +435,7 @@ TEST(rerun_follows_the_loss_of_a_volume_and_is_followed_by_a_default_snapshot)
 	struct snapshot_plan report = { .volume = STR("rows") }, plan;
 	struct volume v;
 
-	open_shop(triton_records);
+	open_shop();
 	v = volume();
 	node_lose(v.node);
 	f.node = str_is(v.node, "node1") ? STR("node2") : STR("node1");
@@ -437,7 +457,7 @@ TEST(rerun_follows_the_loss_of_a_volume_and_is_followed_by_a_default_snapshot)
 
 TEST(rerun_keeps_the_order_of_jobs_and_outlasts_their_updates)
 {
-	open_shop(triton_records);
+	open_shop();
 	put(spec("seed", "seed", "migrate"));
 	put(with_replicas(spec("web", "web", "seed"), 1));
 	started();
@@ -453,7 +473,7 @@ TEST(rerun_keeps_the_order_of_jobs_and_outlasts_their_updates)
 
 TEST(rerun_that_fails_lets_the_site_start_and_is_a_problem_until_it_succeeds)
 {
-	open_shop(triton_records);
+	open_shop();
 	job_status = 3;
 	restore("rows@old", 1);
 	rounds(20, NS_PER_SECOND);
@@ -473,7 +493,7 @@ TEST(rerun_that_fails_lets_the_site_start_and_is_a_problem_until_it_succeeds)
 
 TEST(rerun_that_hangs_or_cannot_start_holds_the_site_only_for_a_while)
 {
-	open_shop(triton_records);
+	open_shop();
 	job_status = -1;
 	restore("rows@old", 1);
 	rounds(58, NS_PER_MINUTE);
@@ -492,7 +512,7 @@ TEST(rerun_that_hangs_or_cannot_start_holds_the_site_only_for_a_while)
 
 TEST(rerun_waits_out_a_suspension)
 {
-	open_shop(triton_records);
+	open_shop();
 	restore("rows@old", 1);
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, by_name, { f.account }), f.e);
 	rounds(10, NS_PER_HOUR);
@@ -502,19 +522,11 @@ TEST(rerun_waits_out_a_suspension)
 	CHECK_STR(started(), "db v1 web");
 }
 
-TEST(rerun_writes_nothing_while_a_node_runs_an_earlier_release)
-{
-	open_shop(RECORDS_PROJECTS);
-	restore("rows@old", 1);
-	CHECK_INT(started().n, strlen("db web"));
-	CHECK(!service("migrate").rerun.done.ns && !snapshot_plan().volume.n);
-}
-
 /* --- the whole project --- */
 
 static void open_shop_with_two_releases(void)
 {
-	open_shop(triton_records);
+	open_shop();
 	snapshot("one");
 	deploy("v2");
 }
@@ -568,7 +580,7 @@ TEST(rerun_is_part_of_a_deploy_after_an_interrupted_restore)
 
 TEST(rerun_follows_the_restore_of_a_snapshot_that_was_taken_while_it_was_due)
 {
-	open_shop(triton_records);
+	open_shop();
 	restore("rows@old", 1);
 	snapshot("early");
 	CHECK_STR(started(), "db v1 web");
@@ -603,7 +615,7 @@ static void release_store_as_0_7_did(int64_t number)
 
 TEST(release_has_the_deployed_tasks_of_a_service_that_was_scaled_to_0_by_hand)
 {
-	open_shop(triton_records);
+	open_shop();
 	put(WEB(0));
 	snapshot("same");
 	CHECK_INT(project().current, 1);

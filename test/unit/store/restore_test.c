@@ -8,7 +8,7 @@
 
 static struct fixture f;
 
-static void open_datacenter(int64_t records)
+static void open_datacenter(void)
 {
 	fixture_open(&f);
 	for (int i = 1; i <= 3; i++) {
@@ -18,7 +18,7 @@ static void open_datacenter(int64_t records)
 			          .cpus = 8,
 			          .memory = 8LL << 30,
 			          .disk = 800LL << 30,
-			          .records = records };
+			          .records = triton_records };
 
 		REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
 	}
@@ -93,7 +93,7 @@ TEST(a_container_leaves_a_lost_node_with_its_last_volume_and_waits_for_all)
 	struct volume_restore a, b;
 	struct container c;
 
-	open_datacenter(9);
+	open_datacenter();
 	c = service(2, NULL, NULL);
 	set_node(c.node, "lost");
 	REQUIRE_OK(begin("aa", &a), f.e);
@@ -101,7 +101,7 @@ TEST(a_container_leaves_a_lost_node_with_its_last_volume_and_waits_for_all)
 	CHECK(str_eq(a.target, b.target));
 	CHECK(step(&a, "switch") == 0 && str_eq(fixture_container(&f, c.id).node, c.node));
 	CHECK(step(&b, "switch") == 0 && str_eq(fixture_container(&f, c.id).node, b.target));
-	CHECK(fixture_count(&f, "orphan/") == 2);
+	CHECK(fixture_count(&f, "removed/alice/node") == 2);
 	CHECK(step(&b, "release") == 0 && fixture_container(&f, c.id).held);
 	CHECK(step(&a, "release") == 0 && !fixture_container(&f, c.id).held);
 	fixture_close(&f);
@@ -123,7 +123,7 @@ TEST(a_snapshot_under_way_learns_that_its_files_were_discarded)
 {
 	struct volume_restore never = { 0 }, first, second;
 
-	open_datacenter(9);
+	open_datacenter();
 	service(1, NULL, NULL);
 	REQUIRE_OK(begin("aa", &first), f.e);
 	CHECK(!restore_has_discarded(&never, &first));
@@ -143,7 +143,7 @@ TEST(a_restore_is_given_up_when_a_node_comes_or_goes_before_the_switch)
 	struct volume_restore r;
 	struct container c;
 
-	open_datacenter(9);
+	open_datacenter();
 	c = service(1, NULL, NULL);
 	REQUIRE_OK(begin("aa", &r), f.e);
 	set_node(c.node, "lost");
@@ -161,7 +161,7 @@ TEST(after_the_switch_only_files_in_place_end_the_hold)
 	struct volume_restore r;
 	struct container c;
 
-	open_datacenter(9);
+	open_datacenter();
 	c = service(1, NULL, NULL);
 	REQUIRE_OK(begin("aa", &r), f.e);
 	CHECK(step(&r, "switch") == 0 && step(&r, "end") == 0 && fixture_container(&f, c.id).held);
@@ -175,7 +175,7 @@ TEST(a_restore_waits_for_the_lease_of_a_container_that_must_not_run_twice)
 {
 	struct volume_restore r;
 
-	open_datacenter(RECORDS_EARLY_SWITCH);
+	open_datacenter();
 	set_node(service(1, NULL, "stop").node, "lost");
 	REQUIRE_OK(begin("aa", &r), f.e);
 	CHECK(step(&r, "switch") == ETIME);
@@ -187,21 +187,19 @@ TEST(a_restore_waits_for_the_lease_of_a_container_that_must_not_run_twice)
 TEST(a_container_with_only_nfs_volumes_is_rescheduled_after_its_lease)
 {
 	static const struct {
-		int64_t records;
 		size_t volumes;
 		const char *label;
 		int early, late;
 	} cases[] = {
-		{ 9, 1, NULL, EAGAIN, 0 },
-		{ 9, 1, "keep", EPERM, EPERM },
-		{ 9, 2, NULL, EPERM, EPERM },
-		{ 8, 1, NULL, EPERM, EPERM },
+		{ 1, NULL, EAGAIN, 0 },
+		{ 1, "keep", EPERM, EPERM },
+		{ 2, NULL, EPERM, EPERM },
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct container c;
 
-		open_datacenter(cases[i].records);
+		open_datacenter();
 		c = service(cases[i].volumes, "nfs4", cases[i].label);
 		set_node(c.node, "lost");
 		CHECK(reschedule(&c, true) == cases[i].early);
@@ -215,7 +213,7 @@ TEST(the_quota_that_a_snapshot_brings_counts_against_the_limit)
 {
 	struct volume_restore q = { .volume = STR("aa"), .snapshot = STR("aa@x") };
 
-	open_datacenter(9);
+	open_datacenter();
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit,
 	               { .login = STR("alice"), .limits.disk = 2LL << 30 }),
 	           f.e);

@@ -11,20 +11,20 @@ static struct fixture f;
 static struct container db; /* with the volume "data", which fails over */
 static struct str others[2];
 
-static void boot(struct str id, int64_t records)
+static void boot(struct str id)
 {
 	struct node n = { .id = id,
 		          .name = id,
 		          .cpus = 8,
 		          .memory = 8LL << 30,
 		          .disk = 800LL << 30,
-		          .records = records };
+		          .records = triton_records };
 
 	f.node = id;
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
 }
 
-static void begin(int64_t records)
+static void begin(void)
 {
 	const struct str ids[] = { STR("node1"), STR("node2"), STR("node3") };
 	struct mount_point m = { .type = STR("volume"),
@@ -35,7 +35,7 @@ static void begin(int64_t records)
 	fixture_open(&f);
 	f.operator_ = true;
 	for (size_t i = 3; i-- > 0;)
-		boot(ids[i], records);
+		boot(ids[i]);
 	q.c.image_id = f.image_id;
 	q.c.host.restart_policy =
 		(struct restart_policy){ .name = STR("on-failure"), .max_retries = 1 };
@@ -99,11 +99,11 @@ static bool fails_over(void)
 TEST(a_power_cut_at_any_stage_leaves_the_volume_waiting_for_its_node)
 {
 	for (int64_t last = SHUTDOWN_REPLACE; last <= SHUTDOWN_LEAVE; last++) {
-		begin(RECORDS_SHUTDOWN);
+		begin();
 		for (int64_t stage = SHUTDOWN_REPLACE; stage <= last; stage++)
 			reach_stage(stage);
 		CHECK(!fails_over());
-		boot(db.node, RECORDS_SHUTDOWN);
+		boot(db.node);
 		CHECK(fixture_count(&f, KEY_HANDOVER "/") == 0);
 		fixture_close(&f);
 	}
@@ -111,7 +111,7 @@ TEST(a_power_cut_at_any_stage_leaves_the_volume_waiting_for_its_node)
 
 TEST(only_a_snapshot_that_began_after_the_stop_and_succeeded_is_the_last)
 {
-	begin(RECORDS_SHUTDOWN);
+	begin();
 	REQUIRE_OK(RUN(&f, CMD_VOLUME_SNAPSHOT, snapshot_plan,
 	               { .volume = STR("data"), .name = STR("earlier") }),
 	           f.e);
@@ -130,7 +130,7 @@ TEST(the_last_snapshot_of_an_earlier_shutdown_is_too_old)
 	struct volume_restore r;
 	struct str name;
 
-	begin(RECORDS_SHUTDOWN);
+	begin();
 	reach_stage(SHUTDOWN_SNAPSHOT);
 	name = snapshot_ends("");
 	CHECK(reach_stage(SHUTDOWN_SNAPSHOT) == 0);
@@ -138,7 +138,7 @@ TEST(the_last_snapshot_of_an_earlier_shutdown_is_too_old)
 	r = restore();
 	CHECK(restore_is_running(&r) && str_ends(r.snapshot, name));
 
-	boot(db.node, RECORDS_SHUTDOWN);
+	boot(db.node);
 	reach_stage(SHUTDOWN_LEAVE);
 	f.node = r.target;
 	CHECK(RUN(&f, CMD_RESTORE_STEP, restore_step,
@@ -149,7 +149,7 @@ TEST(the_last_snapshot_of_an_earlier_shutdown_is_too_old)
 
 TEST(a_shutdown_uses_up_no_restart_attempt)
 {
-	begin(RECORDS_SHUTDOWN);
+	begin();
 	for (int code = 0; code < 3; code++) {
 		struct container c = fixture_container(&f, db.id);
 
@@ -169,19 +169,12 @@ TEST(a_shutdown_uses_up_no_restart_attempt)
 
 TEST(a_worker_has_its_volume_moved_and_speaks_only_for_itself)
 {
-	begin(RECORDS_SHUTDOWN);
+	begin();
 	f.node = others[0];
 	REQUIRE_OK(RUN(&f, CMD_NODE_KIND, node_kind_change, { db.node, true }), f.e);
 	CHECK(reach_stage(SHUTDOWN_MOVE) == 1);
 	CHECK(fixture_count(&f, KEY_MIGRATION "/") == 1 && fixture_count(&f, KEY_ABSENCE "/") == 1);
-	boot(db.node, RECORDS_SHUTDOWN);
+	boot(db.node);
 	CHECK(fails_over());
-	fixture_close(&f);
-}
-
-TEST(no_shutdown_is_recorded_while_a_node_runs_an_older_release)
-{
-	begin(RECORDS_SHUTDOWN - 1);
-	CHECK(RUN(&f, CMD_NODE_SHUTDOWN, node_shutdown, { SHUTDOWN_REPLACE }) && f.e.code == EPERM);
 	fixture_close(&f);
 }

@@ -8,7 +8,7 @@
 
 static struct fixture f;
 
-static void open_datacenter(int nodes, int64_t records)
+static void open_datacenter(int nodes)
 {
 	fixture_open(&f);
 	for (int i = 1; i <= nodes; i++) {
@@ -18,7 +18,7 @@ static void open_datacenter(int nodes, int64_t records)
 			          .cpus = 8,
 			          .memory = 8LL << 30,
 			          .disk = 800LL << 30,
-			          .records = records };
+			          .records = triton_records };
 
 		REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
 	}
@@ -103,7 +103,7 @@ TEST(one_containers_volumes_share_a_standby_within_its_constraints)
 {
 	struct str node;
 
-	open_datacenter(8, 10);
+	open_datacenter(8);
 	run("abc", "/node[2-5]/");
 	node = after_snapshot("bb").node;
 	CHECK(str_cmp(node, STR("node5")) > 0);
@@ -117,7 +117,7 @@ TEST(a_drained_standby_is_replaced_at_once_and_a_lost_one_after_ten_minutes)
 {
 	struct volume_standby first, second, third;
 
-	open_datacenter(4, 10);
+	open_datacenter(4);
 	run("a", "none");
 	first = after_snapshot("aa");
 	set_node(first.node, "lost", NULL);
@@ -141,7 +141,7 @@ TEST(a_full_node_is_passed_over_for_ten_minutes)
 {
 	struct volume_standby first;
 
-	open_datacenter(3, 10);
+	open_datacenter(3);
 	run("a", "none");
 	first = after_snapshot("aa");
 	CHECK_INT(report_full(first), 0);
@@ -157,7 +157,7 @@ TEST(a_snapshot_during_an_update_makes_another_one_due)
 {
 	struct volume_standby s;
 
-	open_datacenter(3, 10);
+	open_datacenter(3);
 	run("a", "none");
 	s = after_snapshot("aa");
 	s.snapshot = STR("aa@x");
@@ -181,7 +181,7 @@ TEST(a_failover_goes_to_the_standby_and_the_new_home_gets_another)
 			      r = { 0 };
 	struct volume_standby s;
 
-	open_datacenter(8, 10);
+	open_datacenter(8);
 	run("a", "none");
 	s = after_snapshot("aa");
 	set_node(STR("node1"), "lost", NULL);
@@ -197,14 +197,5 @@ TEST(a_failover_goes_to_the_standby_and_the_new_home_gets_another)
 		           f.e);
 	}
 	CHECK(standby("aa").node.n && !str_eq(standby("aa").node, s.node));
-	fixture_close(&f);
-}
-
-TEST(there_is_no_standby_until_every_node_is_upgraded)
-{
-	open_datacenter(3, 9);
-	run("a", "none");
-	after_snapshot("aa");
-	CHECK(fixture_count(&f, KEY_STANDBY "/") == 0);
 	fixture_close(&f);
 }

@@ -17,7 +17,7 @@ static void open_node(void)
 	                 .cpus = 8,
 	                 .memory = 64ll << 30,
 	                 .disk = 1ll << 40,
-	                 .records = RECORDS_SUSPENSION }),
+	                 .records = triton_records }),
 	           f.e);
 }
 

@@ -153,14 +153,6 @@ TEST(a_bad_setting_changes_nothing)
 	fixture_close(&f);
 }
 
-TEST(the_switch_waits_for_the_last_node_of_an_upgrade)
-{
-	open_datacenter(RECORDS_TENANTS - 1);
-	CHECK_INT(SET(.tenants = STR("on")), -1);
-	CHECK(!fixture_has(&f, STR(KEY_TENANCY)));
-	fixture_close(&f);
-}
-
 TEST(a_container_without_a_size_fits_any_disk_limit)
 {
 	struct container plain;

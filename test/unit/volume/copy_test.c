@@ -52,8 +52,7 @@ static void connect_receiver(void)
 	to = directory("to");
 	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
 	tree = (struct copy_tree){ .read_fd = to, .write_fd = to };
-	sender = (struct copy){ &tree, 1, copy_stream_of(pair[1]), .disk_fd = to,
-		                .temporary = true };
+	sender = (struct copy){ &tree, 1, copy_stream_of(pair[1]), .disk_fd = to };
 	if (fork() == 0) {
 		close(pair[0]);
 		_exit(copy_receive(&sender, &e) != 0);
@@ -250,7 +249,7 @@ static int grow_as_sender(uint64_t version, int64_t offset)
 		  .gid = getgid() },
 	};
 	struct copy_tree target = { .read_fd = directory("to"), .write_fd = directory("to") };
-	struct copy c = { &target, 1, .disk_fd = -1, .temporary = true };
+	struct copy c = { &target, 1, .disk_fd = -1 };
 	struct copy_stream stream;
 	int pair[2], rc;
 
@@ -278,7 +277,7 @@ TEST(a_move_from_release_0_7_0_is_refused_if_it_leaves_out_a_former_end)
 static int restore(struct str archive)
 {
 	struct copy_tree target = { 0 };
-	struct copy c = { &target, 1, .archive = true, .temporary = true };
+	struct copy c = { &target, 1, .archive = true };
 	int pair[2], rc;
 
 	REQUIRE_OK(path_remove_tree(directory("."), "to", &e), e);
@@ -496,7 +495,7 @@ static void check_damaged(struct snapshot *s)
 static int64_t unpack(struct snapshot *s, const struct snapshot *base)
 {
 	struct copy_tree target = { 0 };
-	struct copy c = { &target, 1, .archive = true, .temporary = true, .has_note = true };
+	struct copy c = { &target, 1, .archive = true, .has_note = true };
 	auto_fd note = scratch_file(), answers = scratch_file();
 	int64_t data;
 	auto_fd archive = expand(s, base, &data);

@@ -12,13 +12,13 @@ static struct view *view;
 static struct door_routes kept;
 static bool unreachable;
 
-static void records_set(int64_t records)
+static void records_set(void)
 {
 	struct cluster dc = { 0 };
 	struct txn t;
 
 	fixture_get(&f, STR("m/cluster"), cluster_fields, &dc);
-	dc.records = records;
+	dc.records = triton_records;
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
 	REQUIRE_OK(txn_put(&t, STR("m/cluster"), cluster_fields, &dc, &f.e), f.e);
 	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
@@ -33,12 +33,12 @@ static void domain_change(const char *login, bool remove)
 	           f.e);
 }
 
-static void begin(int64_t records)
+static void begin(void)
 {
 	struct image_put put = { 0 };
 
 	fixture_open(&f);
-	records_set(records);
+	records_set();
 	f.operator_ = true;
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_PUT, account_put, { .account.login = STR("bob") }), f.e);
 	f.account = STR("bob");
@@ -129,7 +129,7 @@ TEST(a_change_of_one_account_reads_no_routes_of_another)
 {
 	struct str id;
 
-	begin(RECORDS_DOOR_NOTES);
+	begin();
 	site_start("alice", 1);
 	id = site_start("bob", 1);
 	CHECK_STR(accounts_read(), "alice bob");
@@ -147,23 +147,9 @@ TEST(a_change_of_one_account_reads_no_routes_of_another)
 	end();
 }
 
-TEST(all_routes_are_read_until_every_leader_says_whose_have_changed)
-{
-	begin(RECORDS_DOOR_NOTES - 1);
-	site_start("alice", 1);
-	follow();
-	site_start("bob", 1);
-	CHECK_INT(fixture_count(&f, KEY_DOOR_ACCOUNT), 0);
-	records_set(RECORDS_DOOR_NOTES);
-	CHECK_STR(accounts_read(), "alice bob");
-	site_start("bob", 2);
-	CHECK_STR(accounts_read(), "bob");
-	end();
-}
-
 TEST(a_backend_out_of_reach_is_tried_again)
 {
-	begin(RECORDS_DOOR_NOTES);
+	begin();
 	site_start("alice", 1);
 	follow();
 	unreachable = true;
@@ -204,7 +190,7 @@ TEST(the_kept_routes_are_those_that_one_reading_gives)
 	struct str ids[8] = { 0 };
 	bool lost_domain[2] = { 0 };
 
-	begin(RECORDS_DOOR_NOTES);
+	begin();
 	for (int round = 0; round < 150; round++) {
 		size_t i = test_rand() % 8;
 		const char *login = logins[i % 2];

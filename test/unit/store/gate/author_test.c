@@ -15,7 +15,7 @@ static void datacenter_open(void)
 		                .cpus = 8,
 		                .memory = 8LL << 30,
 		                .disk = 800LL << 30,
-		                .records = RECORDS_AUTHORS };
+		                .records = triton_records };
 
 	fixture_open(&f);
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);

@@ -20,14 +20,15 @@ static void put(struct str key, const struct field *fields, const void *record)
 	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
 }
 
-static void open_datacenter(int64_t records)
+static void open_datacenter(void)
 {
 	fixture_open(&f);
 	f.now_ns = clock_wall_ns() - NS_PER_MINUTE; /* each command advances it */
 	for (int i = 3; i >= 1; i--) {
-		struct node n = {
-			.cpus = 8, .memory = 800LL << 30, .disk = 1LL << 50, .records = records
-		};
+		struct node n = { .cpus = 8,
+			          .memory = 800LL << 30,
+			          .disk = 1LL << 50,
+			          .records = triton_records };
 
 		f.node = n.id = n.name = arena_printf(&f.a, "node%d", i);
 		REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &n, NULL, NULL), f.e);
@@ -145,7 +146,7 @@ static void object_put(const char *name, const char *blob, struct strs holders)
 
 TEST(what_an_account_orders_is_no_loss_and_what_an_operator_orders_is)
 {
-	open_datacenter(triton_records);
+	open_datacenter();
 	for (int by_operator = 0; by_operator <= 1; by_operator++) {
 		struct container c = run_on("node2", by_operator ? "web" : "own", "always");
 		const struct str actor = by_operator ? STR("boss") : STR_NONE;
@@ -183,7 +184,7 @@ TEST(what_an_account_orders_is_no_loss_and_what_an_operator_orders_is)
 
 TEST(a_container_that_a_reboot_ends_for_good_is_a_loss)
 {
-	open_datacenter(triton_records);
+	open_datacenter();
 	for (int i = 0; i < 4; i++) {
 		struct container c = run_on("node2", arena_printf(&f.a, "c%d", i).p, "no");
 
@@ -208,7 +209,7 @@ TEST(a_container_that_a_reboot_ends_for_good_is_a_loss)
 
 TEST(a_suspension_is_one_loss_however_much_it_stops)
 {
-	open_datacenter(triton_records);
+	open_datacenter();
 	run_on("node1", "web", "always");
 	run_on("node2", "db", "always");
 	f.account = STR(OPERATOR_ACCOUNT);
@@ -229,7 +230,7 @@ TEST(a_removed_node_leaves_a_record_of_all_that_it_took)
 		               .made_on = nodes[0] };
 	const struct image_tag tag = { built.account, STR("app:1"), .image_id = built.id };
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	run_on("node2", "web", "no");
 	run_on("node3", "elsewhere", "no");
 	volume_on("node2", "data");
@@ -258,7 +259,7 @@ TEST(objects_are_searched_in_steps)
 	struct object small = { .data = STR("x") };
 	struct txn t;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	object_put("first", "aaaaaaaaaaaaaaaaaaaaaaaa", (struct strs){ &node, 1 });
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
 	for (int i = 0; i < 45000; i++)
@@ -294,7 +295,7 @@ TEST(each_failover_is_a_record_that_offers_the_files_while_they_are_kept)
 {
 	struct volume v;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	v = volume_on("node2", "data");
 	for (int round = 0; round < 2; round++) {
 		const char *home = arena_cstr(&f.a, v.node);
@@ -321,7 +322,7 @@ TEST(a_rescheduled_container_leaves_its_files_but_none_leaves_a_node_that_has_sh
 {
 	struct container c;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	c = run_on("node2", "web", "always");
 	state_set("node2", "lost");
 	put(STR(KEY_ABSENCE "/node2"), by_id_fields, &(struct by_id){ 0 });
@@ -337,7 +338,7 @@ TEST(beyond_the_limit_the_least_grave_are_only_counted_and_all_expire)
 {
 	struct container c;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	volume_on("node3", "data");
 	node_remove("node3");
 	for (int i = 0; i < LOSSES_MAX + 9; i++)
@@ -352,19 +353,5 @@ TEST(beyond_the_limit_the_least_grave_are_only_counted_and_all_expire)
 	f.actor = STR("boss");
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop, { .id = c.id }), f.e);
 	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 1);
-	close_datacenter();
-}
-
-TEST(nothing_new_is_written_while_a_node_runs_an_earlier_release)
-{
-	struct container c;
-
-	open_datacenter(RECORDS_LOSSES - 1);
-	put(STR(KEY_CLUSTER), cluster_fields,
-	    &(struct cluster){ .name = STR("dc1"), .records = RECORDS_LOSSES - 1 });
-	c = run_on("node2", "web", "always");
-	state_set("node2", "lost");
-	REQUIRE_OK(reschedule(&c), f.e);
-	CHECK_INT(fixture_count(&f, KEY_LOSS "/") + fixture_count(&f, KEY_REMOVED "/"), 0);
 	close_datacenter();
 }

@@ -11,7 +11,7 @@
 static struct fixture f;
 static struct service_put put;
 
-static void nodes_register(int64_t records)
+static void nodes_register(void)
 {
 	for (int i = 1; i <= NODES; i++) {
 		f.node = arena_printf(&f.a, "node%d", i);
@@ -21,7 +21,7 @@ static void nodes_register(int64_t records)
 		                 .cpus = 1000,
 		                 .memory = 1LL << 42,
 		                 .disk = 1LL << 50,
-		                 .records = records }),
+		                 .records = triton_records }),
 		           f.e);
 	}
 }
@@ -77,10 +77,10 @@ static bool nodes_work(void)
 	return work.n;
 }
 
-static void open_datacenter(int64_t records)
+static void open_datacenter(void)
 {
 	fixture_open(&f);
-	nodes_register(records);
+	nodes_register();
 }
 
 static void service_run(const char *name, int64_t replicas)
@@ -129,7 +129,7 @@ TEST(replacing_a_task_writes_as_much_in_a_service_of_any_size)
 {
 	size_t small, large;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	service_run("small", 10);
 	small = replacement_bytes();
 	service_run("large", 300);
@@ -141,7 +141,7 @@ TEST(a_large_service_is_removed_in_small_entries)
 {
 	size_t largest;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	service_run("web", 300);
 	REQUIRE_OK(RUN(&f, CMD_SERVICE_REMOVE, by_id, { put.id }), f.e);
 	largest = f.entry_bytes;
@@ -160,7 +160,7 @@ TEST(a_large_service_is_removed_in_small_entries)
 
 TEST(a_service_that_grows_while_it_shrinks_keeps_the_tasks_that_were_left)
 {
-	open_datacenter(triton_records);
+	open_datacenter();
 	service_run("web", CLOSINGS_MAX + 6);
 	put.spec.replicas = 1;
 	deploy();
@@ -175,35 +175,28 @@ TEST(a_service_that_grows_while_it_shrinks_keeps_the_tasks_that_were_left)
 	CHECK_INT(fixture_count(&f, KEY_TASK_SERVING "/"), CLOSINGS_MAX + 6);
 }
 
-TEST(older_nodes_find_the_tasks_in_the_endpoint_until_all_are_upgraded)
+/* Before 0.5.0, a task in rotation had no record of its own. */
+TEST(the_upgrade_gives_each_task_in_rotation_its_record)
 {
-	struct service_endpoint before, after;
+	struct service_endpoint old;
+	struct cluster dc = { 0 };
 	struct strs keys;
 
-	open_datacenter(RECORDS_SERVING - 1);
+	open_datacenter();
 	service_run("web", 3);
-	put.spec.template = STR("two");
-	put.spec.update.start_first = true;
-	deploy();
-	before = endpoint();
-	REQUIRE(before.backends.n == 3);
-	CHECK(before.backends.v[0].former);
-	CHECK_INT(fixture_count(&f, KEY_TASK_SERVING "/"), 0);
-
-	nodes_register(RECORDS_SERVING);
-	step();
-	after = endpoint();
 	keys = keys_below(KEY_TASK_SERVING "/");
-	CHECK_INT(after.backends.n, 0);
 	REQUIRE(keys.n == 3);
-	for (size_t i = 0; i < keys.n; i++) {
-		const struct backend *was = &before.backends.v[i];
-		struct backend b = { 0 };
+	for (size_t i = 0; i < keys.n; i++)
+		fixture_put(&f, keys.v[i], NULL, NULL);
+	old = endpoint();
+	keys = keys_below(KEY_ENDPOINT "/");
+	old.service = old.template = STR_NONE;
+	fixture_put(&f, keys.v[0], service_endpoint_fields, &old);
+	fixture_get(&f, STR(KEY_CLUSTER), cluster_fields, &dc);
+	dc.records = 10;
+	fixture_put(&f, STR(KEY_CLUSTER), cluster_fields, &dc);
 
-		fixture_get(&f, keys.v[i], backend_fields, &b);
-		backend_relate(&b, &after, after.template);
-		CHECK(str_eq(b.container, was->container) && str_eq(b.node, was->node));
-		CHECK(b.former == was->former && b.enters == was->enters);
-		CHECK(b.endpoints.n == 1 && str_eq(b.endpoints.v[0].ip, was->endpoints.v[0].ip));
-	}
+	nodes_register();
+	CHECK_INT(fixture_count(&f, KEY_TASK_SERVING "/"), 3);
+	CHECK(endpoint().service.n && endpoint().template.n);
 }

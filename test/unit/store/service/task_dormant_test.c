@@ -11,7 +11,7 @@ static struct mount_point mounts[] = {
 	{ .type = STR("volume"), .name = STR("data"), .destination = STR("/data") },
 };
 
-static void boot_nodes(int64_t records)
+static void boot_nodes(void)
 {
 	for (int i = 1; i <= 2; i++) {
 		f.node = arena_printf(&f.a, "node%d", i);
@@ -21,7 +21,7 @@ static void boot_nodes(int64_t records)
 		                 .cpus = 8,
 		                 .memory = 8LL << 30,
 		                 .disk = 800LL << 30,
-		                 .records = records }),
+		                 .records = triton_records }),
 		           f.e);
 	}
 }
@@ -72,10 +72,10 @@ static void deploy(const char *template)
 }
 
 /* With `mount_count` 1, it has only the anonymous volume. */
-static void begin(int64_t records, size_t mount_count)
+static void begin(size_t mount_count)
 {
 	fixture_open(&f);
-	boot_nodes(records);
+	boot_nodes();
 	put.spec = (struct service_spec){ .name = STR("web"),
 		                          .replicas = 1,
 		                          .restart.condition = RESTART_NONE,
@@ -147,7 +147,7 @@ TEST(it_wakes_with_its_anonymous_volume_and_collects_no_history)
 {
 	struct str volume;
 
-	begin(RECORDS_DORMANT, 1);
+	begin(1);
 	deploy("one");
 	volume = holder().mounts.v[0].name;
 	for (int i = 0; i < 3; i++) {
@@ -163,24 +163,9 @@ TEST(it_wakes_with_its_anonymous_volume_and_collects_no_history)
 	CHECK(!holder().id.n);
 }
 
-TEST(one_that_slept_through_the_upgrade_gets_a_reservation)
-{
-	begin(RECORDS_DORMANT - 1, 2);
-	deploy("one");
-	fall_asleep();
-	CHECK_INT(fixture_count(&f, "c/"), 0);
-	boot_nodes(RECORDS_DORMANT);
-	settle();
-	check_dormant();
-	CHECK_ERR(remove_data(), f.e, "its service sleeps");
-	wake();
-	CHECK(holder().task.serving);
-	CHECK_INT(fixture_count(&f, "c/") + fixture_count(&f, KEY_TASK "/"), 2);
-}
-
 TEST(a_forced_removal_and_a_deploy_replace_a_dormant_task)
 {
-	begin(RECORDS_DORMANT, 2);
+	begin(2);
 	deploy("one");
 	fall_asleep();
 	CHECK_ERR(RUN(&f, CMD_CONTAINER_REMOVE, container_remove, { .id = holder().id }), f.e,
@@ -201,7 +186,7 @@ TEST(a_job_reserves_its_volume_but_gives_it_no_home_and_needs_no_room)
 {
 	struct volume v = { 0 };
 
-	begin(RECORDS_DORMANT, 2);
+	begin(2);
 	f.operator_ = true;
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { f.account, { .memory = 1 } }), f.e);
 	f.operator_ = false;

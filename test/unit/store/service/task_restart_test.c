@@ -7,7 +7,6 @@
 
 static struct fixture f;
 static struct service_put put;
-static int records = RECORDS_PROJECTS;
 
 static void deploy(const char *template)
 {
@@ -95,7 +94,7 @@ static void begin(const char *rules, bool checked)
 	                 .cpus = 8,
 	                 .memory = 8LL << 30,
 	                 .disk = 800LL << 30,
-	                 .records = records }),
+	                 .records = triton_records }),
 	           f.e);
 	put.spec = (struct service_spec){ .name = STR("web"), .replicas = 1, .update = policy };
 	pairs_add(&f.a, &put.spec.labels, STR(LABEL_DEPLOY_RULES), str_of(rules));
@@ -155,6 +154,10 @@ TEST(compose_rules_count_the_check_of_an_image_once_it_has_passed)
 	listens(1, "80");
 	STARTS(2);
 	TURNS(2, "unhealthy");
+	REQUIRE_OK(RUN(&f, CMD_TASK_LISTENS, task_listens,
+	               { task_with(2).container, .surveyed = true }),
+	           f.e);
+	pass(10);
 	CHECK(task_with(2).faulty && task_with(1).serving);
 }
 
@@ -219,7 +222,6 @@ TEST(compose_rules_leave_a_new_version_its_time_while_it_listens_nowhere_and_is_
 		int seconds;
 	} ends[] = { { false, "", 0 }, { false, "0.0.0.0:80", 0 }, { true, "", 3600 } };
 
-	records = RECORDS_OPERATIONS;
 	begin("", true);
 	TURNS(1, "healthy");
 	for (int i = 0; i < 3; i++) {

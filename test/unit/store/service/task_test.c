@@ -14,7 +14,7 @@
 static struct fixture f;
 static struct service_put put;
 
-static void open_datacenter(int64_t records)
+static void open_datacenter(void)
 {
 	fixture_open(&f);
 	for (int i = 1; i <= 2; i++) {
@@ -25,7 +25,7 @@ static void open_datacenter(int64_t records)
 		                 .cpus = 8,
 		                 .memory = 8LL << 30,
 		                 .disk = 800LL << 30,
-		                 .records = records }),
+		                 .records = triton_records }),
 		           f.e);
 	}
 	put.spec = (struct service_spec){ .name = STR("web"),
@@ -84,15 +84,9 @@ static int64_t booked(struct str node)
 	return room.containers;
 }
 
-TEST(services_wait_for_the_upgrade)
-{
-	open_datacenter(RECORDS_SERVICES - 1);
-	CHECK_ERR(deploy(), f.e, "finish the upgrade");
-}
-
 TEST(an_update_of_an_older_version_is_refused)
 {
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	REQUIRE_OK(deploy(), f.e);
 	put.version = 0;
 	CHECK_ERR(deploy(), f.e, "out of sequence");
@@ -102,7 +96,7 @@ TEST(an_ended_task_keeps_its_container_but_no_room_address_or_tally)
 {
 	struct task t;
 
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	REQUIRE_OK(deploy(), f.e);
 	t = started(1);
 	CHECK(t.serving && fixture_event(&f, "serving"));
@@ -143,7 +137,7 @@ static int64_t minutes_charged(void)
 
 TEST(a_crash_loop_costs_no_more_minutes_than_it_lasts)
 {
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	put.spec.restart =
 		(struct task_restart){ .condition = RESTART_ANY, .delay_ns = 5 * NS_PER_SECOND };
 	REQUIRE_OK(deploy(), f.e);
@@ -166,7 +160,7 @@ TEST(the_labels_and_the_device_of_a_volume_get_the_slot)
 		                 .destination = STR("/data") };
 	struct volume v = { 0 };
 
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	f.operator_ = true;
 	pairs_add(&f.a, &m.labels, STR("slot"), STR("{{.Task.Slot}} {{other}}"));
 	pairs_add(&f.a, &m.options, STR("type"), STR("none"));
@@ -183,7 +177,7 @@ TEST(max_replicas_holds_during_an_update)
 {
 	struct task old;
 
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	put.spec.replicas = 3;
 	put.spec.max_per_node = 1;
 	put.spec.update = (struct update_policy){ .parallelism = 1, .start_first = true };
@@ -221,7 +215,7 @@ TEST(a_task_with_a_named_volume_waits_for_its_lost_node)
 	struct mount_point mount = { .type = STR("volume"), .name = STR("data-{{.Task.Slot}}") };
 	struct task t;
 
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	put.template.container.mounts = (struct mount_points){ &mount, 1 };
 	REQUIRE_OK(deploy(), f.e);
 	t = started(1);
@@ -259,23 +253,13 @@ static int set_failover(const char *value)
 	return RUN(&f, CMD_VOLUME_SET, volume, { .name = STR("data"), .options = { &option, 1 } });
 }
 
-TEST(a_change_of_schedule_waits_for_the_upgrade)
-{
-	open_datacenter(RECORDS_SCHEDULES - 1);
-	REQUIRE_OK(deploy_schedule("1h"), f.e);
-	CHECK_ERR(deploy_schedule("15m"), f.e, "finish the upgrade");
-	REQUIRE_OK(deploy_schedule("60m"), f.e);
-}
-
-TEST(a_change_of_schedule_takes_a_right_and_reaches_running_containers)
+TEST(a_change_of_schedule_reaches_running_containers)
 {
 	struct task t;
 
-	open_datacenter(RECORDS_SCHEDULES);
-	put.keep_schedules = true;
+	open_datacenter();
 	REQUIRE_OK(deploy_schedule("1h"), f.e);
 	t = started(1);
-	CHECK_ERR(deploy_schedule("1s"), f.e, "deletevolume");
 	REQUIRE_OK(set_failover("snapshot"), f.e);
 	CHECK(volume_fails_over(&fixture_container(&f, t.container).mounts.v[0].options));
 	REQUIRE_OK(set_failover("off"), f.e);
@@ -287,7 +271,7 @@ TEST(a_change_of_schedule_takes_a_right_and_reaches_running_containers)
 
 TEST(a_second_deploy_of_the_same_version_does_not_stall_its_trial)
 {
-	open_datacenter(RECORDS_SERVICES);
+	open_datacenter();
 	put.spec.update = (struct update_policy){ .start_first = true, .monitor_ns = 5000000000 };
 	REQUIRE_OK(deploy(), f.e);
 	started(1);
@@ -322,7 +306,7 @@ TEST(a_log_advances_only_together_with_its_object)
 {
 	struct task t;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	REQUIRE_OK(deploy(), f.e);
 	t = started(1);
 	REQUIRE_OK(keep(&t, 0, 10, "reports/first"), f.e);
@@ -337,7 +321,7 @@ TEST(a_removal_waits_for_the_log_but_not_for_a_store_that_fails)
 {
 	struct task kept, stuck;
 
-	open_datacenter(triton_records);
+	open_datacenter();
 	put.spec.replicas = 2;
 	REQUIRE_OK(deploy(), f.e);
 	kept = started(1);
@@ -403,7 +387,7 @@ TEST(a_task_waits_for_a_move_after_two_failures_of_its_own)
 	struct migration m = { 0 };
 	struct task t;
 
-	open_datacenter(RECORDS_PROJECTS);
+	open_datacenter();
 	put.spec.mode = MODE_GLOBAL;
 	put.spec.restart.condition = RESTART_ANY;
 	put.template.container.mounts.v = &mount;

@@ -1,5 +1,4 @@
-/* A data center of 0.7.0 has no operations, so there this client is the driver (deploy/run.h). It
- * keeps the record in its memory, and the project's lock by its lease (lock.c). */
+/* A deploy that changes nothing is no operation, so its client checks the sites. */
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
@@ -25,7 +24,8 @@ static int report(struct run *r, struct err *e)
 	auto_arena a = ARENA_INIT;
 
 	show(l, &a);
-	return r->holder && !operation_has_ended(&r->op) ? lock_verify(l->watcher.d, e) : 0;
+	(void)e;
+	return 0;
 }
 
 static int rest(struct run *r, int ms, struct err *e)
@@ -53,25 +53,6 @@ static void local_init(struct local *l, struct deploy *d, const struct operation
 		                      .wait = rest,
 		                      .door_address = strs_join(d->a, &addresses, ' ') },
 		             .watcher.d = d };
-}
-
-int operation_run_here(struct deploy *d, enum operation_kind kind,
-                       const struct operation_request *q, struct err *e)
-{
-	struct local l;
-	int rc;
-
-	local_init(&l, d, q);
-	l.run.op.kind = kind;
-	l.run.op.progress.phase = operation_phase_after(kind, 0);
-	l.run.holder = d->lock.token;
-	deploy_on_interruption(
-		"\nInterrupted. A data center of 0.7.0 does not finish this by itself, "
-		"so repeat the command.\n");
-	if ((rc = operation_run(&l.run, e)) == 0)
-		d->operation = show(&l, d->a);
-	arena_release(&l.run.lasting);
-	return rc;
 }
 
 int sites_verify_here(struct deploy *d, struct err *e)
