@@ -30,8 +30,8 @@
 #include "tool/deploy/command.h"
 #include "tool/project/command.h"
 #include "tool/ssh.h"
-#include "tool/sync.h"
-#include "tool/system_images.h"
+#include "tool/volume/sync.h"
+#include "tool/image/system_images.h"
 
 #include <string.h>
 

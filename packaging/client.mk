@@ -6,17 +6,19 @@ ZIG_VERSION  := 0.15.2
 
 # The linker drops the functions that no command reaches, with their references to other files.
 CLIENT_SRC := triton.c $(filter-out \
-	$(patsubst %,src/%.c,base/relro tool/import/helper tool/install/probe tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
-	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* deploy/* tool/* tool/deploy/* tool/import/* tool/install/* tool/project/* tool/backup/schedule tool/backup/status \
+	$(patsubst %,src/%.c,base/relro tool/import/helper tool/install/probe tool/node/recover tool/ssh tool/ssh_setup tool/object/storage_adopt), \
+	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* deploy/* tool/* tool/backup/cli tool/backup/schedule tool/backup/status \
+	$(patsubst %,tool/%/*,account billing container deploy door image import install network node object project service volume) \
 	$(addprefix codec/,base64 csv field hex json* logline rec source tar* text uuid) \
 	$(addprefix codec/crypto/,bearkey ca_bundle der httpsig keyfile pem privkey* \
 		pubkey rsa_pss seal sha256 sshwire x509*) \
 	$(addprefix http/,client conn dial parse resolve_host tls* url) \
-	$(addprefix model/,accesskey account address_use admin alert architecture audit_syslog authority backup* billing bucket check container \
+	$(addprefix model/,admin alert audit_syslog op problem remedy) \
+	$(addprefix model/*/,accesskey account address_use architecture authority backup* billing bucket check container \
 		disk_use disks door door_dns encryption failover firewall grant image task_log listing logdest loss managers migration drbd_volume \
-		node_address node_kind node_removal node_ssh object op operation outgoing package pool problem project remedy removed_volume room route_labels service service_progress session shutdown storage_report suspension system usage user volume_* waiting) \
+		node_address node_kind node_removal node_ssh object operation outgoing package pool project removed_volume room route_labels service service_progress session shutdown storage_report suspension system usage user volume_* waiting) \
 	audit/line billing/calendar billing/money cluster/crc32c cluster/disk cluster/snapfile image/change \
-	ipc/rundir object/s3_url os/fd os/path os/subprocess os/trust_store store/backup \
+	ipc/rundir object/s3_url os/fd os/path os/subprocess os/trust_store store/backup/backup \
 	volume/sync/client volume/sync/connection volume/sync/protocol volume/sync/walk))))
 CLIENT_FLAGS = -DCLIENT_BUILD=1 $(if $(filter src/portable/%,$<),,-include portable/compat.h)
 

@@ -96,7 +96,7 @@ begin_with_layer() { # door|backup PROGRAM
 	release=${IMAGE_RELEASE:-$("$program" version)}
 }
 
-# The tag and the label are how a data center tells whose image it has (src/tool/system_images.h).
+# The tag and the label are how a data center tells whose image it has (src/tool/image/system_images.h).
 write_image() { # NAME: $layer to the standard output, as `docker save` would
 	local digest tags="\"$1:latest\""
 	[ "$release" = local ] || tags+=",\"$1:bundled\""

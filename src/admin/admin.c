@@ -2,8 +2,8 @@
  * commands `triton account`, `key` and `state dump` speak to these. */
 #include "admin/admin.h"
 
-#include "admin/accounts.h"
-#include "admin/keys.h"
+#include "admin/account/accounts.h"
+#include "admin/account/keys.h"
 #include "api/auth/access.h"
 #include "api/handler.h"
 #include "base/clock.h"
@@ -11,9 +11,9 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "model/admin.h"
-#include "model/grant.h"
-#include "model/service.h"
-#include "model/tenancy.h"
+#include "model/account/grant.h"
+#include "model/service/service.h"
+#include "model/account/tenancy.h"
 #include "sched/limits.h"
 #include "store/view_records.h"
 

@@ -3,7 +3,7 @@
 #include "admin/admin.h"
 #include "http/basic_auth.h"
 #include "http/client.h"
-#include "model/secrets_key.h"
+#include "model/service/secrets_key.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* /triton/v1/audit: the audit logs of all nodes as one, and their settings. */
-#include "admin/routes.h"
+#include "admin/door/routes.h"
 
 #include "api/handler.h"
 #include "audit/line.h"

@@ -3,15 +3,15 @@
 
 #include "api/handler.h"
 #include "base/version.h"
-#include "model/encryption.h"
-#include "model/failover.h"
-#include "model/listeners.h"
 #include "model/messages.h"
-#include "model/removed_volume.h"
-#include "model/volume_default.h"
-#include "model/write_tracking.h"
-#include "store/door_source.h"
-#include "store/tenancy.h"
+#include "model/network/encryption.h"
+#include "model/node/failover.h"
+#include "model/node/listeners.h"
+#include "model/volume/removed_volume.h"
+#include "model/volume/volume_default.h"
+#include "model/volume/write_tracking.h"
+#include "store/account/tenancy.h"
+#include "store/door/door_source.h"
 
 #include <errno.h>
 

@@ -1,11 +1,11 @@
 /* The routes below /triton/v1. A listener serves them beside the Docker API. */
-#include "admin/accounts.h"
+#include "admin/account/accounts.h"
 #include "admin/admin.h"
-#include "admin/deploy.h"
-#include "admin/backup_data.h"
-#include "admin/operations.h"
-#include "admin/projects.h"
-#include "admin/routes.h"
+#include "admin/project/deploy.h"
+#include "admin/backup/backup_data.h"
+#include "admin/project/operations.h"
+#include "admin/project/projects.h"
+#include "admin/door/routes.h"
 #include "api/auth/access.h"
 
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */

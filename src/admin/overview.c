@@ -1,5 +1,5 @@
 /* GET /triton/v1/containers and /triton/v1/events: those of all accounts, in brief. */
-#include "admin/routes.h"
+#include "admin/door/routes.h"
 
 #include "api/handler.h"
 #include "base/clock.h"

@@ -1,5 +1,5 @@
 /* POST and DELETE /triton/v1/portal, and CloudAPI's POST /:account/portal. */
-#include "admin/routes.h"
+#include "admin/door/routes.h"
 
 #include "api/auth/session.h"
 #include "base/ip.h"

@@ -3,15 +3,15 @@
  * GET /triton/v1/problems has only the problems and the losses, and is for every account. */
 #include "admin/admin.h"
 
-#include "api/drbd_volumes.h"
 #include "api/handler.h"
 #include "api/problem/list.h"
 #include "api/problem/losses.h"
-#include "api/problems.h"
+#include "api/problem/problems.h"
+#include "api/volume/drbd_volumes.h"
 #include "base/clock.h"
-#include "model/failover.h"
-#include "model/sizing.h"
-#include "store/restored.h"
+#include "model/container/sizing.h"
+#include "model/node/failover.h"
+#include "store/backup/restored.h"
 #include "store/sealed.h"
 
 /* A subset of container_fields. */

@@ -2,13 +2,13 @@
 
 #include "api/audit.h"
 #include "api/auth/access.h"
-#include "api/sizes.h"
+#include "api/container/sizes.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/metrics.h"
 #include "codec/rec.h"
-#include "model/operation.h"
+#include "model/project/operation.h"
 #include "os/fd.h"
 
 #include <errno.h>

@@ -10,7 +10,7 @@
 #include "ipc/call.h"
 #include "model/keys.h"
 #include "model/op.h"
-#include "model/package.h"
+#include "model/billing/package.h"
 #include "policy/policy.h"
 #include "store/view.h"
 
@@ -22,7 +22,7 @@ struct api {
 	struct pump       *pump;
 	struct str         data_dir, node_id, datacenter, ca_pem, docker_endpoint, peer_endpoint;
 	struct str         client_cas;                /* PEM to trust: ca_pem, during a rotation after the former CA */
-	const struct sealer *sealer;                  /* model/secrets_key.h */
+	const struct sealer *sealer;                  /* model/service/secrets_key.h */
 	int64_t            start_ns;
 	int                manta_port;                /* 0: off */
 	struct { struct str address, certificate; bool is_public; } portal; /* for links (web/certificate.h) */
@@ -52,7 +52,7 @@ struct principal {
 	struct str session;                           /* key of a portal session's record, if that was the proof */
 	struct policy_roles roles;                    /* the user's active ones */
 	struct pairs pinned;                          /* container references that were authorized, and the ids that they meant then */
-	struct { struct str project; int64_t number, term; bool as_account; } operation; /* whose driver asks (model/operation.h); else zeros */
+	struct { struct str project; int64_t number, term; bool as_account; } operation; /* whose driver asks (model/project/operation.h); else zeros */
 	struct str access_key;                        /* id of an S3 key, if that was the proof */
 	struct tag_uses { struct tag_use *v; size_t n; } tags_used; /* api/auth/revocation.h */
 	struct strs bucket_rights;                    /* the same */

@@ -1,6 +1,6 @@
 #include "api/audit.h"
 
-#include "model/account.h"
+#include "model/account/account.h"
 
 #define IDENTIFIER_MAX 256
 

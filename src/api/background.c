@@ -1,7 +1,7 @@
 #include "api/background.h"
 
 #include "base/clock.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 #include "os/proc.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 #include "api/client_release.h"
 
 #include "api/handler.h"
-#include "model/listeners.h"
 #include "model/messages.h"
+#include "model/node/listeners.h"
 
 #include <errno.h>
 

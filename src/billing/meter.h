@@ -8,7 +8,7 @@
 #define SCHED_METER_H
 
 #include "base/map.h"
-#include "model/usage.h"
+#include "model/billing/usage.h"
 
 /* The container's run that was charged last, and its counters then. */
 struct meter_entry {

@@ -2,7 +2,7 @@
 #ifndef BILLING_MONEY_H
 #define BILLING_MONEY_H
 
-#include "model/billing.h"
+#include "model/billing/billing.h"
 
 /* A decimal with at most nine digits before the point and six after it. EINVAL. */
 int price_parse(struct str text, int64_t *price, struct err *e);

@@ -5,7 +5,7 @@
 
 #include "base/map.h"
 #include "billing/calendar.h"
-#include "model/billing.h"
+#include "model/billing/billing.h"
 
 DEFINE_LIST(price_histories, struct price_history);
 

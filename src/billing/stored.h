@@ -2,8 +2,8 @@
 #ifndef BILLING_STORED_H
 #define BILLING_STORED_H
 
-#include "model/billing.h"
-#include "model/object.h"
+#include "model/billing/billing.h"
+#include "model/object/object.h"
 
 struct stored_charges {
 	struct charge v[3];

@@ -1,11 +1,12 @@
 /* Turns a container's changes of state into billed minutes. Running at a moment after `paid_until`
  * buys the next 60 seconds; stopped time counts in whole minutes only. Pure: the leader stores the
- * charges (store/ledger.h), and a reader works out those since the last change for itself. */
+ * charges (store/billing/ledger.h), and a reader works out those since the last change for itself.
+ */
 #ifndef BILLING_TALLY_H
 #define BILLING_TALLY_H
 
-#include "model/billing.h"
-#include "model/container.h"
+#include "model/billing/billing.h"
+#include "model/container/container.h"
 
 struct accrual {
 	struct arena *a;

@@ -6,10 +6,10 @@
 #include "codec/crypto/sha256.h"
 #include "codec/hex.h"
 #include "codec/text.h"
-#include "model/account.h"
-#include "model/image.h"
-#include "model/pool.h"
-#include "model/token.h"
+#include "model/account/account.h"
+#include "model/image/image.h"
+#include "model/network/pool.h"
+#include "model/node/token.h"
 
 #include <ctype.h>
 #include <errno.h>

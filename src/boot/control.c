@@ -1,4 +1,4 @@
-/* Operators' requests to the machine (model/system.h), each in a process of its own, whose end
+/* Operators' requests to the machine (model/node/system.h), each in a process of its own, whose end
  * releases the lock of change_begin(). */
 #include "base/clock.h"
 #include "base/ip.h"
@@ -11,7 +11,7 @@
 #include "boot/raid.h"
 #include "boot/slot.h"
 #include "boot/storage.h"
-#include "model/system.h"
+#include "model/node/system.h"
 #include "os/fd.h"
 
 #include <errno.h>

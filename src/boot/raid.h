@@ -4,7 +4,7 @@
 #define BOOT_RAID_H
 
 #include "boot/storage.h"
-#include "model/disks.h"
+#include "model/node/disks.h"
 
 #define RAID_DEVICE "/dev/md0"
 

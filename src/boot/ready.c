@@ -10,7 +10,7 @@
 #include "boot/install.h"
 #include "boot/raid.h"
 #include "boot/storage.h"
-#include "model/system.h"
+#include "model/node/system.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -5,9 +5,9 @@
 #include "boot/files.h"
 #include "boot/init.h"
 #include "codec/text.h"
-#include "model/image.h"
-#include "model/shutdown.h"
-#include "model/system.h"
+#include "model/image/image.h"
+#include "model/node/shutdown.h"
+#include "model/node/system.h"
 #include "os/fd.h"
 #include "os/proc.h"
 

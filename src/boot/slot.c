@@ -1,6 +1,6 @@
 #include "boot/slot.h"
 
-#include "model/system.h"
+#include "model/node/system.h"
 #include "os/fd.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #ifndef CHECK_CHECK_H
 #define CHECK_CHECK_H
 
-#include "model/check.h"
+#include "model/node/check.h"
 
 struct checker {
 	struct arena *a;

@@ -2,7 +2,7 @@
 #include "check/check.h"
 
 #include "base/rand.h"
-#include "model/container.h"
+#include "model/container/container.h"
 #include "os/cgroup/io_shares.h"
 #include "os/mount.h"
 #include "os/ns.h"

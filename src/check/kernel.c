@@ -1,7 +1,7 @@
 /* What a container's start needs of the kernel. */
 #include "check/check.h"
 
-#include "model/encryption.h"
+#include "model/network/encryption.h"
 #include "os/cgroup/cgroup.h"
 #include "os/fd.h"
 #include "os/seccomp_notify.h"

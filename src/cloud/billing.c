@@ -2,7 +2,7 @@
 #include "cloud/machine.h"
 
 #include "admin/admin.h"
-#include "api/bill.h"
+#include "api/billing/bill.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "billing/calendar.h"

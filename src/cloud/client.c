@@ -1,7 +1,7 @@
 #include "cloud/client.h"
 
 #include "base/fd.h"
-#include "model/user.h"
+#include "model/account/user.h"
 #include "os/fd.h"
 
 #include <errno.h>

@@ -6,7 +6,7 @@
 
 #include "api/api.h"
 #include "http/server.h"
-#include "model/account.h"
+#include "model/account/account.h"
 #include "store/view.h"
 
 #define CLOUD_VERSION "9.0.0"

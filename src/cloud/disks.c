@@ -1,8 +1,8 @@
 /* The disks of a VM. The root disk has the instance's id, and its size follows the package. */
 #include "cloud/machine.h"
 
-#include "api/create.h"
-#include "api/create_steps.h"
+#include "api/container/create.h"
+#include "api/container/create_steps.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 #include "cloud/cloud.h"
 
-#include "admin/routes.h"
+#include "admin/door/routes.h"
 #include "api/auth/access.h"
 #include "base/clock.h"
 #include "cloud/fabrics.h"

@@ -3,8 +3,8 @@
 #define CLOUD_FABRICS_H
 
 #include "cloud/machine.h"
-#include "model/fabric.h"
-#include "model/pool.h"
+#include "model/network/fabric.h"
+#include "model/network/pool.h"
 
 /* Address pools are the public networks. An account sees those that admit it. */
 int cloud_pools_read(struct req *r, struct pools *out, struct err *e);

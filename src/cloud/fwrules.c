@@ -1,7 +1,7 @@
 /* Firewall rules. */
 #include "cloud/machine.h"
 
-#include "api/firewall.h"
+#include "api/network/firewall.h"
 #include "firewall/rule.h"
 
 static const struct field rule_view_fields[] = {

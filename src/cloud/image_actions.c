@@ -1,7 +1,7 @@
 /* Creating an image from an instance; updating, sharing, cloning and deleting one. */
 #include "cloud/machine.h"
 
-#include "api/catalog.h"
+#include "api/image/catalog.h"
 
 #include <errno.h>
 

@@ -1,11 +1,11 @@
 /* Docker images as CloudAPI's: NAME@VERSION is repository and tag. Finding and showing them. */
 #include "cloud/machine.h"
 
-#include "api/catalog.h"
+#include "api/image/catalog.h"
 #include "base/map_values.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 
 #include <errno.h>
 

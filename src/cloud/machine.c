@@ -5,11 +5,11 @@
 #include "base/clock.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
-#include "model/cns.h"
-#include "model/firewall.h"
-#include "model/pool.h"
-#include "model/vm.h"
-#include "store/root_keys.h"
+#include "model/container/vm.h"
+#include "model/network/cns.h"
+#include "model/network/firewall.h"
+#include "model/network/pool.h"
+#include "store/account/root_keys.h"
 #include "store/view_records.h"
 
 #include <errno.h>

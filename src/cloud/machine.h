@@ -6,13 +6,13 @@
 #include "cloud/cloud.h"
 #include "cloud/params.h"
 #include "codec/uuid.h"
-#include "model/instance.h"
-#include "model/listing.h"
+#include "model/container/instance.h"
+#include "model/container/listing.h"
 
 struct machine {
 	struct container c;
 	struct instance i;
-	struct str root_keys; /* model/root_keys.h */
+	struct str root_keys; /* model/account/root_keys.h */
 	struct str zone;      /* of DNS; empty in lists, which have no dns_names */
 	struct str node_name;
 	struct str pool_id; /* of its own address */

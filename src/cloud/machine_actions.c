@@ -2,7 +2,7 @@
  * reaches the client as an error and not as a wait that never ends. */
 #include "cloud/machine.h"
 
-#include "api/firewall.h"
+#include "api/network/firewall.h"
 
 #include <errno.h>
 

@@ -2,9 +2,9 @@
 #include "cloud/machine.h"
 
 #include "api/auth/access.h"
-#include "api/create.h"
+#include "api/container/create.h"
 #include "cloud/fabrics.h"
-#include "model/firewall.h"
+#include "model/network/firewall.h"
 #include "sched/rules.h"
 
 #include <errno.h>

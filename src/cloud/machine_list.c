@@ -4,7 +4,7 @@
 #include "api/project/projects.h"
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Migrations of machines. One migration may carry several, and is listed for each. */
 #include "cloud/machine.h"
 
-#include "api/transfer/migrations.h"
+#include "api/volume/migrations.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/json.h"

@@ -1,7 +1,7 @@
 /* A machine's NICs: the container's network endpoints, named by their MAC addresses. */
 #include "cloud/machine.h"
 
-#include "api/create.h"
+#include "api/container/create.h"
 #include "base/ip.h"
 #include "codec/hex.h"
 #include "codec/json_format.h"

@@ -1,7 +1,7 @@
 #include "cloud/params.h"
 
 #include "codec/json.h"
-#include "model/instance.h"
+#include "model/container/instance.h"
 
 #include <errno.h>
 

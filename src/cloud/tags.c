@@ -1,6 +1,6 @@
 /* A machine's two maps, tags and metadata. POST merges, PUT replaces, DELETE removes one or all. */
 #include "cloud/machine.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 /* A VM's screen: RFB in the binary frames of a WebSocket, carried by an exec. */
 #include "cloud/machine.h"
 
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "base/fd.h"
 #include "codec/json_format.h"
 #include "http/websocket.h"

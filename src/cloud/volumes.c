@@ -6,7 +6,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "codec/uuid.h"
-#include "model/share.h"
+#include "model/volume/share.h"
 #include "sched/rules.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "deploy/checkout.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #define ANNOUNCED_FILES 2000  /* take seconds */
 #define FAILOVER_MS     40000 /* for which the way back waits for one */

@@ -1,7 +1,7 @@
 #include "deploy/folder.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 #include <sys/stat.h>

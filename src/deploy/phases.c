@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "deploy/tree.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -1,7 +1,7 @@
 #include "deploy/plan.h"
 
 #include "base/find.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #define NEW_IMAGE  "new image"
 #define NEW_FILES  "files"

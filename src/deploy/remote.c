@@ -1,8 +1,8 @@
 #include "deploy/remote.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
 #include "model/messages.h"
+#include "model/volume/binds.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* Carries an operation (model/operation.h) from the phase in its record to its end. Everything
- * blocks.
+/* Carries an operation (model/project/operation.h) from the phase in its record to its end.
+ * Everything blocks.
  *
  * It acts through the API of the data center, and reports its progress before each change that must
  * not happen twice. So any manager can go on where another has stopped.

@@ -2,7 +2,7 @@
 
 #include "base/find.h"
 #include "codec/crypto/sha256.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 

@@ -8,10 +8,10 @@
 #define DEPLOY_SPEC_H
 
 #include "codec/json_tree.h"
-#include "model/compose_rules.h"
-#include "model/deploy.h"
-#include "model/operation.h"
-#include "model/route_labels.h"
+#include "model/door/route_labels.h"
+#include "model/project/compose_rules.h"
+#include "model/project/deploy.h"
+#include "model/project/operation.h"
 
 #define STACK_LABEL     "com.docker.stack.namespace"
 #define COMPOSE_PROJECT "com.docker.compose.project"
@@ -34,7 +34,7 @@
 /* What the data center has. The lists are those of the Docker API. */
 struct stack {
 	/* By name. Networks in "Spec" have their names. Two members are added: "Progress"
-	 * (model/service_progress.h), and "Tasks" with those of the present spec. */
+	 * (model/service/service_progress.h), and "Tasks" with those of the present spec. */
 	struct json *services;
 	const struct json *released; /* the specs of the last release, or NULL */
 	struct json *containers;     /* of `docker compose up` */

@@ -2,7 +2,7 @@
 
 #include "base/budget.h"
 #include "base/clock.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 #include <sys/stat.h>

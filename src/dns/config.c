@@ -1,7 +1,7 @@
 #include "dns/config.h"
 
 #include "dns/zone.h"
-#include "model/cns.h"
+#include "model/network/cns.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "model/command.h"
 #include "model/keys.h"
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/service/routes.h"
 #include "store/view_records.h"
 

@@ -1,9 +1,9 @@
-/* The zone of the door's name (model/door_dns.h). It holds public addresses only. */
+/* The zone of the door's name (model/door/door_dns.h). It holds public addresses only. */
 #ifndef DNS_DOOR_ZONE_H
 #define DNS_DOOR_ZONE_H
 
 #include "dns/zone.h"
-#include "model/door_dns.h"
+#include "model/door/door_dns.h"
 #include "store/view.h"
 
 struct door_survey {

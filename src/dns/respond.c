@@ -1,7 +1,7 @@
 #include "dns/respond.h"
 
 #include "dns/wire.h"
-#include "model/cns.h"
+#include "model/network/cns.h"
 
 #define NEGATIVE_TTL  5
 #define NS_TTL        3600

@@ -1,11 +1,11 @@
 /* docker cp: stat, read and write files of a container (running or not) as tar streams. */
 #include "docker/docker.h"
 
-#include "api/create_steps.h"
-#include "api/transfer/migrations.h"
+#include "api/container/create_steps.h"
+#include "api/volume/migrations.h"
 #include "codec/base64.h"
 #include "codec/json.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 #include "os/fd.h"
 
 #include <errno.h>

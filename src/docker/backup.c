@@ -3,10 +3,10 @@
 
 #include "admin/admin.h"
 #include "base/clock.h"
-#include "model/backup.h"
+#include "model/backup/backup.h"
 #include "model/keys.h"
 #include "model/messages.h"
-#include "store/image_census.h"
+#include "store/image/image_census.h"
 
 #include <errno.h>
 

@@ -1,4 +1,4 @@
-/* The field tables of request bodies, beside those of model/container.h. For the files that own them, and for the table of
+/* The field tables of request bodies, beside those of model/container/container.h. For the files that own them, and for the table of
  * docs/api.md and the tests that walk them (test/unit/docker/apitable.h). */
 #ifndef DOCKER_BODIES_H
 #define DOCKER_BODIES_H

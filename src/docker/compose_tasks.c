@@ -1,7 +1,7 @@
 #include "docker/compose_tasks.h"
 
+#include "api/container/sizes.h"
 #include "api/service/compose_view.h"
-#include "api/sizes.h"
 #include "base/find.h"
 #include "docker/compose_events.h"
 

@@ -1,7 +1,7 @@
 /* POST /containers/create. */
 #include "docker/docker.h"
-#include "api/create_steps.h"
-#include "api/create.h"
+#include "api/container/create_steps.h"
+#include "api/container/create.h"
 #include "api/service/compose_run.h"
 
 struct created { struct str id; struct strs warnings; };

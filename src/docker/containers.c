@@ -1,11 +1,11 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "api/auth/resource.h"
 #include "base/agreed_time.h"
 #include "docker/compose_tasks.h"
 #include "docker/docker.h"
 
-#include "api/sizes.h"
+#include "api/container/sizes.h"
 #include "base/clock.h"
 #include "codec/json.h"
 #include "codec/rec.h"

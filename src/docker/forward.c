@@ -6,7 +6,7 @@
 #include "api/auth/resource.h"
 #include "api/handler.h"
 #include "api/service/services.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 
 #include <errno.h>
 #include <sys/eventfd.h>

@@ -5,7 +5,7 @@
 #include "api/auth/access.h"
 #include "api/auth/revocation.h"
 #include "base/find.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 

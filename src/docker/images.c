@@ -1,7 +1,7 @@
 /* Images: details, references, and what the node does for them (pull, load, import, save). */
 #include "api/auth/confinement.h"
 #include "docker/docker.h"
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "docker/bodies.h"
 
 #include "base/clock.h"

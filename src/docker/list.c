@@ -1,17 +1,17 @@
 /* GET /containers/json: which containers a list has, in which order. */
 #include "api/project/projects.h"
 #include "api/service/compose_view.h"
-#include "api/sizes.h"
+#include "api/container/sizes.h"
 #include "base/budget.h"
 #include "docker/docker.h"
-#include "api/create_steps.h"
-#include "api/ports.h"
+#include "api/container/create_steps.h"
+#include "api/network/ports.h"
 
 #include "base/map.h"
 #include "codec/rec.h"
 #include "image/reference.h"
 #include "docker/compose_events.h"
-#include "model/node_volume.h"
+#include "model/volume/node_volume.h"
 
 #include <errno.h>
 #include <stdlib.h>

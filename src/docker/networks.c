@@ -7,10 +7,10 @@
 
 #include "base/clock.h"
 #include "codec/json.h"
-#include "api/create.h"
-#include "api/network_request.h"
+#include "api/container/create.h"
+#include "api/network/network_request.h"
 #include "api/service/services.h"
-#include "model/service_endpoint.h"
+#include "model/service/service_endpoint.h"
 
 #include <errno.h>
 #include <string.h>

@@ -5,12 +5,12 @@
 #include "base/ip.h"
 #include "base/map.h"
 #include "codec/json.h"
-#include "api/create.h"
+#include "api/container/create.h"
 #include "docker/docker.h"
-#include "model/binds.h"
-#include "model/node_ssh.h"
-#include "model/node_volume.h"
-#include "model/oom.h"
+#include "model/volume/binds.h"
+#include "model/node/node_ssh.h"
+#include "model/volume/node_volume.h"
+#include "model/container/oom.h"
 
 #define SECOND 1000000000ll
 

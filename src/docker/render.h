@@ -3,12 +3,12 @@
 #ifndef DOCKER_RENDER_H
 #define DOCKER_RENDER_H
 
-#include "api/drbd_volumes.h"
-#include "model/network_ids.h"
+#include "api/volume/drbd_volumes.h"
+#include "model/network/network_ids.h"
 #include "api/api.h"
-#include "model/account.h"
-#include "model/health.h"
-#include "model/image.h"
+#include "model/account/account.h"
+#include "model/container/health.h"
+#include "model/image/image.h"
 
 /* What the shapes need besides the record. */
 struct render_env {

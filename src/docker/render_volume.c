@@ -2,9 +2,9 @@
 #include "docker/render.h"
 
 #include "codec/json.h"
-#include "model/failover.h"
-#include "model/instance.h"
-#include "model/volume_snapshot.h"
+#include "model/node/failover.h"
+#include "model/container/instance.h"
+#include "model/volume/volume_snapshot.h"
 
 struct volume_json {
 	struct str   name, driver, mountpoint, scope;

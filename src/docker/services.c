@@ -6,7 +6,7 @@
 #include "api/project/projects.h"
 #include "api/service/kept_logs.h"
 #include "codec/json_format.h"
-#include "model/service_endpoint.h"
+#include "model/service/service_endpoint.h"
 
 #include <errno.h>
 

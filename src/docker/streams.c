@@ -1,7 +1,7 @@
 /* Streams of containers: attach, exec, logs, resize; and what is read from a running one: top, stats. The node role gives a
  * descriptor, the pump copies. */
 #include "docker/docker.h"
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 
 #include "api/audit.h"
 #include "base/budget.h"
@@ -10,8 +10,8 @@
 #include "base/fd.h"
 #include "codec/json.h"
 #include "http/websocket.h"
-#include "model/detach.h"
-#include "model/vm.h"
+#include "model/container/detach.h"
+#include "model/container/vm.h"
 #include "os/fd.h"
 #include "runtime/log_details.h"
 

@@ -1,17 +1,17 @@
 /* /swarm and /nodes. The data center is a swarm from the start. */
 #include "docker/swarm.h"
 
+#include "api/container/labels.h"
 #include "api/handler.h"
-#include "api/labels.h"
 #include "base/clock.h"
 #include "base/ip.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/json_format.h"
 #include "codec/rec.h"
-#include "model/encryption.h"
-#include "model/node_kind.h"
-#include "model/node_ssh.h"
-#include "model/shutdown.h"
+#include "model/network/encryption.h"
+#include "model/node/node_kind.h"
+#include "model/node/node_ssh.h"
+#include "model/node/shutdown.h"
 
 #include <errno.h>
 

@@ -2,11 +2,11 @@
  * volume/sync/protocol.h. */
 #include "docker/docker.h"
 
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "api/handler.h"
 #include "api/project/projects.h"
 #include "api/project/tree.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 

@@ -9,9 +9,9 @@
 #include "docker/compose_events.h"
 #include "docker/render.h"
 #include "api/project/projects.h"
-#include "api/sizes.h"
+#include "api/container/sizes.h"
 #include "api/auth/users.h"
-#include "model/shutdown.h"
+#include "model/node/shutdown.h"
 
 #include <errno.h>
 #include <sys/utsname.h>

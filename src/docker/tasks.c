@@ -3,10 +3,10 @@
 
 #include "api/auth/resource.h"
 #include "api/handler.h"
-#include "api/problems.h"
+#include "api/problem/problems.h"
 #include "api/project/projects.h"
 #include "codec/json_format.h"
-#include "model/service_endpoint.h"
+#include "model/service/service_endpoint.h"
 
 #define LIST_MAX (128 << 20)
 

@@ -7,9 +7,9 @@
 #include "codec/json.h"
 #include "api/auth/users.h"
 #include "api/service/services.h"
-#include "model/binds.h"
-#include "model/node_volume.h"
-#include "model/share.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
+#include "model/volume/share.h"
 
 #include <errno.h>
 

@@ -8,7 +8,7 @@
 #define DOOR_ACME_H
 
 #include "door/protocol.h"
-#include "model/secrets_key.h"
+#include "model/service/secrets_key.h"
 
 #include <sys/types.h>
 

@@ -1,6 +1,6 @@
 #include "door/answers.h"
 
-#include "model/door.h"
+#include "model/door/door.h"
 
 #define MINUTE_MS 60000
 

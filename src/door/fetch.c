@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-/* See node/own_egress.c. */
+/* See node/network/own_egress.c. */
 static int proxy_find(struct arena *a, struct http_client *c, struct err *e)
 {
 	struct str proxy = str_of(getenv(c->tls ? "https_proxy" : "http_proxy"));

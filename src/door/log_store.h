@@ -4,7 +4,7 @@
 #define DOOR_LOG_STORE_H
 
 #include "base/map.h"
-#include "model/door.h"
+#include "model/door/door.h"
 
 #define LOG_STORE_MAX (8 << 20) /* bytes of lines */
 

@@ -1,5 +1,5 @@
-/* Between a node role (node/net/door.c) and the agent in a door's container (door/agent.c). They
- * may be of different releases.
+/* Between a node role (node/network/door.c) and the agent in a door's container (door/agent.c).
+ * They may be of different releases.
  *
  * The node connects to an abstract socket in the container's network namespace. The agent sends a
  * door_state at once, after each plan, and when it has news; the node sends a door_plan once the
@@ -14,7 +14,7 @@
 #ifndef DOOR_PROTOCOL_H
 #define DOOR_PROTOCOL_H
 
-#include "model/door.h"
+#include "model/door/door.h"
 
 #define DOOR_SOCKET     "triton-door"
 #define DOOR_LOG_SOCKET "triton-door-log"

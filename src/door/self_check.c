@@ -2,7 +2,7 @@
 
 #include "base/rand.h"
 #include "door/fetch.h"
-#include "model/door.h"
+#include "model/door/door.h"
 
 #define ANSWER_MAX 256
 

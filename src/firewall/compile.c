@@ -3,7 +3,7 @@
 #include "codec/crypto/sha256.h"
 #include "firewall/log.h"
 #include "firewall/rule.h"
-#include "model/route_labels.h"
+#include "model/door/route_labels.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -5,8 +5,8 @@
 
 #include "base/map.h"
 #include "base/ranges.h"
-#include "model/container.h"
-#include "model/firewall.h"
+#include "model/container/container.h"
+#include "model/network/firewall.h"
 
 /* Limits for all networks of an account on one node. */
 #define FW_STEPS_MAX  2000000 /* targets and containers visited: the node role's time */

@@ -2,7 +2,7 @@
 #ifndef FIREWALL_LOG_H
 #define FIREWALL_LOG_H
 
-#include "model/firewall.h"
+#include "model/network/firewall.h"
 
 #define FW_LOG_FLOWS_MAX 4096 /* for each network, address family and node */
 #define FW_LOG_KEEP_MS   (INT64_C(24) * 3600 * 1000)

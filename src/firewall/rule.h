@@ -3,8 +3,8 @@
 #ifndef FIREWALL_RULE_H
 #define FIREWALL_RULE_H
 
-#include "model/container.h"
-#include "model/firewall.h"
+#include "model/container/container.h"
+#include "model/network/firewall.h"
 
 #define FWRULE_TEXT_MAX 4096 /* bytes, as typed and as printed */
 #define FWRULE_LIST_MAX 24   /* targets of one side; ports or types */

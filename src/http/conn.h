@@ -33,7 +33,7 @@ struct conn {
 	char       peer[64];                          /* "192.0.2.7:51234", or "unix" */
 	struct str cert;                              /* DER of the client's certificate, owned by the connection; empty: none */
 	unsigned   uid;                               /* unix sockets: SO_PEERCRED; else -1 */
-	char       ssh_client[256];                   /* root has handed the connection to this client (admin/access.c); else empty */
+	char       ssh_client[256];                   /* root has handed the connection to this client (admin/account/access.c); else empty */
 	void     (*on_free)(void *arg);               /* called once by conn_free before it closes, whoever owns the connection then; may be NULL */
 	void      *on_free_arg;
 };

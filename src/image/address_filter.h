@@ -4,7 +4,7 @@
 #define IMAGE_ADDRESS_FILTER_H
 
 #include "image/address.h"
-#include "model/outgoing.h"
+#include "model/network/outgoing.h"
 
 /* It is copied. It belongs to the process, and is set before that has threads. */
 void address_filter_set(const struct outgoing_filter *filter);

@@ -4,8 +4,8 @@
 #define IMAGE_CHANGE_H
 
 #include "image/dockerfile.h"
-#include "model/container.h"
-#include "model/env.h"
+#include "model/container/container.h"
+#include "model/container/env.h"
 
 struct config_change {
 	struct container_config *config;

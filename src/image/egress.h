@@ -1,10 +1,10 @@
-/* Applies the operator's mirrors, insecure registries and proxies (model/egress.h). */
+/* Applies the operator's mirrors, insecure registries and proxies (model/network/egress.h). */
 #ifndef IMAGE_EGRESS_H
 #define IMAGE_EGRESS_H
 
 #include "http/client.h"
 #include "image/address_filter.h"
-#include "model/egress.h"
+#include "model/network/egress.h"
 
 #define EGRESS_LIST_MAX 64 /* mirrors, and insecure registries */
 

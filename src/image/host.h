@@ -18,7 +18,7 @@
 
 #include "model/command.h"
 #include "model/op.h"
-#include "model/outgoing.h"
+#include "model/network/outgoing.h"
 #include "os/cgroup/cgroup.h"
 
 #include <sys/types.h>

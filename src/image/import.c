@@ -6,7 +6,7 @@
 #include "codec/tar.h"
 #include "image/change.h"
 #include "image/reference.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 #include "os/path.h"
 
 #include <errno.h>

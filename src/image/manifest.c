@@ -3,7 +3,7 @@
 
 #include "codec/json.h"
 #include "codec/crypto/sha256.h"
-#include "model/architecture.h"
+#include "model/node/architecture.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #ifndef IMAGE_MANIFEST_H
 #define IMAGE_MANIFEST_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 
 #define MANIFEST_MAX     (4 << 20)                    /* bytes of a manifest, index or config document */
 #define MANIFEST_LAYERS  1000

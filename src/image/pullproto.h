@@ -5,7 +5,7 @@
 
 #include "model/command.h"
 #include "model/op.h"
-#include "model/outgoing.h"
+#include "model/network/outgoing.h"
 
 enum pull_op {                                        /* all: pull -> node, requests */
 	PULL_START  = 100,                            /* (empty) -> pull_start: what to do */

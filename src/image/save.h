@@ -3,7 +3,7 @@
 #ifndef IMAGE_SAVE_H
 #define IMAGE_SAVE_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 
 struct save_image {
 	const struct image *image;

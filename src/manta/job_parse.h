@@ -2,7 +2,7 @@
 #ifndef MANTA_JOB_PARSE_H
 #define MANTA_JOB_PARSE_H
 
-#include "model/job.h"
+#include "model/object/job.h"
 
 #define MLOGIN_PREFIX "mlogin:"
 

@@ -3,7 +3,7 @@
 #include "manta/manta.h"
 
 #include "api/auth/resource.h"
-#include "api/transfer/volume_snapshots.h"
+#include "api/volume/volume_snapshots.h"
 #include "object/reserved.h"
 
 #include <errno.h>

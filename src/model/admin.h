@@ -3,16 +3,16 @@
 #ifndef MODEL_ADMIN_H
 #define MODEL_ADMIN_H
 
-#include "model/accesskey.h"
-#include "model/account.h"
-#include "model/backup.h"
-#include "model/disks.h"
-#include "model/image.h"
-#include "model/drbd_volume.h"
-#include "model/object.h"
+#include "model/account/accesskey.h"
+#include "model/account/account.h"
+#include "model/backup/backup.h"
+#include "model/node/disks.h"
+#include "model/image/image.h"
+#include "model/volume/drbd_volume.h"
+#include "model/object/object.h"
 #include "model/op.h"
-#include "model/loss.h"
-#include "model/room.h"
+#include "model/account/loss.h"
+#include "model/node/room.h"
 
 struct accounts { struct account *v; size_t n; };
 struct account_keys { struct account_key *v; size_t n; };
@@ -96,7 +96,7 @@ struct status {
 	struct losses losses;
 	struct strs services_down;                    /* ACCOUNT/NAME of those that should have a running task, and have none */
 	bool services_lack_images;                    /* the image of one of those has no content */
-	bool tenants;                                 /* the switch of model/tenancy.h */
+	bool tenants;                                 /* the switch of model/account/tenancy.h */
 	bool rotating;                                /* a rotation of the CA is unfinished */
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

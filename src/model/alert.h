@@ -47,7 +47,8 @@ struct alert_report {
 	int64_t sequence;     /* of the last message. A command with another than the next sets only
 	                         `error` */
 	struct problems open; /* sent, and not yet sent as resolved; without their texts */
-	int64_t losses_sent;  /* the revision of the newest loss that was sent (model/loss.h) */
+	int64_t losses_sent; /* the revision of the newest loss that was sent (model/account/loss.h)
+	                      */
 	struct field_time sent;
 	struct str error; /* of the last attempt */
 	struct str unknown;

@@ -2,8 +2,8 @@
 #ifndef MODEL_AUDIT_SYSLOG_H
 #define MODEL_AUDIT_SYSLOG_H
 
-#include "model/image.h"
-#include "model/logdest.h"
+#include "model/container/logdest.h"
+#include "model/image/image.h"
 
 /* tcp://HOST[:PORT] or udp://HOST[:PORT]; `out` borrows from it. EINVAL. */
 int audit_syslog_parse(struct str url, struct log_dest *out, struct err *e);

@@ -5,10 +5,10 @@
 #ifndef MODEL_COMMAND_H
 #define MODEL_COMMAND_H
 
-#include "model/account.h"
-#include "model/health.h"
-#include "model/image.h"
-#include "model/usage.h"
+#include "model/account/account.h"
+#include "model/container/health.h"
+#include "model/image/image.h"
+#include "model/billing/usage.h"
 
 enum command {
 #define DECLARE(constant, number, ...) constant = number,
@@ -108,12 +108,12 @@ struct node_update {
 	struct pairs labels;
 	struct strs labels_rm;
 	bool force;
-	int64_t step;                                 /* of a removal: enum removal_step (model/node_removal.h) */
+	int64_t step;                                 /* of a removal: enum removal_step (model/node/node_removal.h) */
 	struct strs given_up;                         /* ACCOUNT/NAME of the volumes that it may delete */
 };
 extern const struct field node_update_fields[];
 
-struct node_shutdown { int64_t stage; };              /* enum shutdown_stage (model/shutdown.h) */
+struct node_shutdown { int64_t stage; };              /* enum shutdown_stage (model/node/shutdown.h) */
 extern const struct field node_shutdown_fields[];
 
 struct container_move { struct str id, account, node; bool lost, leased; }; /* node: where it is to leave; lost: it is silent; leased: its lease may not be over */

@@ -7,49 +7,49 @@
  * The comment above a line gives "payload -> result" and the errors.
  * Without DECLARE, this file only includes the headers that define the payloads. */
 #ifndef DECLARE
-#include "model/accesskey.h"
-#include "model/account.h"
+#include "model/account/accesskey.h"
+#include "model/account/account.h"
 #include "model/alert.h"
-#include "model/authority.h"
-#include "model/backup.h"
-#include "model/billing.h"
-#include "model/bucket.h"
+#include "model/node/authority.h"
+#include "model/backup/backup.h"
+#include "model/billing/billing.h"
+#include "model/object/bucket.h"
 #include "model/command.h"
-#include "model/container.h"
-#include "model/disk_restore.h"
-#include "model/door.h"
-#include "model/fabric.h"
-#include "model/failover.h"
-#include "model/firewall.h"
-#include "model/grant.h"
-#include "model/image.h"
-#include "model/initial_files.h"
-#include "model/instance.h"
-#include "model/job.h"
-#include "model/lifecycle.h"
-#include "model/listing.h"
-#include "model/migration.h"
-#include "model/node_kind.h"
-#include "model/drbd_volume.h"
-#include "model/object.h"
-#include "model/package.h"
-#include "model/operation.h"
-#include "model/project.h"
-#include "model/room.h"
-#include "model/s3_setting.h"
-#include "model/pool.h"
-#include "model/rbac.h"
-#include "model/removed_volume.h"
-#include "model/sealed_credential.h"
-#include "model/secret.h"
-#include "model/service.h"
-#include "model/session.h"
-#include "model/suspension.h"
-#include "model/tidy.h"
-#include "model/usage.h"
-#include "model/vm.h"
-#include "model/volume_snapshot.h"
-#include "model/volume_standby.h"
+#include "model/container/container.h"
+#include "model/backup/disk_restore.h"
+#include "model/door/door.h"
+#include "model/network/fabric.h"
+#include "model/node/failover.h"
+#include "model/network/firewall.h"
+#include "model/account/grant.h"
+#include "model/image/image.h"
+#include "model/container/initial_files.h"
+#include "model/container/instance.h"
+#include "model/object/job.h"
+#include "model/container/lifecycle.h"
+#include "model/container/listing.h"
+#include "model/volume/migration.h"
+#include "model/node/node_kind.h"
+#include "model/volume/drbd_volume.h"
+#include "model/object/object.h"
+#include "model/billing/package.h"
+#include "model/project/operation.h"
+#include "model/project/project.h"
+#include "model/node/room.h"
+#include "model/object/s3_setting.h"
+#include "model/network/pool.h"
+#include "model/account/rbac.h"
+#include "model/volume/removed_volume.h"
+#include "model/account/sealed_credential.h"
+#include "model/service/secret.h"
+#include "model/service/service.h"
+#include "model/account/session.h"
+#include "model/account/suspension.h"
+#include "model/node/tidy.h"
+#include "model/billing/usage.h"
+#include "model/container/vm.h"
+#include "model/volume/volume_snapshot.h"
+#include "model/volume/volume_standby.h"
 #define DECLARE(...)
 #endif
 
@@ -305,7 +305,7 @@ DECLARE(CMD_IMAGE_PARENT, 44, "image.parent", image_step, cmd_image_parent, 0)
 /* image_holdings, from a node: its keys H/ */
 DECLARE(CMD_IMAGE_HOLDINGS, 48, "image.holdings", image_holdings, cmd_image_holdings, FROM_NODE | WORKER_MAY)
 
-/* by_name (not used) -> volume: the account's tree (model/binds.h), on a node */
+/* by_name (not used) -> volume: the account's tree (model/volume/binds.h), on a node */
 DECLARE(CMD_BIND_TREE_ENSURE, 150, "binds.ensure", by_name, cmd_bind_tree_ensure, MAKES | TAKES)
 
 /* Takes, renews or releases a project's lock, or a place in its queue; the first makes the project. EBUSY */
@@ -348,7 +348,7 @@ DECLARE(CMD_VOLUME_CREATE, 50, "volume.create", volume, cmd_volume_create, MAKES
 DECLARE(CMD_VOLUME_SET, 140, "volume.set", volume, cmd_volume_set, 0)
 /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
 DECLARE(CMD_VOLUME_REMOVE, 51, "volume.remove", by_name, cmd_volume_remove, 0)
-/* removed_request -> undeleted (model/volume_restore.h). EEXIST: the name is taken. Event create, for a new volume */
+/* removed_request -> undeleted (model/volume/volume_restore.h). EEXIST: the name is taken. Event create, for a new volume */
 DECLARE(CMD_VOLUME_UNDELETE, 197, "volume.undelete", removed_request, cmd_volume_undelete, MAKES | TAKES)
 /* removed_request with ids. Event purge */
 DECLARE(CMD_VOLUME_PURGE, 198, "volume.purge", removed_request, cmd_volume_purge, 0)
@@ -364,11 +364,11 @@ DECLARE(CMD_VOLUME_SNAPSHOT, 194, "volume.snapshot", snapshot_plan, cmd_volume_s
 DECLARE(CMD_VOLUME_SNAPSHOT_REPORT, 195, "volume.snapshot-report", snapshot_plan, cmd_volume_snapshot_report, 0)
 /* volume: ends its hold. With `hold` still set the restore has failed, and the volume goes */
 DECLARE(CMD_VOLUME_RESTORED, 196, "volume.restored", volume, cmd_volume_restored, 0)
-/* volume_restore with volume, snapshot, taken and disk, or with volume, source and failover -> volume_restore (model/volume_restore.h) */
+/* volume_restore with volume, snapshot, taken and disk, or with volume, source and failover -> volume_restore (model/volume/volume_restore.h) */
 DECLARE(CMD_RESTORE_BEGIN, 208, "restore.begin", volume_restore, cmd_restore_begin, 0)
 /* restore_step -> volume_restore, from its target. ESTALE: given up. ETIME: too early for the switch */
 DECLARE(CMD_RESTORE_STEP, 209, "restore.step", restore_step, cmd_restore_step, 0)
-/* by_name, of a volume: keeps or replaces its standby (model/volume_standby.h) */
+/* by_name, of a volume: keeps or replaces its standby (model/volume/volume_standby.h) */
 DECLARE(CMD_STANDBY_REVIEW, 137, "standby.review", by_name, cmd_standby_review, FROM_NODE | MANAGERS_ONLY)
 /* volume_standby, from the standby: with `fetching` before an update, and without after it. ESTALE: it has been replaced */
 DECLARE(CMD_STANDBY_REPORT, 136, "standby.report", volume_standby, cmd_standby_report, 0)
@@ -380,7 +380,7 @@ DECLARE(CMD_DRBD_VOLUME_PROMOTE, 82, "mirror.promote", drbd_volume_step, cmd_drb
 DECLARE(CMD_DRBD_VOLUME_TEND, 83, "mirror.tend", drbd_volume_step, cmd_drbd_volume_tend, FROM_NODE | MANAGERS_ONLY)
 /* by_id of a mirror, from a node: its key unmirror/ has been dealt with */
 DECLARE(CMD_DRBD_VOLUME_DISCARDED, 84, "mirror.discarded", by_id, cmd_drbd_volume_discarded, FROM_NODE | WORKER_MAY)
-/* migration_begin -> migration (model/migration.h) */
+/* migration_begin -> migration (model/volume/migration.h) */
 DECLARE(CMD_MIGRATION_BEGIN, 191, "migration.begin", migration_begin, cmd_migration_begin, 0)
 /* migration_step -> migration */
 DECLARE(CMD_MIGRATION_ACTION, 192, "migration.action", migration_step, cmd_migration_action, WORKER_MAY)

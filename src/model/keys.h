@@ -14,7 +14,7 @@
 #define KEY_CONTAINER_NAME  "n" /* /<account>/<name>: container id (raw bytes) */
 #define KEY_WORK            "w" /* /<node>/<id>: account (raw bytes), perhaps with "/<revision of its last change>": this container waits for work by its node */
 #define KEY_HEALTH          "h" /* /<account>/<id>: struct health: results of a container's health check when its status changed last */
-#define KEY_INITIAL_FILES   "f" /* /<account>/<id>/...: files that were copied in before its first start (model/initial_files.h) */
+#define KEY_INITIAL_FILES   "f" /* /<account>/<id>/...: files that were copied in before its first start (model/container/initial_files.h) */
 #define KEY_INSTANCE        "l" /* /<account>/<id>: struct instance: what CloudAPI keeps about a container */
 #define KEY_TOMBSTONE       "L" /* /<account>/<id>: struct container, a few fields: the tombstone of one that had an l/ */
 #define KEY_EXEC            "x" /* /<account>/<exec id>: struct exec */
@@ -45,7 +45,7 @@
 #define KEY_NODE_ADDRESS    "Z" /* /<network id>/<node>: address (raw bytes) that this node itself has in the network; with IPv6: both, with a blank between */
 #define KEY_JOIN_TOKEN      "T" /* /<hash>: struct join_token */
 #define KEY_USAGE_HOUR      "Y" /* /<hour>/<account>: struct usage_total: what its containers used in that hour ("2026-11-28T01", UTC) */
-#define KEY_USAGE_DAY       "y" /* /<day>/<account>: struct usage_total: in that day; hours become days after a while (model/usage.h) */
+#define KEY_USAGE_DAY       "y" /* /<day>/<account>: struct usage_total: in that day; hours become days after a while (model/billing/usage.h) */
 #define KEY_USAGE_SEEN      "U" /* /<node id>: struct usage_seen: the last roll-up of usage by this node that was counted */
 #define KEY_EVENT           "e" /* /<revision, 20 digits>/<n, 6>: struct event */
 #define KEY_CLUSTER         "m/cluster" /* struct cluster. The store's own m/applied (store/lmdb.h) is not part of write sets */

@@ -3,7 +3,7 @@
 #define MODEL_METRICS_H
 
 #include "base/buf.h"
-#include "model/usage.h"
+#include "model/billing/usage.h"
 
 /* A container's plain metrics: X(tag, C type, member, Prometheus type, name, help).
  * node/telemetry/metrics.c fills them in. A gauge that is negative is unknown, and left out. */

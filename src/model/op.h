@@ -3,9 +3,9 @@
 #define MODEL_OP_H
 
 #include "model/command.h"
-#include "model/disks.h"
-#include "model/egress.h"
-#include "model/task_log.h"
+#include "model/node/disks.h"
+#include "model/network/egress.h"
+#include "model/service/task_log.h"
 
 /* The errno of a node role that has not found its containers yet. It has done nothing, so the call may be retried. */
 #define OP_TOO_EARLY ENAVAIL
@@ -18,15 +18,15 @@ enum op {
 	OP_READY        = 5,   /* a role -> serve, event: ready */
 	OP_STOP         = 6,   /* serve -> node, event: stop all containers, then answer OP_READY. To dns: end, or answer OP_READY and outlive serve */
 	OP_JOINED       = 7,   /* state -> serve: joined_key: a token was used; this key may be given credentials */
-	OP_CA_SEAL      = 8,   /* peer -> serve: ca_seal with the machine's point -> credentials (model/join.h) */
+	OP_CA_SEAL      = 8,   /* peer -> serve: ca_seal with the machine's point -> credentials (model/node/join.h) */
 	OP_CREDENTIALS  = 95,  /* peer -> serve: credentials that a manager has issued to this node */
-	OP_AUTHORITY_MAKE = 102, /* api -> serve: authority_rotation (model/authority.h) -> the same, completed */
+	OP_AUTHORITY_MAKE = 102, /* api -> serve: authority_rotation (model/node/authority.h) -> the same, completed */
 	OP_AUTHORITY_TAKE = 103, /* node -> serve: authority_files */
 	OP_SEALED_RENEW = 104, /* api -> node: resealing with a key -> the same, completed */
 	OP_REMOVED      = 105, /* peer -> state, event: a manager says that this node is no member any more */
 	OP_PARTNERS     = 9,   /* serve -> state, node: (empty) -> channel with the bits of all roles that it has one to */
 	OP_CLOUDAPI_PORT = 214, /* node -> serve, event: revision, whose number is the port that CloudAPI is to have */
-	OP_REJOIN       = 14,  /* peer -> serve, event: rejoin (model/join.h): the data center was recovered without this node */
+	OP_REJOIN       = 14,  /* peer -> serve, event: rejoin (model/node/join.h): the data center was recovered without this node */
 
 	/* state and peer: one link for each direction, frames of a length (4 bytes, little-endian) and a message */
 	OP_LINK         = 70,  /* peer -> state, event: link (fd: messages of that server come here) */
@@ -36,7 +36,7 @@ enum op {
 	OP_REMOTE       = 72,  /* api, node -> peer: remote_call (fds of the operation) -> the answer of the other node's role (its fds) */
 
 	/* worker -> manager, by OP_REMOTE */
-	OP_RESEAL       = 96,  /* to the node role: reseal_call (model/node_kind.h) -> secret_data, sealed for the worker */
+	OP_RESEAL       = 96,  /* to the node role: reseal_call (model/node/node_kind.h) -> secret_data, sealed for the worker */
 	OP_GUEST_DOCKER = 97,  /* to the api role: stream_call with id and account (fd: a connection to that container's Docker socket) */
 
 	/* for operators */
@@ -46,7 +46,7 @@ enum op {
 	OP_AUDIT        = 146, /* api -> node: audit_query -> (fd: the lines of audit/search.h) */
 	OP_AUDIT_FILE   = 147, /* api -> serve: revision, whose number is an enum audit_log -> (fd: its newest file, to append) */
 	OP_NODE_FACTS   = 171, /* api -> node: (empty) -> text_reply (os/facts.h) */
-	OP_WAITING      = 93,  /* api -> peer, also by OP_REMOTE: (empty) -> waiting_report (model/waiting.h) */
+	OP_WAITING      = 93,  /* api -> peer, also by OP_REMOTE: (empty) -> waiting_report (model/node/waiting.h) */
 
 	OP_FETCH        = 75,  /* node -> peer: save_call -> (fd: what OP_SAVE of a node that has it answers) */
 	OP_BLOB_SESSION = 160, /* api, peer -> blob, also by OP_REMOTE: (empty) -> (fd: a session, object/frame.h) */
@@ -62,7 +62,7 @@ enum op {
 	OP_TOP          = 24,  /* top_call -> text_reply (JSON) */
 	OP_STATS        = 25,  /* by_id -> stats_reply */
 	OP_METRICS      = 185, /* by_id -> container_metrics (model/metrics.h) */
-	OP_FIREWALL_LOG = 155, /* fw_log_call -> fw_log (model/firewall.h) */
+	OP_FIREWALL_LOG = 155, /* fw_log_call -> fw_log (model/network/firewall.h) */
 	OP_ROLE_METRICS = 186, /* (empty) -> role_metrics; the state role answers it too */
 	OP_ARCHIVE_STAT = 26,  /* archive_call -> archive_stat */
 	OP_ARCHIVE_GET  = 27,  /* archive_call -> archive_stat (fd: tar) */
@@ -89,7 +89,7 @@ enum op {
 	OP_SHARE        = 230, /* a mount's client -> node, and on by OP_REMOTE: share_call -> (fd: a stream of volume/share/share.h) */
 	OP_SIZES        = 67,  /* sizes_call -> (fd: a line for each name: its bytes, or -1) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
-	OP_SNAPSHOT     = 120, /* snapshot_call (model/instance.h) -> answer when it is done */
+	OP_SNAPSHOT     = 120, /* snapshot_call (model/container/instance.h) -> answer when it is done */
 	OP_NODE_INFO    = 36,  /* (empty) -> node_info */
 	OP_LIMITS       = 38,  /* container_updated: the limits of the record at that revision or later hold now for the running container */
 	OP_HEALTH       = 46,  /* by_id -> health: the last results of its health check */
@@ -102,8 +102,8 @@ enum op {
 	OP_BUILD_COPY   = 63,  /* build_copy (fd: progress, as OP_COMMIT) -> answer when the files are copied; the layer is being made */
 	OP_BUILD_INPUTS = 140, /* step_inputs (fd: guard) -> (fds: its sockets). The container has them until the guard hangs up */
 	OP_BUILD_EXPORT = 141, /* build_copy with `from` (fd: the image's files go there as a tar) -> answer when that begins */
-	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/system.h) */
-	OP_DOOR_API_CERTIFICATE = 236, /* api -> node: -> certificate, with its key in the clear (model/door.h) */
+	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/node/system.h) */
+	OP_DOOR_API_CERTIFICATE = 236, /* api -> node: -> certificate, with its key in the clear (model/door/door.h) */
 	OP_DOOR_LOG     = 237, /* door_log_call -> (fd: lines, see door/access_log.c) */
 	OP_CREDENTIAL_OPEN = 98, /* api -> node: sealed_credential -> text_reply: its secret */
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */

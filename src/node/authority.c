@@ -1,12 +1,12 @@
-/* The node role's part in a rotation (model/authority.h). It reports which CA this node has, passes
- * serve the keys that the state holds for it, and seals records again for the api role. serve
- * restarts this role whenever it has changed the files. */
+/* The node role's part in a rotation (model/node/authority.h). It reports which CA this node has,
+ * passes serve the keys that the state holds for it, and seals records again for the api role.
+ * serve restarts this role whenever it has changed the files. */
 #include "node/authority.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/crypto/ca_bundle.h"
-#include "model/secret.h"
+#include "model/service/secret.h"
 #include "os/path.h"
 #include "store/sealed.h"
 

@@ -2,9 +2,9 @@
  */
 #include "node/handlers.h"
 
-#include "model/sealed_credential.h"
-#include "model/secrets_key.h"
-#include "node/start_steps.h"
+#include "model/account/sealed_credential.h"
+#include "model/service/secrets_key.h"
+#include "node/container/start_steps.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 #include "node/disk_report.h"
 
 #include "model/keys.h"
-#include "model/room.h"
+#include "model/node/room.h"
 #include "node/offer.h"
 #include "node/report.h"
 #include "os/machine.h"

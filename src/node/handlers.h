@@ -4,10 +4,10 @@
 
 #include "node/node.h"
 
-/* node/ops.c, node/streams.c, node/image/images.c, node/image/build.c */
+/* node/ops.c, node/container/streams.c, node/image/images.c, node/image/build.c */
 extern const struct ipc_op node_api_ops[];
 ipc_whose_fn node_call_owner;                         /* how long one of those takes is often for its account to say */
-/* node/net/dns.c: what the dns role may ask. */
+/* node/network/dns.c: what the dns role may ask. */
 extern const struct ipc_op node_dns_ops[];
 ipc_whose_fn node_dns_owner; /* the account whose share of the loop a request uses */
 /* The record of a container of this account on this node. ENOENT. */

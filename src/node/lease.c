@@ -1,13 +1,13 @@
 /* The lease: until when this node may run containers that others may start elsewhere (sched/watch.h). Each answer of the
  * leader to "do you still lead?" is good for LEASE_MS from when the question was sent. When it is over the node stops
- * what is fenced (model/failover.h). Its end lies in a file of the run directory, by the clock that goes on while a machine sleeps, so that a node role that
+ * what is fenced (model/node/failover.h). Its end lies in a file of the run directory, by the clock that goes on while a machine sleeps, so that a node role that
  * is started again while the leader cannot be reached keeps it, too, and the watchdog knows it. */
 #include "node/lease.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "model/failover.h"
-#include "node/stop.h"
+#include "model/node/failover.h"
+#include "node/container/stop.h"
 #include "node/watchdog.h"
 #include "os/fd.h"
 #include "runtime/watchlist.h"

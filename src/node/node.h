@@ -43,7 +43,7 @@ struct node_role {
 	unsigned char   far_seen[32];                 /* digest of the ports in use that far_ports was made of */
 	struct map      far_changed;                  /* containers and accounts whose ports, if they have any, are to be looked at */
 	struct share    far_share;
-	struct map      turns;                        /* account -> struct turns (node/net/remotes.c) */
+	struct map      turns;                        /* account -> struct turns (node/network/remotes.c) */
 	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
 	struct list     reports;                      /* struct report not yet acknowledged by the state role */
@@ -56,7 +56,7 @@ struct node_role {
 	char             copied_for[80];              /* the account whose image was the last to be copied here */
 	int64_t          copies_cpu_ms;               /* that the last look for one took */
 	bool             holdings_in_flight;          /* a CMD_IMAGE_HOLDINGS */
-	bool             worker;                      /* this node runs as one (model/node_kind.h) */
+	bool             worker;                      /* this node runs as one (model/node/node_kind.h) */
 	bool             fetch_failed;                /* the last one did */
 	struct { pid_t child; int64_t doing, done, began_ms; struct loop_timer rest; } udp; /* net_udp(); of overlay_udp_changes() */
 	struct { int64_t until_ms; int fd; struct loop_timer timer; } lease; /* clock_boot_ms; its file */
@@ -77,7 +77,7 @@ struct node_role {
 	int64_t         port_asked_ms;                /* when serve was last asked to move CloudAPI */
 	int64_t         link_speed;                   /* link_shares_open() */
 	int64_t         low_memory;                   /* eviction_open() */
-	struct pairs    listeners;                    /* of serve: model/listeners.h */
+	struct pairs    listeners;                    /* of serve: model/node/listeners.h */
 	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, sole_voter, dns_dirty, remotes_dirty,
 			nodes_dirty,          /* another node's record has changed */
 			ips_telling,          /* that the machine has other addresses now is on its way to the state */
@@ -112,7 +112,7 @@ struct pending_attach {
 	struct loop_watch watch;                      /* for its going */
 };
 
-struct unpack_progress {                              /* node/initial_files.c */
+struct unpack_progress {                              /* node/container/initial_files.c */
 	int64_t     restarts;                         /* restart_count of the record that it is for */
 	size_t      done;                             /* archives */
 	bool        busy;                             /* a worker is at the next one, and reports by `watch` */
@@ -120,10 +120,10 @@ struct unpack_progress {                              /* node/initial_files.c */
 	struct err  failure;
 };
 
-struct eviction_cause { int64_t limit, locks, sockets, shared, used, reserved; }; /* bytes; node/eviction.c */
+struct eviction_cause { int64_t limit, locks, sockets, shared, used, reserved; }; /* bytes; node/container/eviction.c */
 
-struct lingering { int64_t since_ms, next_ms, signalled_ms; bool judged; }; /* monotonic; node/linger.c */
-struct activity { bool sampled; uint64_t written; int64_t wrote_ms, opened_ms; }; /* node/activity.c */
+struct lingering { int64_t since_ms, next_ms, signalled_ms; bool judged; }; /* monotonic; node/container/linger.c */
+struct activity { bool sampled; uint64_t written; int64_t wrote_ms, opened_ms; }; /* node/service/activity.c */
 
 /* A container as this process knows it. Everything of it can be found again by looking: at the state, at the shims. */
 struct local {
@@ -135,7 +135,7 @@ struct local {
 	int64_t        rec_revision;                  /* of the change that made it so, as its key w/ says; 0: not known */
 	struct str     id, account;
 	enum phase     phase;
-	int            netns;                         /* while it is being stopped (node/net/deferred_netns.h); or -1 */
+	int            netns;                         /* while it is being stopped (node/network/deferred_netns.h); or -1 */
 	int            watch_fd;                      /* events of its shim; -1: none */
 	struct loop_watch watch;
 	struct list    attaches;                      /* clients that came before the start */
@@ -158,7 +158,7 @@ struct local {
 	int64_t        busy_port, busy_ports;         /* before a start: the last random host port reported as in use, and how many were */
 	struct list    syncs;                         /* exec_inspect waits for exec reports */
 	struct list    asks;                          /* its shim has not answered yet (node/ask.c) */
-	struct connecting *connecting;                /* a child changes its networks (node/net/connect.c); or NULL */
+	struct connecting *connecting;                /* a child changes its networks (node/network/connect.c); or NULL */
 	struct unpack_progress unpack;
 	struct eviction_cause evicted;                /* all 0 unless this run was killed for that */
 	struct lingering linger;                       /* all 0 until this run is to stop */

@@ -32,10 +32,10 @@ bool offer_is_its_limit(const struct container *c)
 	return c->booking.overcommits && offer_limits(c).memory == offer_of_node().memory;
 }
 
-/* This decides if memory goes faster than node/eviction.c can act. The kernel kills the process
- * with the most memory, and adds a thousandth of the machine's for each point of the score. So one
- * that is above its reservation outranks any process with a score of 0, and the furthest above goes
- * first. */
+/* This decides if memory goes faster than node/container/eviction.c can act. The kernel kills the
+ * process with the most memory, and adds a thousandth of the machine's for each point of the score.
+ * So one that is above its reservation outranks any process with a score of 0, and the furthest
+ * above goes first. */
 int64_t offer_oom_score(const struct container *c)
 {
 	int64_t asked = c->host.oom_score_adj, reserved;

@@ -1,8 +1,9 @@
-/* What this node offers to containers, and what that means for one of them (model/sizing.h). */
+/* What this node offers to containers, and what that means for one of them
+ * (model/container/sizing.h). */
 #ifndef NODE_OFFER_H
 #define NODE_OFFER_H
 
-#include "model/sizing.h"
+#include "model/container/sizing.h"
 
 struct node_offer offer_of_node(void);
 struct resources offer_limits(const struct container *c);

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "codec/rec.h"
-#include "node/life.h"
+#include "node/container/life.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,14 +1,14 @@
 /* Secrets and initial files on a worker. It cannot open the records, so before a container starts
  * it asks a manager to seal them again for its own key, and keeps the result in memory for a
  * minute. The plain text under a key never changes, so the key names a copy. */
-#include "node/start_steps.h"
+#include "node/container/start_steps.h"
 
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/initial_files.h"
-#include "model/node_kind.h"
-#include "model/secret.h"
+#include "model/container/initial_files.h"
+#include "model/node/node_kind.h"
+#include "model/service/secret.h"
 #include "node/authority.h"
 
 #include <errno.h>

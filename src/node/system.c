@@ -1,8 +1,8 @@
-/* The node role on a machine where `triton init` is process 1 (model/system.h). */
+/* The node role on a machine where `triton init` is process 1 (model/node/system.h). */
 #include "node/system.h"
 
 #include "base/version.h"
-#include "model/system.h"
+#include "model/node/system.h"
 #include "node/node.h"
 #include "os/path.h"
 

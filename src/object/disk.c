@@ -5,8 +5,8 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "ipc/msg.h"
-#include "model/room.h"
-#include "model/tidy.h"
+#include "model/node/room.h"
+#include "model/node/tidy.h"
 #include "object/frame.h"
 
 #include <fcntl.h>

@@ -23,7 +23,7 @@
 #ifndef OBJECT_FRAME_H
 #define OBJECT_FRAME_H
 
-#include "model/object.h"
+#include "model/object/object.h"
 
 #define BLOB_BLOCK     (128 << 10)
 #define BLOB_SHARDS    256 /* by the first two digits of the id */

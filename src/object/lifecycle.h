@@ -3,7 +3,7 @@
 #ifndef OBJECT_LIFECYCLE_H
 #define OBJECT_LIFECYCLE_H
 
-#include "model/lifecycle.h"
+#include "model/container/lifecycle.h"
 #include "object/keys.h"
 
 struct expiry {

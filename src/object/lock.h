@@ -3,7 +3,7 @@
 #define OBJECT_LOCK_H
 
 #include "base/clock.h"
-#include "model/object.h"
+#include "model/object/object.h"
 
 #define LOCK_YEARS_MAX 100
 

@@ -2,7 +2,7 @@
 #ifndef OBJECT_PATH_H
 #define OBJECT_PATH_H
 
-#include "model/object.h"
+#include "model/object/object.h"
 
 #define OBJECT_TOPS 5
 extern const char *const object_tops[OBJECT_TOPS]; /* every account's directories, sorted */

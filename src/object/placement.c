@@ -1,7 +1,7 @@
 #include "object/placement.h"
 
 #include "base/find.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n)
 {

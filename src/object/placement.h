@@ -2,9 +2,9 @@
 #ifndef OBJECT_PLACEMENT_H
 #define OBJECT_PLACEMENT_H
 
-#include "model/bucket.h"
-#include "model/image.h"
-#include "model/object.h"
+#include "model/image/image.h"
+#include "model/object/bucket.h"
+#include "model/object/object.h"
 
 struct holder {
 	struct str id, name, rack;

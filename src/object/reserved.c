@@ -1,6 +1,6 @@
 #include "object/reserved.h"
 
-#include "model/image.h"
+#include "model/image/image.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* Two directories of each account hold what the data center writes for it. Pure.
  *
- *     /LOGIN/stor/volume-snapshots/VOLUME/NAME        model/volume_snapshot.h
+ *     /LOGIN/stor/volume-snapshots/VOLUME/NAME        model/volume/volume_snapshot.h
  *     /LOGIN/reports/logs/SERVICE.SERVICE_ID/...      api/service/kept_logs.h */
 #ifndef OBJECT_RESERVED_H
 #define OBJECT_RESERVED_H

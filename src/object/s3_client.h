@@ -5,7 +5,7 @@
 
 #include "http/client.h"
 #include "http/resolve.h"
-#include "model/bucket.h"
+#include "model/object/bucket.h"
 #include "object/s3_retry.h"
 
 struct s3_client {

@@ -1,7 +1,7 @@
 #include "object/tree.h"
 
 #include "codec/rec.h"
-#include "model/account.h"
+#include "model/account/account.h"
 #include "model/keys.h"
 #include "object/reserved.h"
 

@@ -2,7 +2,8 @@
 #ifndef OS_TRUST_STORE_H
 #define OS_TRUST_STORE_H
 
-/* Where the door and the backups find their node's (node/own_egress.c). Go reads all files there.
+/* Where the door and the backups find their node's (node/network/own_egress.c). Go reads all files
+ * there.
  */
 #define TRUST_STORE_OF_NODE "/etc/ssl/certs/node.crt"
 

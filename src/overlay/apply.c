@@ -1,6 +1,6 @@
 #include "overlay/apply.h"
 #include "base/fd.h"
-#include "model/encryption.h"
+#include "model/network/encryption.h"
 #include "os/net/netns.h"
 #include "os/path.h"
 #include "os/tunable.h"

@@ -9,7 +9,7 @@
 #ifndef OVERLAY_APPLY_H
 #define OVERLAY_APPLY_H
 
-#include "model/listeners.h"
+#include "model/node/listeners.h"
 #include "overlay/plan.h"
 
 struct overlay;

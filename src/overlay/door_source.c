@@ -1,6 +1,6 @@
 #include "overlay/door_source.h"
 
-#include "model/door.h"
+#include "model/door/door.h"
 #include "overlay/state.h"
 
 static const struct ip on_uplinks = { 4, { 198, 19, 255, 250 } };

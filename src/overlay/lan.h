@@ -4,7 +4,7 @@
 #ifndef OVERLAY_LAN_H
 #define OVERLAY_LAN_H
 
-#include "model/pool.h"
+#include "model/network/pool.h"
 #include "os/net/netlink.h"
 #include "overlay/apply.h"
 

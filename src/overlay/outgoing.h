@@ -1,10 +1,10 @@
-/* Refuses the new connections that the setting block-outgoing names (model/outgoing.h). The rules
- * have a table of their own in the node's namespace. So they hold while the node's other table is
- * made anew, and a node without the setting has no such chain to pass. */
+/* Refuses the new connections that the setting block-outgoing names (model/network/outgoing.h). The
+ * rules have a table of their own in the node's namespace. So they hold while the node's other
+ * table is made anew, and a node without the setting has no such chain to pass. */
 #ifndef OVERLAY_OUTGOING_H
 #define OVERLAY_OUTGOING_H
 
-#include "model/outgoing.h"
+#include "model/network/outgoing.h"
 #include "overlay/apply.h"
 
 struct overlay_outgoing {

@@ -1,6 +1,6 @@
 #include "overlay/rules.h"
 
-#include "model/door.h"
+#include "model/door/door.h"
 #include "overlay/door_source.h"
 #include "overlay/firewall.h"
 #include "overlay/leaf.h"

@@ -3,7 +3,7 @@
 #ifndef OVERLAY_RULES_H
 #define OVERLAY_RULES_H
 
-#include "model/listeners.h"
+#include "model/node/listeners.h"
 #include "os/net/nft.h"
 #include "overlay/plan.h"
 

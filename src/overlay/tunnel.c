@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/map_values.h"
-#include "model/drbd_ports.h"
+#include "model/volume/drbd_ports.h"
 #include "os/net/netns.h"
 #include "overlay/state.h"
 

@@ -1,7 +1,7 @@
 #include "overlay/tunnel_plan.h"
 
 #include "codec/hex.h"
-#include "model/drbd_ports.h"
+#include "model/volume/drbd_ports.h"
 #include "overlay/plan.h"
 
 #include <netinet/in.h>

@@ -3,7 +3,7 @@
 #define OVERLAY_TUNNEL_PLAN_H
 
 #include "base/map.h"
-#include "model/encryption.h"
+#include "model/network/encryption.h"
 #include "os/net/wireguard.h"
 
 struct tunnel_peer {

@@ -2,7 +2,7 @@
 #include "replica/parts.h"
 
 #include "codec/rec.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 
 #include <errno.h>
 

@@ -6,12 +6,12 @@
 #include "cluster/engine.h"
 #include "cluster/lineage.h"
 #include "codec/rec.h"
-#include "model/account.h"
+#include "model/account/account.h"
 #include "model/keys.h"
-#include "model/serial.h"
+#include "model/network/serial.h"
 #include "os/path.h"
+#include "store/account/loss.h"
 #include "store/commands.h"
-#include "store/loss.h"
 #include "store/snapshot.h"
 
 #include <errno.h>

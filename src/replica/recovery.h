@@ -6,7 +6,7 @@
 #ifndef REPLICA_RECOVERY_H
 #define REPLICA_RECOVERY_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 #include "store/db.h"
 
 struct recovery_node {

@@ -1,8 +1,8 @@
 #include "replica/parts.h"
 
 #include "base/version.h"
-#include "model/image.h"
-#include "model/service.h"
+#include "model/image/image.h"
+#include "model/service/service.h"
 #include "store/event.h"
 
 #include <assert.h>

@@ -2,7 +2,7 @@
 #include "replica/parts.h"
 
 #include "base/share.h"
-#include "model/account.h"
+#include "model/account/account.h"
 
 /* Whose time it takes. What nodes say of an account's containers and images is that account's; but for events, which are no work, and of which
  * any number could pile up. What they say in the operator's name is nobody's. */

@@ -7,7 +7,7 @@
 #include "dns/listener.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
-#include "model/cns.h"
+#include "model/network/cns.h"
 #include "model/op.h"
 #include "os/fd.h"
 #include "role/confine.h"

@@ -4,7 +4,7 @@
 #include "base/ip.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "model/failover.h"
+#include "model/node/failover.h"
 #include "os/cgroup/cgroup.h"
 #include "os/path.h"
 #include "os/proc.h"

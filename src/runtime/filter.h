@@ -1,8 +1,8 @@
-/* A profile of one's own (model/seccomp.h) as a filter for this machine. */
+/* A profile of one's own (model/container/seccomp.h) as a filter for this machine. */
 #ifndef RUNTIME_FILTER_H
 #define RUNTIME_FILTER_H
 
-#include "model/seccomp.h"
+#include "model/container/seccomp.h"
 #include "os/seccomp.h"
 
 /* `kernel` is the running one as version << 16 | patch level, `caps` the container's bounding set. Names that this machine does not

@@ -1,6 +1,6 @@
 /* The process inside: init of a new container, or an exec into a running one, from clone to execve. Both run with the
  * container's own rights only; the image's files are hostile. Failures go to the starter as one message. */
-#include "model/vm.h"
+#include "model/container/vm.h"
 #include "runtime/parts.h"
 #include "os/apparmor.h"
 #include "os/fd.h"

@@ -1,6 +1,6 @@
 #include "runtime/log_details.h"
 
-#include "model/logdest.h"
+#include "model/container/logdest.h"
 #include "base/regex.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef RUNTIME_LOG_DETAILS_H
 #define RUNTIME_LOG_DETAILS_H
 
-#include "model/container.h"
+#include "model/container/container.h"
 
 int log_details_check(const struct log_config *l, struct err *e); /* EINVAL: a pattern that is none */
 void log_details(struct arena *a, const struct container *c, struct pairs *out); /* sorted by key */

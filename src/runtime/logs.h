@@ -3,7 +3,7 @@
 #ifndef RUNTIME_LOGS_H
 #define RUNTIME_LOGS_H
 
-#include "model/task_log.h"
+#include "model/service/task_log.h"
 #include "runtime/jsonlog.h"
 #include "runtime/runtime.h"
 

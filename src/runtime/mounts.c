@@ -3,7 +3,7 @@
 #include "runtime/parts.h"
 #include "runtime/build.h"
 #include "base/find.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "model/messages.h"
 #include "os/mount.h"
 #include "os/path.h"

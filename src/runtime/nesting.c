@@ -1,6 +1,6 @@
 #include "runtime/nesting.h"
 
-#include "model/grant.h"
+#include "model/account/grant.h"
 #include "os/fd.h"
 #include "os/mount.h"
 #include "os/path.h"

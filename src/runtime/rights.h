@@ -2,7 +2,7 @@
 #ifndef RUNTIME_RIGHTS_H
 #define RUNTIME_RIGHTS_H
 
-#include "model/seccomp.h"
+#include "model/container/seccomp.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -13,9 +13,9 @@
 #define RUNTIME_RUNTIME_H
 
 #include "codec/field.h"
-#include "model/health.h"
-#include "model/seccomp.h"
-#include "model/usage.h"
+#include "model/container/health.h"
+#include "model/container/seccomp.h"
+#include "model/billing/usage.h"
 #include "os/cgroup/cgroup.h"
 
 #include <sys/types.h>
@@ -49,7 +49,7 @@ enum runtime_mount_kind { MOUNT_VOLUME = 1, MOUNT_BIND, MOUNT_TMPFS, MOUNT_IMAGE
 	MOUNT_TIMEZONE,                               /* source: the path for timezone_file() */
 	MOUNT_PROGRAM,                                /* a copy of this program */
 	MOUNT_OWN_DEVICE,                             /* source: a path in the container's own /dev */
-	MOUNT_SERVED = 230,                           /* a volume of another node; data: its share_call (model/share.h) */
+	MOUNT_SERVED = 230,                           /* a volume of another node; data: its share_call (model/volume/share.h) */
 	MOUNT_NFS,                                    /* source: the export; data: "nfs" or "nfs4"; options */
 	MOUNT_BUILD_CONTEXT = 140, MOUNT_BUILD_SOCKET, /* source: the id of a scratch root */
 	MOUNT_SECRET,                                 /* `data` as a file on a tmpfs */
@@ -108,7 +108,7 @@ struct runtime_spec {
 	bool        tty, stdin_open, stdin_once;
 	int64_t     rows, cols;                       /* first size of the terminal, 0: leave */
 	struct runtime_mounts mounts;
-	struct pairs template_fields, service_labels; /* for mounts that are templates (model/template.h) */
+	struct pairs template_fields, service_labels; /* for mounts that are templates (model/service/template.h) */
 	bool        hide_mount_points;                /* from its layer */
 	int64_t     shm_size;                         /* bytes; 0 is 64 MiB */
 	bool        read_only;

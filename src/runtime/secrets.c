@@ -1,8 +1,8 @@
 #include "runtime/secrets.h"
 
 #include "ipc/sandbox.h"
-#include "model/secret.h"
-#include "model/template.h"
+#include "model/service/secret.h"
+#include "model/service/template.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
 

@@ -3,7 +3,7 @@
 #ifndef RUNTIME_SNAPSHOT_H
 #define RUNTIME_SNAPSHOT_H
 
-#include "model/instance.h"
+#include "model/container/instance.h"
 #include "runtime/runtime.h"
 
 /* For a fresh child of the node, which becomes the container's root and closes all descriptors but

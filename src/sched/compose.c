@@ -1,7 +1,7 @@
 #include "sched/compose.h"
 
 #include "base/find.h"
-#include "model/door.h"
+#include "model/door/door.h"
 #include "sched/job_run.h"
 #include "sched/rollout_private.h"
 

@@ -17,7 +17,7 @@
 #ifndef SCHED_COMPOSE_H
 #define SCHED_COMPOSE_H
 
-#include "model/compose_rules.h"
+#include "model/project/compose_rules.h"
 #include "sched/rollout.h"
 
 bool compose_has_rule(const struct service_spec *spec, const char *rule);

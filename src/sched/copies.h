@@ -3,7 +3,7 @@
 #ifndef SCHED_COPIES_H
 #define SCHED_COPIES_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 
 #define COPIES 2
 

@@ -17,7 +17,7 @@
 #ifndef SCHED_DRBD_VOLUME_H
 #define SCHED_DRBD_VOLUME_H
 
-#include "model/drbd_volume.h"
+#include "model/volume/drbd_volume.h"
 #include "os/drbd.h"
 
 /* at a time on a node, whose volumes and Raft log share a disk */

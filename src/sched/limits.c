@@ -1,10 +1,10 @@
 #include "sched/limits.h"
 
 #include "codec/rec.h"
-#include "model/failover.h"
-#include "model/image.h"
-#include "model/drbd_volume.h"
-#include "model/service_endpoint.h"
+#include "model/node/failover.h"
+#include "model/image/image.h"
+#include "model/volume/drbd_volume.h"
+#include "model/service/service_endpoint.h"
 
 #include <errno.h>
 

@@ -7,7 +7,7 @@
 #define SCHED_LIMITS_H
 
 #include "base/map.h"
-#include "model/account.h"
+#include "model/account/account.h"
 
 #define HOLDINGS_KINDS "Eciv"                         /* of keys (model/keys.h), in their order: endpoints of services, containers, images, volumes */
 #define HOLDINGS_MEMORY_KINDS "c"                     /* those that hold memory */

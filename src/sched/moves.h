@@ -4,7 +4,7 @@
 #define SCHED_MOVES_H
 
 #include "base/map.h"
-#include "model/image.h"
+#include "model/image/image.h"
 
 #define MOVES_ACCOUNT 128                             /* on their way at once, of one account */
 #define MOVES_MAX     1024                            /* and of all */

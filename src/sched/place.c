@@ -1,5 +1,5 @@
-#include "model/sizing.h"
-#include "model/vm.h"
+#include "model/container/sizing.h"
+#include "model/container/vm.h"
 #include "sched/place.h"
 
 #include <errno.h>

@@ -1,17 +1,17 @@
-/* Which node a container goes to: pure functions over the leader's books (model/room.h). Nothing here reads the state;
- * store/placement.c offers candidates one after the other, in an order that lets it stop early.
+/* Which node a container goes to: pure functions over the leader's books (model/node/room.h). Nothing here reads the state;
+ * store/container/placement.c offers candidates one after the other, in an order that lets it stop early.
  *
  * What is never overbooked is memory that somebody asked for (-m, or a package by its label). A container of which nobody
  * said a size gets the default package, and counts fully while nodes are chosen, but a node that is full of such
  * promises takes more of them until a PLACE_ELASTIC-th of each is all that is left. CPUs are weights and disks are
  * thin, so of both a node promises several times what it has.
  *
- * A container that overcommits (model/sizing.h) needs only its stated reservation, and goes where the least memory is really used. */
+ * A container that overcommits (model/container/sizing.h) needs only its stated reservation, and goes where the least memory is really used. */
 #ifndef SCHED_PLACE_H
 #define SCHED_PLACE_H
 
-#include "model/container.h"
-#include "model/room.h"
+#include "model/container/container.h"
+#include "model/node/room.h"
 
 #define PLACE_ELASTIC 64                              /* a default package is sure of this part of its size */
 #define PLACE_CPUS    16                              /* times its CPUs, and ... */

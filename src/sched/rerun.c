@@ -1,8 +1,8 @@
 #include "sched/rerun.h"
 
 #include "base/find.h"
-#include "model/deploy.h"
-#include "model/project.h"
+#include "model/project/deploy.h"
+#include "model/project/project.h"
 #include "sched/compose.h"
 #include "sched/job_run.h"
 

@@ -1,7 +1,7 @@
 /* The order of a plan, and which tasks come and go in each slot. */
 #include "sched/rollout_private.h"
 
-#include "model/route_labels.h"
+#include "model/door/route_labels.h"
 
 #include "sched/job_run.h"
 

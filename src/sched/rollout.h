@@ -7,7 +7,7 @@
 #define SCHED_ROLLOUT_H
 
 #include "base/clock.h"
-#include "model/service.h"
+#include "model/service/service.h"
 
 /* A task without a health check whose port stays closed is ready after this. If another task's port
  * is open, it is waited for without a limit, since it may be migrating a database. */

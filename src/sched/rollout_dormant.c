@@ -1,5 +1,6 @@
 /* Which task stands for a slot while its service sleeps or its job waits for the next run. See
- * "Dormant tasks" in model/service.h. A slot has at most one, and at most one pending reservation.
+ * "Dormant tasks" in model/service/service.h. A slot has at most one, and at most one pending
+ * reservation.
  */
 #include "sched/rollout_private.h"
 

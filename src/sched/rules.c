@@ -2,8 +2,8 @@
 
 #include "base/ip.h"
 #include "codec/json.h"
-#include "model/node_kind.h"
-#include "model/vm.h"
+#include "model/node/node_kind.h"
+#include "model/container/vm.h"
 
 #include <errno.h>
 

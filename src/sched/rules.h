@@ -10,7 +10,7 @@
 #ifndef SCHED_RULES_H
 #define SCHED_RULES_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 #include "base/regex.h"
 
 #define LABEL_CONSTRAINTS "com.docker.swarm.constraints"

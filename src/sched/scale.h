@@ -2,7 +2,7 @@
 #ifndef SCHED_SCALE_H
 #define SCHED_SCALE_H
 
-#include "model/service.h"
+#include "model/service/service.h"
 
 /* EINVAL for any label below LABEL_SCALE that is unknown or malformed. Without such labels,
  * `out->max` is 0. */

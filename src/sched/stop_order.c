@@ -1,8 +1,8 @@
 #include "sched/stop_order.h"
 
 #include "base/find.h"
-#include "model/deploy.h"
-#include "model/suspension.h"
+#include "model/account/suspension.h"
+#include "model/project/deploy.h"
 #include "sched/rollout_private.h"
 
 #define KILL_NS                                                                          \

@@ -6,7 +6,7 @@
  * each service of the project that is. An update never waits.
  *
  * Tasks that stop with their node or for a move have the same order: see `needed` in
- * model/service.h, store/cmd/shutdown.c and node/shutdown.c. */
+ * model/service/service.h, store/cmd/shutdown.c and node/shutdown.c. */
 #ifndef SCHED_STOP_ORDER_H
 #define SCHED_STOP_ORDER_H
 

@@ -15,7 +15,7 @@
 #ifndef SCHED_WATCH_H
 #define SCHED_WATCH_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 
 #define WATCH_LOST_MS  7000
 #define WATCH_REPLACE_MS 9000

@@ -3,7 +3,7 @@
 #include "check/host_firewall.h"
 #include "image/address.h"
 #include "ipc/rundir.h"
-#include "node/start_steps.h"
+#include "node/container/start_steps.h"
 #include "os/trust_store.h"
 #include "serve/parts.h"
 #include "tool/request.h"

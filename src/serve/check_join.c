@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
-#include "model/encryption.h"
+#include "model/network/encryption.h"
 #include "os/fd.h"
 #include "serve/join.h"
 

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/crypto/seal.h"
-#include "model/join.h"
+#include "model/node/join.h"
 #include "model/op.h"
 #include "serve/ca_files.h"
 #include "serve/datadir.h"

@@ -7,9 +7,9 @@
 #include "codec/crypto/pem.h"
 #include "codec/crypto/seal.h"
 #include "codec/crypto/x509.h"
-#include "model/authority.h"
-#include "model/join.h"
-#include "model/node_kind.h"
+#include "model/node/authority.h"
+#include "model/node/join.h"
+#include "model/node/node_kind.h"
 #include "os/path.h"
 #include "serve/ca_files.h"
 

@@ -5,7 +5,7 @@
  *   <data>/lock                 held by serve: one instance for a directory
  *   <data>/node                 node id, one line
  *   <data>/ca/{key,cert}.pem    the authority; the key is root's alone, and decides after a rotation (codec/crypto/ca_bundle.h)
- *   <data>/ca/former.pem        during a rotation (model/authority.h)
+ *   <data>/ca/former.pem        during a rotation (model/node/authority.h)
  *   <data>/tls/{key,cert}.pem   what the Docker API and CloudAPI present
  *   <data>/peer/{key,cert}.pem  what this node shows to the other nodes, who know its key
  *   <data>/joined               "SERVER DATACENTER SUFFIX", when another node took this one in

@@ -2,7 +2,7 @@
 #include "dns/config.h"
 #include "dns/zone.h"
 #include "ipc/rundir.h"
-#include "model/cns.h"
+#include "model/network/cns.h"
 #include "serve/listen.h"
 #include "serve/parts.h"
 

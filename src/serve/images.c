@@ -1,5 +1,5 @@
 /* Starts the process that moves the data center to the images which were installed with this
- * program (tool/system_images.h). */
+ * program (tool/image/system_images.h). */
 #include "serve/parts.h"
 
 #include "base/log.h"

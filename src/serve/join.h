@@ -5,8 +5,8 @@
 #ifndef ROLE_JOIN_H
 #define ROLE_JOIN_H
 
-#include "model/check.h"
-#include "model/join.h"
+#include "model/node/check.h"
+#include "model/node/join.h"
 #include "serve/datadir.h"
 #include "serve/options.h"
 

@@ -1,6 +1,6 @@
 #include "serve/listen.h"
 
-#include "model/failover.h"
+#include "model/node/failover.h"
 #include "os/fd.h"
 #include "serve/options.h"
 

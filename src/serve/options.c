@@ -6,9 +6,9 @@
 #include "codec/text.h"
 #include "image/egress.h"
 #include "image/address.h"
-#include "model/cns.h"
-#include "model/listeners.h"
-#include "model/image.h"
+#include "model/network/cns.h"
+#include "model/node/listeners.h"
+#include "model/image/image.h"
 #include "overlay/plan.h"
 #include "web/certificate.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "model/egress.h"
+#include "model/network/egress.h"
 #include "serve/address.h"
 
 #define SERVE_PEER_DEFAULT "0.0.0.0:2377"
@@ -27,8 +27,8 @@ struct serve_options {
 	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns, blob */
 	int64_t     usage_days;                       /* that records of usage are kept */
 	bool        stop_containers;                  /* at SIGTERM */
-	int64_t     link_speed;                       /* Mbit/s; 0: as the drivers say (node/net/link_shares.h) */
-	int64_t     low_memory;                       /* bytes; -1: the default (node/eviction.h) */
+	int64_t     link_speed;                       /* Mbit/s; 0: as the drivers say (node/network/link_shares.h) */
+	int64_t     low_memory;                       /* bytes; -1: the default (node/container/eviction.h) */
 	bool        no_tuning;                        /* serve/tuning.c */
 	bool        no_check;                         /* serve/check.h */
 	struct home home;                             /* no flag: serve_home_find() */

@@ -93,7 +93,7 @@ void serve_dns_end_term(struct serve *s);             /* no dns role is to stay 
 /* serve/services.c */
 int  serve_apis_listen(struct serve *s, struct err *e); /* Docker, CloudAPI, Manta and metrics; a worker has none */
 void serve_apis_close(struct serve *s);
-struct str serve_listeners(const struct serve *s, struct arena *a); /* as model/listeners.h parses them */
+struct str serve_listeners(const struct serve *s, struct arena *a); /* as model/node/listeners.h parses them */
 void serve_listeners_store(const struct serve *s);    /* in the run directory, for `triton check` */
 struct str serve_listeners_load(struct arena *a, const char *run_dir); /* empty if they are not known */
 

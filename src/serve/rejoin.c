@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "cluster/lineage.h"
-#include "model/join.h"
+#include "model/node/join.h"
 #include "node/volume/orphans.h"
 #include "os/path.h"
 

@@ -1,11 +1,11 @@
-/* serve's part in a rotation (model/authority.h): it makes the next CA without keeping it, and
+/* serve's part in a rotation (model/node/authority.h): it makes the next CA without keeping it, and
  * installs the one that the state then names, like every other manager. */
 #include "serve/parts.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "model/authority.h"
-#include "model/secrets_key.h"
+#include "model/node/authority.h"
+#include "model/service/secrets_key.h"
 #include "serve/ca_files.h"
 
 #include <errno.h>

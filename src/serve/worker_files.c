@@ -3,8 +3,8 @@
 #include "serve/datadir.h"
 
 #include "base/fd.h"
-#include "model/authority.h"
-#include "model/node_kind.h"
+#include "model/node/authority.h"
+#include "model/node/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "serve/ca_files.h"

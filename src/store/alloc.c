@@ -3,9 +3,9 @@
 #include "store/service/backend.h"
 #include "store/cmd.h"
 #include "os/ns.h"
-#include "store/drbd_volume.h"
-#include "store/pool.h"
-#include "store/ports.h"
+#include "store/volume/drbd_volume.h"
+#include "store/network/pool.h"
+#include "store/network/ports.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef STORE_BOOKS_H
 #define STORE_BOOKS_H
 
-#include "model/account.h"
+#include "model/account/account.h"
 #include "store/txn.h"
 
 #define BOOKS_STEP (1u << 20)                         /* bytes of records that one call counts: 10 ms of the worst kind */

@@ -2,10 +2,10 @@
  * network "bridge". */
 #include "store/cmd.h"
 
-#include "model/encryption.h"
-#include "model/package.h"
-#include "model/volume_default.h"
-#include "store/door_source.h"
+#include "model/network/encryption.h"
+#include "model/billing/package.h"
+#include "model/volume/volume_default.h"
+#include "store/door/door_source.h"
 
 #include "codec/rec.h"
 

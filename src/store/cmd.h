@@ -4,7 +4,7 @@
 #define STORE_CMD_H
 
 #include "model/keys.h"
-#include "model/volume_snapshot.h"
+#include "model/volume/volume_snapshot.h"
 #include "store/commands.h"
 #include "store/event.h"
 #include "store/record.h"
@@ -20,7 +20,7 @@
 
 /* ENOENT "No such container: X" when the caller's account has none with this id. */
 int container_load(struct command_env *c, struct str id, struct container *ct, struct err *e);
-/* Writes the record and its pending-work key. May give back the room of one that has stopped (store/booking.h). */
+/* Writes the record and its pending-work key. May give back the room of one that has stopped (store/container/booking.h). */
 int container_save(struct command_env *c, struct container *ct, struct err *e);
 /* The package that these wishes get, and what it means in figures. */
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e);
@@ -163,7 +163,7 @@ int encryption_check_join(struct command_env *c, const struct node *n, struct er
 
 /* Choose a node for `ct`, whose resources, mounts and modes are decided, and write it down in ct->node. ENOSPC: no node has
  * room, with the count of nodes for each reason; EINVAL: its volumes are on different nodes. Books nothing. It may get
- * another image for that node (store/image_choice.h). */
+ * another image for that node (store/image/image_choice.h). */
 int place_choose(struct command_env *c, struct container *ct, struct err *e);
 /* Take (1) or give back (-1) the room of `ct` on ct->node. */
 int place_book(struct command_env *c, const struct container *ct, int sign, struct err *e);

@@ -2,19 +2,19 @@
 
 #include "codec/rec.h"
 #include "sched/limits.h"
-#include "store/account_limits.h"
+#include "store/account/account_limits.h"
 #include "store/books.h"
-#include "model/volume_restore.h"
+#include "model/volume/volume_restore.h"
 #include "store/cmd.h"
-#include "store/failover.h"
+#include "store/node/failover.h"
 #include "store/gate/gate.h"
 #include "store/gate/losses.h"
 #include "store/gate/route_book.h"
-#include "store/ledger.h"
-#include "store/migration.h"
-#include "store/pool.h"
+#include "store/billing/ledger.h"
+#include "store/volume/migration.h"
+#include "store/network/pool.h"
 #include "store/sealed.h"
-#include "store/worker.h"
+#include "store/node/worker.h"
 
 #include <errno.h>
 

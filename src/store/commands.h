@@ -24,7 +24,7 @@ struct command_env {
 	void         *random_ctx;
 	struct strs   roles;                          /* ids of the calling user's active roles */
 	const struct user_command *caller;            /* that user and the request, for the gate; else NULL */
-	struct str    operation_of;                   /* the project whose operation has sent it (model/operation.h); else empty */
+	struct str    operation_of;                   /* the project whose operation has sent it (model/project/operation.h); else empty */
 	bool          nested;                         /* it runs within a command, at whose end the gate judges both */
 	const struct task_placement *placement;       /* while a task's container is created (store/service/task.h) */
 };
@@ -36,7 +36,7 @@ enum {
 	FROM_NODE = 1,                                /* clients may not send it */
 	MAKES     = 2,                                /* more of what an account can have only so much of. Not a start, a stop or a removal: they must go on */
 	TAKES     = 4,                                /* of these, what can take more of what an operator limits */
-	WORKER_MAY    = 0x100,                        /* a worker may send it, about what is its own (store/worker_commands.c) */
+	WORKER_MAY    = 0x100,                        /* a worker may send it, about what is its own (store/node/worker_commands.c) */
 	MANAGERS_ONLY = 0x200,                        /* it may not: the default, spelled out for a FROM_NODE */
 };
 

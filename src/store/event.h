@@ -3,7 +3,7 @@
 #ifndef STORE_EVENT_H
 #define STORE_EVENT_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 #include "store/commands.h"
 
 #define EVENT_KEEP      10000                         /* revisions whose events are kept at most ... */

@@ -2,7 +2,7 @@
 
 #include "codec/rec.h"
 #include "model/messages.h"
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/db.h"
 #include "store/lmdb.h"
 #include "store/trial.h"

@@ -1,12 +1,12 @@
 #include "store/sealed.h"
 
 #include "codec/rec.h"
+#include "model/account/sealed_credential.h"
 #include "model/alert.h"
-#include "model/door.h"
-#include "model/initial_files.h"
+#include "model/container/initial_files.h"
+#include "model/door/door.h"
 #include "model/keys.h"
-#include "model/sealed_credential.h"
-#include "model/secret.h"
+#include "model/service/secret.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #ifndef STORE_SEALED_H
 #define STORE_SEALED_H
 
-#include "model/authority.h"
+#include "model/node/authority.h"
 #include "store/commands.h"
 #include "store/view.h"
 

@@ -3,7 +3,7 @@
 #include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/keys.h"
-#include "model/operation.h"
+#include "model/project/operation.h"
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"

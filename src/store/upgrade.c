@@ -1,12 +1,12 @@
 #include "store/upgrade.h"
 
 #include "base/version.h"
-#include "model/compose_rules.h"
+#include "model/project/compose_rules.h"
+#include "store/account/tenancy.h"
 #include "store/project/mixed.h"
 #include "store/project/project.h"
 #include "store/service/endpoint.h"
 #include "store/service/task.h"
-#include "store/tenancy.h"
 
 /* --- from before 0.8.0 --- */
 

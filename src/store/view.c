@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "model/image.h"
+#include "model/image/image.h"
 #include "model/keys.h"
 #include "store/db.h"
 #include "store/lmdb.h"

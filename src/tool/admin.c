@@ -4,7 +4,7 @@
 #include "model/messages.h"
 #include "os/fd.h"
 #include "portable/client.h"
-#include "tool/act_as.h"
+#include "tool/account/act_as.h"
 #include "tool/applet.h"
 #include "tool/docker_context.h"
 #include "tool/managers.h"

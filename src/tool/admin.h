@@ -12,7 +12,7 @@
 
 struct admin {                                        /* zeroed */
 	const char *run_dir, *as;                     /* after admin_choose(), exactly one is set */
-	const char *act_as;                           /* the account as which `as` acts (tool/act_as.h) */
+	const char *act_as;                           /* the account as which `as` acts (tool/account/act_as.h) */
 	const char *owner;                            /* --account of `triton fwrule` */
 	bool        json;                             /* print what the instance said, unchanged */
 	const char *key;                              /* --key FILE, where a command has it */

@@ -1,7 +1,7 @@
 #include "tool/docker_command.h"
 
 #include "os/path.h"
-#include "tool/act_as.h"
+#include "tool/account/act_as.h"
 
 #include <errno.h>
 #include <fcntl.h>

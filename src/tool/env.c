@@ -1,5 +1,5 @@
 /* `triton env`: the environment that points docker at the account set up last, for eval. */
-#include "tool/act_as.h"
+#include "tool/account/act_as.h"
 #include "tool/commands.h"
 #include "tool/managers.h"
 #include "tool/request.h"

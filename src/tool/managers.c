@@ -1,7 +1,7 @@
 #include "tool/managers.h"
 
 #include "codec/json.h"
-#include "model/managers.h"
+#include "model/node/managers.h"
 #include "tool/docker_context.h"
 
 #include <stdio.h>

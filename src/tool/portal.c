@@ -1,7 +1,7 @@
 /* `triton portal`. */
-#include "model/session.h"
+#include "model/account/session.h"
 #include "os/subprocess.h"
-#include "tool/act_as.h"
+#include "tool/account/act_as.h"
 #include "tool/commands.h"
 #include "tool/request.h"
 

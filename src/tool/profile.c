@@ -3,7 +3,7 @@
 #include "codec/json.h"
 #include "codec/crypto/privkey.h"
 #include "http/tls.h"
-#include "model/account.h"
+#include "model/account/account.h"
 #include "os/fd.h"
 #include "portable/libc.h"
 

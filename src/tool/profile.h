@@ -9,7 +9,7 @@
 
 struct profile {
 	struct str account, cloudapi, docker_host, key;    /* key: fingerprint of the SSH key that signed */
-	struct str key_file;                          /* where that key was, unless in the agent (tool/act_as.h) */
+	struct str key_file;                          /* where that key was, unless in the agent (tool/account/act_as.h) */
 	struct str dir;                               /* not stored: where the files are */
 	struct str manta;                             /* URL; empty: the data center named none */
 	struct strs managers;                         /* their Docker endpoints, for when `docker_host` is down (tool/managers.h) */

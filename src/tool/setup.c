@@ -11,7 +11,7 @@
 #include "codec/crypto/pem.h"
 #include "codec/crypto/x509.h"
 #include "codec/text.h"
-#include "model/account.h"
+#include "model/account/account.h"
 #include "tool/setup.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef TOOL_SSH_H
 #define TOOL_SSH_H
 
-#include "model/access.h"
+#include "model/account/access.h"
 #include "tool/agent.h"
 #include "tool/applet.h"
 

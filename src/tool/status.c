@@ -12,7 +12,7 @@
 #include "ipc/rundir.h"
 #include "model/admin.h"
 #include "model/remedy.h"
-#include "store/restored.h"
+#include "store/backup/restored.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #define VM_DHCP_H
 
 #include "base/buf.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 
 #define DHCP_MESSAGE_MAX 1500 /* longer ones get no reply */
 

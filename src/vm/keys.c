@@ -5,7 +5,7 @@
 #include "codec/base64.h"
 #include "guest/guest.h"
 #include "http/client.h"
-#include "model/instance.h"
+#include "model/container/instance.h"
 #include "os/fd.h"
 
 #include <pthread.h>

@@ -4,7 +4,7 @@
 #include "codec/base64.h"
 #include "codec/json_format.h"
 #include "guest/text.h"
-#include "model/instance.h"
+#include "model/container/instance.h"
 
 #define FILE_MAX    (8 << 20)
 #define SCRIPT_PATH "/var/lib/cloud/scripts/per-boot/triton-user-script"

@@ -3,7 +3,7 @@
 #define VM_VMM_H
 
 #include "codec/disk_image.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 
 #define VMM_DISKS      "/vm" /* in the writable layer */
 #define VMM_SEED       "/dev/shm/seed"

@@ -6,8 +6,8 @@
 #include "codec/json_format.h"
 #include "codec/text.h"
 #include "codec/uuid.h"
-#include "model/cns.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
+#include "model/network/cns.h"
 
 #define GROUPS_MAX 100
 

@@ -1,17 +1,17 @@
 /* Metrics of a node and of the data center. A role that does not answer costs only its own. */
 #include "web/metrics.h"
 
-#include "api/drbd_volumes.h"
 #include "api/handler.h"
 #include "api/object/objects.h"
+#include "api/volume/drbd_volumes.h"
 #include "base/version.h"
 #include "codec/exposition.h"
 #include "http/request_metrics.h"
 #include "ipc/rundir.h"
-#include "model/backup.h"
+#include "model/backup/backup.h"
 #include "model/metrics.h"
-#include "model/room.h"
-#include "store/image_census.h"
+#include "model/node/room.h"
+#include "store/image/image_census.h"
 #include "store/service/routes.h"
 
 #define KIND(name) LABELS({ "kind", STR(name) })

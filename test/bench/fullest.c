@@ -3,7 +3,7 @@
  * leader sends no heartbeat. Usage: fullest DIRECTORY KIND; without arguments it names the kinds. */
 #include "leader.h"
 
-#include "model/author.h"
+#include "model/account/author.h"
 #include "sched/rules.h"
 
 #include <errno.h>

@@ -4,8 +4,8 @@
  * what a list of one account's 100 takes; all in time of one core. Usage: placement DIRECTORY [NODES CONTAINERS] */
 #include "leader.h"
 
-#include "model/author.h"
-#include "model/room.h"
+#include "model/account/author.h"
+#include "model/node/room.h"
 
 #include <sys/stat.h>
 

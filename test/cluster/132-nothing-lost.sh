@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC1091,SC2016,SC2154,SC2164
 # nodes 0
 # With default settings, planned work loses nothing, and each account is told what a dead node has
-# cost it (src/model/loss.h).
+# cost it (src/model/account/loss.h).
 . test/cluster/lib/people.sh
 . test/cluster/lib/door.sh
 . test/cluster/lib/power.sh

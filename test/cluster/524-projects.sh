@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2016,SC2154,SC2164
-# Several projects, laptops and keys in one account (src/model/project.h).
+# Several projects, laptops and keys in one account (src/model/project/project.h).
 . test/cluster/lib/people.sh
 
 commit() { git add -A && git -c user.name=test -c user.email=test@example.test commit -qm change; }

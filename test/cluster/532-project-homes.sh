@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2016,SC2154,SC2164
-# A project's volumes share one node (src/store/project/sites.h). The unit tests of that file have
+# A project's volumes share one node (src/store/project/places.h). The unit tests of that file have
 # the cases of room, lost nodes and reboots.
 . test/cluster/lib/people.sh
 . test/cluster/lib/shutdown.sh

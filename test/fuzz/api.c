@@ -4,8 +4,8 @@
 #include "fuzz/parts/datacenter.h"
 
 #include "codec/json.h"
-#include "model/failover.h"
-#include "node/spec.h"
+#include "model/node/failover.h"
+#include "node/container/spec.h"
 #include "os/caps.h"
 #include "dns/names.h"
 

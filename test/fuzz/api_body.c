@@ -1,9 +1,9 @@
 /* Any bytes as the body of a request: what the tables take can be checked, planned and written, and reads back the same. */
 #include "codec/json.h"
 #include "codec/rec.h"
-#include "api/create.h"
-#include "api/network_request.h"
-#include "model/image.h"
+#include "api/container/create.h"
+#include "api/network/network_request.h"
+#include "model/image/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

@@ -1,5 +1,5 @@
 /* A backup as a node sends it to a remote operator. */
-#include "store/backup.h"
+#include "store/backup/backup.h"
 
 #include <assert.h>
 

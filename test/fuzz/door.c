@@ -6,7 +6,7 @@
 #include "door/log_store.h"
 #include "door/renewal_info.h"
 #include "door/sites.h"
-#include "model/route_labels.h"
+#include "model/door/route_labels.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* Any bytes as JSON: into a struct and back, and what was written must read as the same. */
 #include "codec/json.h"
-#include "model/container.h"
+#include "model/container/container.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

@@ -1,5 +1,5 @@
 /* Any bytes as a log driver and its options ("driver\0key\0value\0key\0value..."): what is taken can be sent, and its tag has an end. */
-#include "model/logdest.h"
+#include "model/container/logdest.h"
 
 #include <stdlib.h>
 

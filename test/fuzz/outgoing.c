@@ -1,5 +1,5 @@
 /* Any bytes as the setting block-outgoing. */
-#include "model/outgoing.h"
+#include "model/network/outgoing.h"
 
 #include <stdlib.h>
 

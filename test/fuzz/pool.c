@@ -1,5 +1,5 @@
 /* Any bytes as the JSON of an address pool, and as an ARP packet. */
-#include "model/pool.h"
+#include "model/network/pool.h"
 #include "codec/json.h"
 #include "os/net/arp.h"
 

@@ -1,7 +1,7 @@
 /* Any bytes as a port, a size and a volume's name, and as the PortBindings, Mounts and Binds of a container. */
 #include "base/size.h"
-#include "api/ports.h"
-#include "model/image.h"
+#include "api/network/ports.h"
+#include "model/image/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

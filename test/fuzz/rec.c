@@ -1,6 +1,6 @@
 /* Any bytes as a record: what reads is written back, reads again, and is then the same bytes. */
 #include "codec/rec.h"
-#include "model/container.h"
+#include "model/container/container.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

@@ -1,7 +1,7 @@
 /* Any bytes as the "Secrets" and "Configs" of a service. What is accepted has clean, distinct
  * targets, and owners and modes that a container can have. */
 #include "api/service/spec.h"
-#include "model/secret.h"
+#include "model/service/secret.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

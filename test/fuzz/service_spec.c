@@ -2,7 +2,7 @@
 #include "api/service/spec.h"
 
 #include "codec/json.h"
-#include "model/placeholder.h"
+#include "model/service/placeholder.h"
 
 #include <stdlib.h>
 

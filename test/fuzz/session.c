@@ -1,6 +1,6 @@
 /* Any bytes as a portal link's secret, or as a WebSocket's subprotocols: the account that they
  * name is safe as one segment of a state key. */
-#include "model/session.h"
+#include "model/account/session.h"
 
 #include <stdlib.h>
 

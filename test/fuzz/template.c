@@ -1,6 +1,6 @@
 /* Any bytes as a template. What renders must pass the check, the result keeps to the limit, and no
  * error has a secret. */
-#include "model/template.h"
+#include "model/service/template.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* Any bytes as an image's /etc/passwd and /etc/group, with users that ask for what is in them; and as resolv.conf and detach keys. The
  * first line is the user asked for, the second an additional group. */
-#include "model/detach.h"
+#include "model/container/detach.h"
 #include "dns/dns.h"
 #include "runtime/parts.h"
 

@@ -2,7 +2,7 @@
  * changes beside the tree, which lies in a small tmpfs that is mounted nowhere. Needs root. */
 #include "fuzz/parts/fuzz.h"
 
-#include "model/volume_snapshot.h"
+#include "model/volume/volume_snapshot.h"
 #include "os/mount.h"
 #include "os/path.h"
 #include "volume/copy/copy.h"

@@ -12,7 +12,7 @@ SPARE_SERVICES = 9
 ON_NODES = {"triton.network.public": "none"}  # or a port would take an address of the pool
 
 left_out("PROJECTS_PER_ACCOUNT", "It takes a thousand deploys.")
-left_out("orders of certificates", "It needs a CA; see test/unit/store/cmd_door_test.c.")
+left_out("orders of certificates", "It needs a CA; see test/unit/store/cmd/door_test.c.")
 for limit in "containers behind the door", "DOOR_BACKENDS_PER_ACCOUNT":
     left_out(limit, "That many need nodes with 94 GiB of memory.")
 left_out("new certificates", "It holds only for Let's Encrypt; see the same file.")

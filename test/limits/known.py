@@ -42,7 +42,7 @@ def table_rows(section):
 
 
 def existing():
-    members = re.search(r"struct limits {\s*int64_t (.*?);", (ROOT / "src/model/account.h").read_text("utf-8"))[1]
+    members = re.search(r"struct limits {\s*int64_t (.*?);", (ROOT / "src/model/account/account.h").read_text("utf-8"))[1]
     headers = "".join(path.read_text("utf-8") for path in sorted((ROOT / "src").rglob("*.h")))
     return [*(row for section in TABLES for row in table_rows(section)),
             *("--" + member for member in members.split(", ")),

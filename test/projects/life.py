@@ -2,7 +2,7 @@
 
 Usage: life.py SEED all|COUNT|EVENT[:PROJECT],...
 
-test/cluster/536-project-lives.sh sets it up. The checks are the invariants of src/model/project.h
+test/cluster/536-project-lives.sh sets it up. The checks are the invariants of src/model/project/project.h
 and those of an operation (invariants.py). Each project goes through its events in a thread of its
 own, except for those that must be alone. After a finding the project is deployed afresh and the
 life goes on, so that one run lists them all.

@@ -5,7 +5,7 @@
 
 #include "codec/rec.h"
 #include "model/command.h"
-#include "model/image.h"
+#include "model/image/image.h"
 
 #include <errno.h>
 #include <stdio.h>

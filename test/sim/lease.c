@@ -7,7 +7,7 @@
 
 #include "codec/rec.h"
 #include "model/command.h"
-#include "model/image.h"
+#include "model/image/image.h"
 #include "sched/watch.h"
 #include "store/lmdb.h"
 #include "replica/parts.h"

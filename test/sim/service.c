@@ -5,10 +5,10 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
-#include "model/author.h"
+#include "model/account/author.h"
 #include "model/command.h"
-#include "model/service_endpoint.h"
-#include "model/task_ended.h"
+#include "model/service/service_endpoint.h"
+#include "model/service/task_ended.h"
 #include "replica/parts.h"
 #include "sched/watch.h"
 #include "store/lmdb.h"

@@ -32,8 +32,8 @@
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/problem.h"
-#include "model/service.h"
-#include "model/volume_restore.h"
+#include "model/service/service.h"
+#include "model/volume/volume_restore.h"
 #include "sim/year_seeds.h"
 #include "store/view.h"
 

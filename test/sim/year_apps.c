@@ -2,10 +2,10 @@
 #include "sim/year.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
-#include "model/compose_rules.h"
-#include "model/node_volume.h"
-#include "model/share.h"
+#include "model/project/compose_rules.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
+#include "model/volume/share.h"
 #include "sched/rules.h"
 
 static const char *const trait_names[TRAITS] = {

@@ -4,7 +4,7 @@
 
 #include "codec/rec.h"
 #include "model/command_list.h" /* for the payloads */
-#include "model/migration.h"
+#include "model/volume/migration.h"
 
 #define NEIGHBOUR "bob"
 #define PLAIN     "plain" /* the name of a container that is no task */

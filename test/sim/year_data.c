@@ -2,7 +2,7 @@
  * follow a move and a restore; a volume that changes its node in any other way is empty. */
 #include "sim/year.h"
 
-#include "model/node_volume.h"
+#include "model/volume/node_volume.h"
 
 #define REQUEST_MS 30000
 

@@ -2,11 +2,11 @@
 #include "sim/year.h"
 
 #include "admin/admin.h"
-#include "admin/routes.h"
-#include "api/transfer/restores.h"
-#include "api/transfer/volume_snapshots.h"
+#include "admin/door/routes.h"
+#include "api/volume/restores.h"
+#include "api/volume/volume_snapshots.h"
 #include "docker/docker.h"
-#include "model/migration.h"
+#include "model/volume/migration.h"
 
 #include <signal.h>
 

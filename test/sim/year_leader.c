@@ -3,7 +3,7 @@
 #include "sim/year.h"
 
 #include "base/clock.h"
-#include "model/shutdown.h"
+#include "model/node/shutdown.h"
 #include "role/scheduler/decisions.h"
 
 #include <stdlib.h>

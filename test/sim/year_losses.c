@@ -3,13 +3,13 @@
 #include "sim/year.h"
 
 #include "admin/admin.h"
-#include "admin/projects.h"
+#include "admin/project/projects.h"
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/failover.h"
-#include "model/loss.h"
-#include "model/migration.h"
-#include "model/node_removal.h"
+#include "model/account/loss.h"
+#include "model/node/failover.h"
+#include "model/node/node_removal.h"
+#include "model/volume/migration.h"
 #include "store/service/service.h"
 
 #define LOST_TICKS 30

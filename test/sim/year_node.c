@@ -6,9 +6,9 @@
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
-#include "model/failover.h"
-#include "model/room.h"
-#include "model/shutdown.h"
+#include "model/node/failover.h"
+#include "model/node/room.h"
+#include "model/node/shutdown.h"
 
 #define JOB_MS 3000
 #define RUN_MS 20000 /* of `triton service run` */
@@ -135,7 +135,7 @@ static void tend_running(const struct host *h, const struct container *c)
 	report(h, c->id, r);
 }
 
-/* The decisions of node/life.c. */
+/* The decisions of node/container/life.c. */
 static void tend(const struct host *h, struct str id)
 {
 	struct container c = container_with(id);

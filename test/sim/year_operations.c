@@ -4,9 +4,9 @@
 #include "sim/year.h"
 
 #include "codec/rec.h"
-#include "model/deploy.h"
-#include "model/node_kind.h"
-#include "model/operation.h"
+#include "model/node/node_kind.h"
+#include "model/project/deploy.h"
+#include "model/project/operation.h"
 
 #define PROJECT STR("site-operated")
 #define MOVES   60

@@ -3,12 +3,12 @@
  * and removed. */
 #include "sim/year.h"
 
-#include "api/transfer/volume_snapshots.h"
+#include "api/volume/volume_snapshots.h"
 #include "base/find.h"
-#include "model/binds.h"
-#include "model/deploy.h"
-#include "model/failover.h"
-#include "model/operation.h"
+#include "model/node/failover.h"
+#include "model/project/deploy.h"
+#include "model/project/operation.h"
+#include "model/volume/binds.h"
 
 #define DEPLOYS 16
 

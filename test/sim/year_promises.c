@@ -2,7 +2,7 @@
  * goes in a copy of the state, and everything must come back as its options promise. */
 #include "sim/year.h"
 
-#include "model/failover.h"
+#include "model/node/failover.h"
 
 /* Something may be wrong for a minute before it is a problem. A job's turn comes before that. */
 #define GRACE_TICKS 120

@@ -3,9 +3,9 @@
  * while after each event the data has the present migration, and the site serves. */
 #include "sim/year.h"
 
-#include "model/compose_rules.h"
-#include "model/deploy.h"
-#include "model/project.h"
+#include "model/project/compose_rules.h"
+#include "model/project/deploy.h"
+#include "model/project/project.h"
 
 #define VOLUME     "shop_rows"
 #define EVENTS     5

@@ -2,7 +2,7 @@
  * either its services are whole again, or it is removed with all that it has. */
 #include "sim/year.h"
 
-#include "model/suspension.h"
+#include "model/account/suspension.h"
 
 #define STOP_TICKS (SUSPENSION_GRACE_S + 10)
 

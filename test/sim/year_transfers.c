@@ -3,14 +3,14 @@
 #include "sim/year.h"
 
 #include "api/object/blobs.h"
-#include "api/transfer/default_snapshots.h"
-#include "api/transfer/restores.h"
-#include "api/transfer/volume_snapshots.h"
+#include "api/volume/default_snapshots.h"
+#include "api/volume/restores.h"
+#include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
-#include "model/migration.h"
-#include "model/removed_volume.h"
-#include "model/volume_standby.h"
-#include "store/lasting.h"
+#include "model/volume/migration.h"
+#include "model/volume/removed_volume.h"
+#include "model/volume/volume_standby.h"
+#include "store/volume/lasting.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -304,7 +304,7 @@ static void instant_take(struct packer *p, enum pack_order order)
 	writers_thaw(draw(2));
 }
 
-/* As src/api/transfer/packing.c does; that of release 0.7.0 makes no second round. */
+/* As src/api/volume/packing.c does; that of release 0.7.0 makes no second round. */
 static void finish(struct packer *p)
 {
 	const bool repeats = shown->busy || draw(4);

@@ -6,7 +6,7 @@
 #define API_AUTH_ACCESS_H
 
 #include "api/api.h"
-#include "model/rbac.h"
+#include "model/account/rbac.h"
 
 /* For the action column of a route table. A route without an action is closed to users. */
 #define ANY_USER     "*"

@@ -1,10 +1,11 @@
-/* Sealing and opening the secrets of access keys and buckets (model/sealed_credential.h). */
+/* Sealing and opening the secrets of access keys and buckets (model/account/sealed_credential.h).
+ */
 #include "api/auth/credentials.h"
 
 #include "base/clock.h"
 #include "base/cond.h"
 #include "base/map.h"
-#include "model/secrets_key.h"
+#include "model/service/secrets_key.h"
 #include "store/view_records.h"
 
 #define OPENED_MAX 4096 /* then all are forgotten */

@@ -3,7 +3,7 @@
 #define API_AUTH_CREDENTIALS_H
 
 #include "api/background.h"
-#include "model/sealed_credential.h"
+#include "model/account/sealed_credential.h"
 
 /* accesskeys.c. The caller's access keys. `user` is an id or a login that the caller may manage.
  * Without one, a user reaches only their own keys, and the account all. */

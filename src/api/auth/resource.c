@@ -1,7 +1,7 @@
 #include "api/auth/resource.h"
 
 #include "api/auth/revocation.h"
-#include "api/firewall.h"
+#include "api/network/firewall.h"
 #include "api/project/projects.h"
 #include "api/service/services.h"
 #include "codec/crypto/sha256.h"

@@ -8,8 +8,8 @@
 #include "cluster/crc32c.h"
 #include "codec/rec.h"
 #include "http/seats.h"
-#include "model/accesskey.h"
-#include "model/session.h"
+#include "model/account/accesskey.h"
+#include "model/account/session.h"
 #include "os/proc.h"
 
 #include <errno.h>

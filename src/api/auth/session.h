@@ -4,7 +4,7 @@
 #define API_AUTH_SESSION_H
 
 #include "api/api.h"
-#include "model/session.h"
+#include "model/account/session.h"
 
 #define SESSION_ACT_AS '~' /* an operator sends TOKEN~LOGIN to act as that account */
 

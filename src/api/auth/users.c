@@ -1,6 +1,6 @@
 #include "api/auth/users.h"
 
-#include "model/node_volume.h"
+#include "model/volume/node_volume.h"
 
 struct tally { int64_t n; size_t last; };             /* last: the container that was counted, from 1 */
 

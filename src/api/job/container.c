@@ -2,7 +2,7 @@
 #include "api/job/jobs.h"
 
 #include "api/auth/revocation.h"
-#include "api/create.h"
+#include "api/container/create.h"
 #include "api/handler.h"
 #include "base/clock.h"
 #include "image/reference.h"

@@ -1,10 +1,10 @@
-/* Running compute jobs (model/job.h). The api role of each node works off the queues that bear its
- * id, with one thread and one container for each. All calls block. */
+/* Running compute jobs (model/object/job.h). The api role of each node works off the queues that
+ * bear its id, with one thread and one container for each. All calls block. */
 #ifndef API_JOBS_H
 #define API_JOBS_H
 
 #include "api/object/objects.h"
-#include "model/job.h"
+#include "model/object/job.h"
 
 #define JOB_CONTAINER_PREFIX "mjob-"         /* then "<job id>-<queue>" */
 #define JOB_SCRATCH          "/var/tmp/mjob" /* in the container */

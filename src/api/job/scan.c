@@ -6,7 +6,7 @@
 #include "api/handler.h"
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 #include "store/view_records.h"
 
 #define WORKERS_MAX         256

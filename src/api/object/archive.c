@@ -2,7 +2,7 @@
 
 #include "api/object/blobs.h"
 #include "base/budget.h"
-#include "model/snapshot_lineage.h"
+#include "model/volume/snapshot_lineage.h"
 #include "volume/copy/expand.h"
 
 #include <errno.h>

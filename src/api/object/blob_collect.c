@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
-#include "model/backup.h"
+#include "model/backup/backup.h"
 #include "os/proc.h"
 #include "store/view_records.h"
 

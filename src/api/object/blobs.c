@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "model/room.h"
+#include "model/node/room.h"
 #include "store/view_records.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/map_values.h"
 #include "cluster/crc32c.h"
-#include "model/s3_setting.h"
+#include "model/object/s3_setting.h"
 #include "object/cursor.h"
 #include "object/lifecycle.h"
 

@@ -1,5 +1,5 @@
 /* The object store for every API and for background threads: no call needs an HTTP request.
- * Paths and error codes are those of model/object.h.
+ * Paths and error codes are those of model/object/object.h.
  *
  * Nothing here authorizes: a call acts as the account that the path names. Reads see this node's
  * replica, so call api_fresh() first. All calls block. Results live in the arena, and `out` may be

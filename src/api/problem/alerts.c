@@ -11,7 +11,7 @@
 #include "base/find.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 #include "model/remedy.h"
 #include "store/view_records.h"
 

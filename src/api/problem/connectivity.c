@@ -1,10 +1,10 @@
-/* Nodes that are up, but that other nodes cannot connect to (node/net/connectivity.h), and ports
- * that do not lead to their service. */
+/* Nodes that are up, but that other nodes cannot connect to (node/network/connectivity.h), and
+ * ports that do not lead to their service. */
 #include "api/problem/list.h"
 
 #include "base/map_values.h"
-#include "model/service.h"
-#include "model/taken_ports.h"
+#include "model/network/taken_ports.h"
+#include "model/service/service.h"
 #include "store/view_records.h"
 
 static const struct field place_fields[] = {

@@ -5,8 +5,8 @@
 #include "api/object/blobs.h"
 #include "base/find.h"
 #include "codec/rec.h"
-#include "store/sites.h"
 #include "store/view_records.h"
+#include "store/volume/places.h"
 
 #include <errno.h>
 

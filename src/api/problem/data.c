@@ -1,14 +1,14 @@
 /* Data with too few copies, or with copies that are too old. */
 #include "api/problem/list.h"
 
-#include "api/drbd_volumes.h"
+#include "api/volume/drbd_volumes.h"
 #include "base/map_values.h"
-#include "model/account.h"
-#include "model/backup_schedule.h"
-#include "model/removed_volume.h"
-#include "model/service.h"
-#include "model/volume_snapshot.h"
-#include "model/volume_standby.h"
+#include "model/account/account.h"
+#include "model/backup/backup_schedule.h"
+#include "model/service/service.h"
+#include "model/volume/removed_volume.h"
+#include "model/volume/volume_snapshot.h"
+#include "model/volume/volume_standby.h"
 #include "store/project/failover.h"
 #include "store/view_records.h"
 

@@ -2,10 +2,10 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "model/volume_default.h"
-#include "model/volume_restore.h"
-#include "store/lasting.h"
+#include "model/volume/volume_default.h"
+#include "model/volume/volume_restore.h"
 #include "store/view_records.h"
+#include "store/volume/lasting.h"
 
 #include <sys/param.h>
 

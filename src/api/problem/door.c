@@ -3,7 +3,7 @@
 
 #include "api/object/blobs.h"
 #include "base/map_values.h"
-#include "model/door_dns.h"
+#include "model/door/door_dns.h"
 #include "store/project/read.h"
 #include "store/service/door_image.h"
 #include "store/service/routes.h"

@@ -1,15 +1,15 @@
 /* What works now, but would not survive the fault that its options promise to outlast. The leader's
- * own commands are asked (store/forecast.h). */
+ * own commands are asked (store/node/forecast.h). */
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "api/transfer/restores.h"
+#include "api/volume/restores.h"
 #include "codec/rec.h"
-#include "model/drbd_volume.h"
-#include "model/failover.h"
-#include "model/shutdown.h"
-#include "model/volume_standby.h"
-#include "store/forecast.h"
+#include "model/node/failover.h"
+#include "model/node/shutdown.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/volume_standby.h"
+#include "store/node/forecast.h"
 #include "store/project/failover.h"
 #include "store/view_records.h"
 

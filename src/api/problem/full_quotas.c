@@ -1,4 +1,4 @@
-/* Volumes and containers whose quotas are nearly used up (node/full_quotas.h). */
+/* Volumes and containers whose quotas are nearly used up (node/volume/full_quotas.h). */
 #include "api/problem/list.h"
 
 static const char *usage_text(struct arena *a, const struct full_quota *it)

@@ -2,7 +2,7 @@
 #include "api/problem/list.h"
 
 #include "api/service/services.h"
-#include "model/project.h"
+#include "model/project/project.h"
 #include "sched/cron.h"
 #include "sched/job_run.h"
 #include "sched/rerun.h"

@@ -1,11 +1,11 @@
 /* Labels that were accepted, by an earlier release or with a warning, and have no effect. */
 #include "api/problem/list.h"
 
-#include "api/labels.h"
+#include "api/container/labels.h"
 #include "codec/rec.h"
-#include "model/secret.h"
-#include "model/service.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
+#include "model/service/secret.h"
+#include "model/service/service.h"
 #include "store/view_records.h"
 
 /* Reports the first bad label of an object, and returns whether there is one. */

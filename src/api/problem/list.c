@@ -6,11 +6,11 @@
 #include "base/agreed_time.h"
 #include "codec/rec.h"
 #include "model/alert.h"
-#include "model/drbd_volume.h"
-#include "model/project.h"
+#include "model/project/project.h"
 #include "model/remedy.h"
-#include "model/service.h"
-#include "model/volume_snapshot.h"
+#include "model/service/service.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/volume_snapshot.h"
 #include "store/view_records.h"
 
 #define RECORDS_OF(key, type) .records = { key, type##_fields, sizeof(struct type) }

@@ -52,7 +52,7 @@ typedef void node_check(struct arena *a, const struct node_status *n, struct pro
  * allocated from s->a, lasts only for that call. */
 typedef int record_check(struct problem_search *s, const void *record, struct err *e);
 
-/* api/problems.c */
+/* api/problem/problems.c */
 record_check check_service_tasks;
 /* jobs.c */
 record_check check_job_run;

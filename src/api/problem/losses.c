@@ -4,7 +4,7 @@
 #include "api/handler.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
-#include "model/removed_volume.h"
+#include "model/volume/removed_volume.h"
 #include "store/project/failover.h"
 #include "store/view_records.h"
 

@@ -1,9 +1,9 @@
-/* Reads the loss records (model/loss.h) for the status, the portal and the alerts. */
+/* Reads the loss records (model/account/loss.h) for the status, the portal and the alerts. */
 #ifndef API_PROBLEM_LOSSES_H
 #define API_PROBLEM_LOSSES_H
 
 #include "api/api.h"
-#include "model/loss.h"
+#include "model/account/loss.h"
 
 #define LOSSES_SHOWN 200 /* in one list; a last entry counts the others */
 

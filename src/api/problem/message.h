@@ -3,8 +3,8 @@
 #define API_PROBLEM_MESSAGE_H
 
 #include "base/map.h"
+#include "model/account/loss.h"
 #include "model/alert.h"
-#include "model/loss.h"
 
 #define ALERT_TEXT_MAX 1900  /* bytes; Discord takes 2,000 characters */
 #define ALERT_BODY_MAX 32768 /* ntfy's limit */

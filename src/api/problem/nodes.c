@@ -1,12 +1,12 @@
 /* Problems of nodes and their machines. */
 #include "api/problem/list.h"
 
-#include "model/check.h"
-#include "model/node_address.h"
-#include "model/node_kind.h"
-#include "model/node_ssh.h"
-#include "model/system.h"
-#include "model/tidy.h"
+#include "model/node/check.h"
+#include "model/node/node_address.h"
+#include "model/node/node_kind.h"
+#include "model/node/node_ssh.h"
+#include "model/node/system.h"
+#include "model/node/tidy.h"
 
 #include <stdlib.h>
 

@@ -1,10 +1,10 @@
 /* The services that are down at this moment. Unlike the list of problems, this gives no time to one
  * that is starting, so a client can wait for it. */
-#include "api/problems.h"
+#include "api/problem/problems.h"
 
 #include "api/handler.h"
 #include "api/service/services.h"
-#include "store/restored.h"
+#include "store/backup/restored.h"
 #include "store/view_records.h"
 
 static bool lacks_image(struct view_txn *t, struct arena *a, const struct service *s)

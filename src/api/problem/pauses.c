@@ -2,11 +2,11 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "model/drbd_volume.h"
-#include "model/migration.h"
-#include "model/volume_default.h"
-#include "model/write_tracking.h"
-#include "store/lasting.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/migration.h"
+#include "model/volume/volume_default.h"
+#include "model/volume/write_tracking.h"
+#include "store/volume/lasting.h"
 
 #include <sys/param.h>
 

@@ -5,11 +5,11 @@
 #include "api/object/objects.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
-#include "model/encryption.h"
-#include "model/node_kind.h"
-#include "model/shutdown.h"
-#include "store/image_census.h"
-#include "store/tenancy.h"
+#include "model/network/encryption.h"
+#include "model/node/node_kind.h"
+#include "model/node/shutdown.h"
+#include "store/account/tenancy.h"
+#include "store/image/image_census.h"
 
 #include <errno.h>
 #include <pthread.h>

@@ -2,12 +2,12 @@
 #include "api/problem/list.h"
 
 #include "billing/money.h"
-#include "model/oom.h"
-#include "model/outgoing.h"
-#include "model/pool.h"
-#include "model/sizing.h"
+#include "model/container/oom.h"
+#include "model/container/sizing.h"
+#include "model/network/outgoing.h"
+#include "model/network/pool.h"
 #include "sched/place.h"
-#include "store/tenancy.h"
+#include "store/account/tenancy.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>

@@ -2,12 +2,12 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "model/project.h"
-#include "model/volume_default.h"
-#include "model/volume_restore.h"
-#include "store/lasting.h"
+#include "model/project/project.h"
+#include "model/volume/volume_default.h"
+#include "model/volume/volume_restore.h"
 #include "store/view_records.h"
-#include "store/volume_copy.h"
+#include "store/volume/lasting.h"
+#include "store/volume/volume_copy.h"
 
 #define UNPROTECTED_NS NS_PER_HOUR
 #define SEARCH_WORK    20 /* the records that it takes to find a copy, roughly */

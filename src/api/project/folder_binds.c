@@ -1,11 +1,11 @@
 #include "api/project/folder_binds.h"
 
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/project/tree.h"
 #include "codec/json.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "store/project/read.h"
 #include "store/project/tree_paths.h"
 #include "store/service/service.h"

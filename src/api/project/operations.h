@@ -1,9 +1,9 @@
-/* What the routes of the API know of operations (model/operation.h). Nothing blocks. */
+/* What the routes of the API know of operations (model/project/operation.h). Nothing blocks. */
 #ifndef API_PROJECT_OPERATIONS_H
 #define API_PROJECT_OPERATIONS_H
 
 #include "api/api.h"
-#include "model/operation.h"
+#include "model/project/operation.h"
 
 /* In the requests of a driver: ACCOUNT/PROJECT/NUMBER/TERM. */
 #define OPERATION_HEADER "Triton-Operation"

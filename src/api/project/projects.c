@@ -1,14 +1,14 @@
 #include "api/project/projects.h"
 
 #include "api/auth/resource.h"
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/service/services.h"
 #include "base/find.h"
 #include "codec/json_tree.h"
 #include "deploy/spec.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "store/gate/project.h"
 
 #include <errno.h>

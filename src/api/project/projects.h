@@ -1,4 +1,4 @@
-/* The caller's projects (model/project.h), for every API. */
+/* The caller's projects (model/project/project.h), for every API. */
 #ifndef API_PROJECT_PROJECTS_H
 #define API_PROJECT_PROJECTS_H
 

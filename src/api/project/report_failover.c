@@ -5,11 +5,11 @@
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
-#include "model/drbd_volume.h"
-#include "model/failover.h"
-#include "model/volume_standby.h"
+#include "model/node/failover.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/volume_standby.h"
 #include "store/project/failover.h"
-#include "store/snapshot_list.h"
+#include "store/volume/snapshot_list.h"
 
 static int node_read(struct object_tree state, struct str id, struct node *out, struct err *e)
 {

@@ -6,7 +6,7 @@
 #include "api/project/projects.h"
 #include "base/budget.h"
 #include "codec/crypto/sha256.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "os/fd.h"
 #include "store/project/tree_paths.h"
 

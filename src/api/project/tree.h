@@ -1,5 +1,5 @@
-/* The account's tree as clients see it (model/binds.h). It is made of several parts, each with a
- * worker of its own on some node:
+/* The account's tree as clients see it (model/volume/binds.h). It is made of several parts, each
+ * with a worker of its own on some node:
  *
  *     /                             the volume BIND_TREE
  *     /deploy/PROJECT               that project's volume, if it has one
@@ -11,7 +11,7 @@
 #define API_PROJECT_TREE_H
 
 #include "api/api.h"
-#include "model/project.h"
+#include "model/project/project.h"
 #include "volume/sync/protocol.h"
 
 #define TREE_PARTS_OPEN 4

@@ -6,7 +6,7 @@
 #include "api/project/projects.h"
 #include "base/budget.h"
 #include "base/pattern.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 #include "api/project/tree_snapshots.h"
 
+#include "api/container/sizes.h"
 #include "api/project/projects.h"
 #include "api/project/tree.h"
-#include "api/sizes.h"
 #include "base/clock.h"
 #include "base/find.h"
 #include "image/change.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 

@@ -3,8 +3,8 @@
 #ifndef API_PROJECT_TREE_SNAPSHOTS_H
 #define API_PROJECT_TREE_SNAPSHOTS_H
 
-#include "api/transfer/restores.h"
-#include "api/transfer/volume_snapshots.h"
+#include "api/volume/restores.h"
+#include "api/volume/volume_snapshots.h"
 
 /* A tree whose files are all in such volumes has no node yet. */
 int tree_snapshot_prepare(struct req *r, const struct volume *v, struct err *e);

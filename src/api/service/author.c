@@ -7,9 +7,9 @@
 #include "base/find.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
-#include "model/author.h"
-#include "model/binds.h"
-#include "model/project.h"
+#include "model/account/author.h"
+#include "model/project/project.h"
+#include "model/volume/binds.h"
 
 /* The author counts only where it matters to a running task, as in earlier releases. */
 struct str template_digest_of(struct arena *a, const struct container *c)

@@ -2,9 +2,9 @@
 
 #include "base/find.h"
 #include "base/map_values.h"
-#include "model/compose_rules.h"
-#include "model/deploy.h"
-#include "model/service_endpoint.h"
+#include "model/project/compose_rules.h"
+#include "model/project/deploy.h"
+#include "model/service/service_endpoint.h"
 #include "store/service/service.h"
 #include "store/view_records.h"
 

@@ -1,11 +1,11 @@
-/* The door's part in creating containers and services (model/door.h). */
-#include "api/create_steps.h"
+/* The door's part in creating containers and services (model/door/door.h). */
+#include "api/container/create_steps.h"
 
 #include "api/object/blobs.h"
 #include "base/domain.h"
-#include "model/route_labels.h"
-#include "store/secret.h"
+#include "model/door/route_labels.h"
 #include "store/service/routes.h"
+#include "store/service/secret.h"
 
 #include <errno.h>
 

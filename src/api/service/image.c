@@ -4,9 +4,9 @@
 
 #include "api/auth/resource.h"
 #include "image/reference.h"
-#include "model/deploy.h"
 #include "model/keys.h"
-#include "model/project.h"
+#include "model/project/deploy.h"
+#include "model/project/project.h"
 #include "sched/copies.h"
 
 #include <errno.h>

@@ -9,7 +9,7 @@
 
 #include "api/background.h"
 #include "api/object/objects.h"
-#include "model/service.h"
+#include "model/service/service.h"
 #include "runtime/logs.h"
 
 #define LOG_ROOT "/%.*s/reports/logs"

@@ -1,8 +1,8 @@
-/* The labels that a deploy warns of (api/labels.h). */
+/* The labels that a deploy warns of (api/container/labels.h). */
 #include "api/service/services.h"
 
-#include "api/labels.h"
-#include "model/service_endpoint.h"
+#include "api/container/labels.h"
+#include "model/service/service_endpoint.h"
 
 struct spec_labels {
 	struct pairs own, tasks;

@@ -1,5 +1,5 @@
-/* Why a task's port is closed although it listens. See api/problems.h. */
-#include "api/problems.h"
+/* Why a task's port is closed although it listens. See api/problem/problems.h. */
+#include "api/problem/problems.h"
 
 #include "base/ip.h"
 #include "model/keys.h"

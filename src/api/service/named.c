@@ -4,8 +4,8 @@
 
 #include "api/auth/users.h"
 #include "base/find.h"
-#include "model/node_volume.h"
-#include "model/placeholder.h"
+#include "model/service/placeholder.h"
+#include "model/volume/node_volume.h"
 #include "store/view_records.h"
 
 #include <ctype.h>

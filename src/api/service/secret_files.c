@@ -3,7 +3,7 @@
 
 #include "codec/json.h"
 #include "image/change.h"
-#include "model/secret.h"
+#include "model/service/secret.h"
 #include "os/ns.h"
 
 #include <errno.h>

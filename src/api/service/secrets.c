@@ -5,8 +5,8 @@
 #include "api/client_release.h"
 #include "api/handler.h"
 #include "base/find.h"
-#include "model/project.h"
-#include "model/template.h"
+#include "model/project/project.h"
+#include "model/service/template.h"
 
 #include <errno.h>
 

@@ -4,8 +4,8 @@
 
 #include "api/api.h"
 #include "api/service/spec.h"
-#include "model/service_progress.h"
-#include "store/secret.h"
+#include "model/service/service_progress.h"
+#include "store/service/secret.h"
 
 /* Those that are not being removed, by id. */
 int services_read(struct req *r, struct view_txn *t, struct services *out, struct err *e);

@@ -1,13 +1,13 @@
 /* Finds tasks on several nodes that write to one `local` volume. In Swarm each node would have a
  * volume of its own, so this is rarely what a stack file means. */
-#include "api/problems.h"
+#include "api/problem/problems.h"
 
 #include "api/problem/list.h"
 #include "api/service/services.h"
-#include "model/binds.h"
-#include "model/image.h"
+#include "model/image/image.h"
 #include "model/keys.h"
-#include "model/share.h"
+#include "model/volume/binds.h"
+#include "model/volume/share.h"
 #include "store/view_records.h"
 
 static const struct field only_mounts[] = {

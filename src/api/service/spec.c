@@ -2,7 +2,7 @@
 #include "api/service/spec.h"
 
 #include "codec/json_format.h"
-#include "model/network_ids.h"
+#include "model/network/network_ids.h"
 
 #include <errno.h>
 

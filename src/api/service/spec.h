@@ -5,9 +5,9 @@
 #ifndef API_SERVICE_SPEC_H
 #define API_SERVICE_SPEC_H
 
-#include "api/create.h"
+#include "api/container/create.h"
 #include "base/clock.h"
-#include "model/service.h"
+#include "model/service/service.h"
 
 struct network_attachment {
 	struct str target; /* a name or an id */

@@ -5,7 +5,7 @@
 #include "base/ip.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"
-#include "model/template.h"
+#include "model/service/template.h"
 #include "sched/rules.h"
 #include "sched/spread.h"
 

@@ -1,7 +1,7 @@
 /* POST /build. */
 #include "api/auth/confinement.h"
 #include "docker/builder/build.h"
-#include "api/create.h"
+#include "api/container/create.h"
 
 #include "codec/json.h"
 #include "codec/text.h"

@@ -5,7 +5,7 @@
 #ifndef DOCKER_BUILD_H
 #define DOCKER_BUILD_H
 
-#include "model/build.h"
+#include "model/image/build.h"
 #include "docker/buildkit/session.h"
 #include "docker/buildkit/status.h"
 #include "docker/docker.h"

@@ -5,7 +5,7 @@
 #include "base/budget.h"
 #include "base/cond.h"
 #include "base/map.h"
-#include "model/oom.h"
+#include "model/container/oom.h"
 #include "sched/limits.h"
 #include "sched/place.h"
 

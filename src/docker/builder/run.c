@@ -1,10 +1,10 @@
 #include "docker/builder/run.h"
 
-#include "api/create.h"
+#include "api/container/create.h"
 #include "base/fd.h"
 #include "image/manifest.h"
-#include "model/author.h"
-#include "model/cns.h"
+#include "model/account/author.h"
+#include "model/network/cns.h"
 #include "os/fd.h"
 #include "sched/rules.h"
 

@@ -1,11 +1,11 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
 #include "api/auth/confinement.h"
 #include "base/budget.h"
-#include "api/create_steps.h"
+#include "api/container/create_steps.h"
 #include "docker/builder/run.h"
 
 #include "image/manifest.h"
-#include "store/restored.h"
+#include "store/backup/restored.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -6,7 +6,7 @@
 
 #include "api/api.h"
 #include "http/grpc.h"
-#include "model/build.h"
+#include "model/image/build.h"
 
 #include <pthread.h>
 

@@ -10,7 +10,7 @@
 #include "base/scan.h"
 #include "codec/json_format.h"
 #include "docker/buildkit/context_cache.h"
-#include "model/listing.h"
+#include "model/container/listing.h"
 #include "store/service/images.h"
 
 #include <errno.h>

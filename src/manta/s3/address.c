@@ -6,7 +6,7 @@
 #include "manta/s3/s3.h"
 
 #include "api/handler.h"
-#include "model/listeners.h"
+#include "model/node/listeners.h"
 
 #include <errno.h>
 

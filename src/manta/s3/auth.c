@@ -6,7 +6,7 @@
 #include "api/auth/revocation.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "model/accesskey.h"
+#include "model/account/accesskey.h"
 
 #include <errno.h>
 

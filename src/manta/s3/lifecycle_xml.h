@@ -2,7 +2,7 @@
 #ifndef MANTA_S3_LIFECYCLE_XML_H
 #define MANTA_S3_LIFECYCLE_XML_H
 
-#include "model/lifecycle.h"
+#include "model/container/lifecycle.h"
 
 /* A rule deletes data, so an element that is unknown, repeated or unreadable is never passed over.
  * EBADMSG: not the schema's XML; EINVAL: a bad value; ENOTSUP: a transition. */

@@ -2,7 +2,7 @@
 #include "manta/s3/s3.h"
 
 #include "base/scan.h"
-#include "model/accesskey.h"
+#include "model/account/accesskey.h"
 
 #include <errno.h>
 

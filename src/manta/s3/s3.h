@@ -6,7 +6,7 @@
 #include "codec/form_data.h"
 #include "codec/xml.h"
 #include "manta/manta.h"
-#include "model/s3_setting.h"
+#include "model/object/s3_setting.h"
 #include "object/checksum.h"
 #include "object/keys.h"
 #include "policy/bucket_policy.h"
@@ -39,7 +39,7 @@ struct s3 {
 	struct str owner_id;  /* see s3_owner_id() */
 	struct str owner; /* the login of the bucket's account; the caller may be somebody else */
 	struct str bucket, key;
-	struct str path;                    /* flat (model/object.h) */
+	struct str path;                    /* flat (model/object/object.h) */
 	struct str version;                 /* that the request names; may be empty */
 	struct object root;                 /* the bucket's directory */
 	struct buf *xml;                    /* the response, inside its root element */
@@ -118,7 +118,7 @@ void s3_right_watch(struct s3 *s); /* the connection is closed when s->admitted 
 int s3_rights_recheck(struct s3 *s, struct err *e);
 struct source s3_rechecked(struct s3 *s, struct source from); /* does that at its end */
 
-/* settings.c: `kind` is one of model/s3_setting.h. An empty value is none. */
+/* settings.c: `kind` is one of model/object/s3_setting.h. An empty value is none. */
 int s3_setting_get(struct s3 *s, const char *kind, struct str *out, struct err *e);
 /* For one that is a record. `out` is zeroed by the caller. */
 int s3_setting_decode(struct s3 *s, const char *kind, const struct field *f, void *out,

@@ -1,4 +1,4 @@
-/* Reading and writing the configuration of a bucket (model/s3_setting.h). */
+/* Reading and writing the configuration of a bucket (model/object/s3_setting.h). */
 #include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"

@@ -5,11 +5,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
-#include "model/failover.h"
+#include "model/node/failover.h"
 #include "node/image/fetch.h"
 #include "node/report.h"
 #include "sched/copies.h"
-#include "store/image_census.h"
+#include "store/image/image_census.h"
 
 #include <stdio.h>
 

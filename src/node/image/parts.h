@@ -3,7 +3,7 @@
 #ifndef NODE_IMAGE_PARTS_H
 #define NODE_IMAGE_PARTS_H
 
-#include "model/build.h"
+#include "model/image/build.h"
 #include "node/node.h"
 
 /* --- builds by BuildKit's rules (build.c, build_inputs.c) --- */
@@ -24,7 +24,7 @@ int build_layers_of(struct ipc_req *r, struct str account, struct str id, struct
 /* When this node has registered, or another is removed. It ends when no such image is left. */
 void repull_start(struct node_role *n);
 
-/* --- making room before the node's disk fills (tidy.c, model/tidy.h) --- */
+/* --- making room before the node's disk fills (tidy.c, model/node/tidy.h) --- */
 
 /* Begins a round if the disk is short of space, and the last round is over. */
 int64_t tidy_bytes_lacking(const struct node_role *n); /* 0: the disk has room */

@@ -7,10 +7,10 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "node/handlers.h"
-#include "node/net/outgoing.h"
-#include "node/net/remotes.h"
+#include "node/network/outgoing.h"
+#include "node/network/remotes.h"
 #include "node/report.h"
-#include "store/restored.h"
+#include "store/backup/restored.h"
 
 #include <errno.h>
 #include <stdlib.h>

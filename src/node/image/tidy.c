@@ -7,12 +7,12 @@
 #include "base/log.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/build.h"
-#include "model/tidy.h"
+#include "model/image/build.h"
+#include "model/node/tidy.h"
 #include "node/report.h"
 #include "node/volume/removed.h"
 #include "sched/copies.h"
-#include "store/image_census.h"
+#include "store/image/image_census.h"
 #include "store/view_records.h"
 
 #include <sys/statvfs.h>

@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "base/map_values.h"
-#include "model/service.h"
-#include "node/net/door.h"
+#include "model/service/service.h"
+#include "node/network/door.h"
 #include "node/offer.h"
 #include "node/report.h"
 

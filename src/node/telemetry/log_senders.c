@@ -2,7 +2,7 @@
 
 #include "base/list.h"
 #include "image/address_filter.h"
-#include "node/net/outgoing.h"
+#include "node/network/outgoing.h"
 #include "os/proc.h"
 
 #include <poll.h>

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "codec/deflate.h"
 #include "codec/rec.h"
-#include "node/life.h"
+#include "node/container/life.h"
 #include "node/telemetry/telemetry.h"
 #include "node/telemetry/usage.h"
 #include "os/fd.h"

@@ -3,7 +3,7 @@
 
 #include "base/fd.h"
 #include "model/metrics.h"
-#include "node/life.h"
+#include "node/container/life.h"
 #include "node/offer.h"
 #include "os/path.h"
 #include "os/quota.h"

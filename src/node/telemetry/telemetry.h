@@ -4,7 +4,7 @@
 #define NODE_TELEMETRY_TELEMETRY_H
 
 #include "image/address_filter.h"
-#include "model/logdest.h"
+#include "model/container/logdest.h"
 #include "node/node.h"
 
 /* --- metrics.c --- */

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "node/net/remotes.h"
+#include "node/network/remotes.h"
 #include "node/report.h"
 #include "node/volume/removed.h"
 #include "node/volume/shares.h"

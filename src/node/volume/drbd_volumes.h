@@ -9,7 +9,7 @@
 #ifndef NODE_VOLUME_DRBD_VOLUMES_H
 #define NODE_VOLUME_DRBD_VOLUMES_H
 
-#include "model/migration.h"
+#include "model/volume/migration.h"
 #include "node/node.h"
 #include "sched/drbd_volume.h"
 

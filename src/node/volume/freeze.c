@@ -1,11 +1,11 @@
 /* Freezes the containers that can write to a volume, for as long as the caller keeps a socket open.
- * The state knows nothing of it, so no crash leaves them frozen (node/thaw.c). The caller sends
- * FREEZE_READY, FREEZE_APPLY or FREEZE_CHECK and reads 'y' or 'n'. */
+ * The state knows nothing of it, so no crash leaves them frozen (node/container/thaw.c). The caller
+ * sends FREEZE_READY, FREEZE_APPLY or FREEZE_CHECK and reads 'y' or 'n'. */
 #include "node/volume/transfer.h"
 
 #include "base/log.h"
 #include "base/map_values.h"
-#include "node/thaw.h"
+#include "node/container/thaw.h"
 #include "os/fd.h"
 
 #include <errno.h>

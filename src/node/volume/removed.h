@@ -1,9 +1,10 @@
-/* The node's part in removed volumes (model/removed_volume.h). The directory of each, with its
+/* The node's part in removed volumes (model/volume/removed_volume.h). The directory of each, with
+ * its
  * `_data` or with the image of a DRBD volume, lies at <data>/fs/removed/<id>. */
 #ifndef NODE_VOLUME_REMOVED_H
 #define NODE_VOLUME_REMOVED_H
 
-#include "model/removed_volume.h"
+#include "model/volume/removed_volume.h"
 #include "node/node.h"
 
 #define REMOVED_DIR "fs/removed"

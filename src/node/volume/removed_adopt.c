@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "codec/crypto/sha256.h"
 #include "codec/hex.h"
-#include "model/volume_restore.h"
+#include "model/volume/volume_restore.h"
 #include "node/report.h"
 #include "node/volume/transfer.h"
 #include "os/path.h"

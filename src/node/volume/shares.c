@@ -3,10 +3,10 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
-#include "model/drbd_volume.h"
+#include "model/container/reach.h"
 #include "model/keys.h"
-#include "model/reach.h"
-#include "model/volume_restore.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/volume_restore.h"
 #include "node/volume/transfer.h"
 #include "os/path.h"
 

@@ -7,8 +7,8 @@
 #ifndef NODE_VOLUME_SHARES_H
 #define NODE_VOLUME_SHARES_H
 
-#include "model/migration.h"
-#include "model/share.h"
+#include "model/volume/migration.h"
+#include "model/volume/share.h"
 #include "node/node.h"
 #include "volume/share/share.h"
 

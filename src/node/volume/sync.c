@@ -7,7 +7,7 @@
 #include "image/unpack.h"
 #include "ipc/sandbox.h"
 #include "node/child.h"
-#include "node/life.h"
+#include "node/container/life.h"
 #include "node/volume/drbd_volumes.h"
 #include "os/caps.h"
 #include "os/errand.h"

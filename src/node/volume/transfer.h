@@ -7,7 +7,7 @@
 #ifndef NODE_VOLUME_TRANSFER_H
 #define NODE_VOLUME_TRANSFER_H
 
-#include "model/migration.h"
+#include "model/volume/migration.h"
 #include "node/node.h"
 
 #define STAGING_DIR "fs/moves"

@@ -1,4 +1,5 @@
-/* Links across a rotation of the CA (model/authority.h), which nodes follow at different times.
+/* Links across a rotation of the CA (model/node/authority.h), which nodes follow at different
+ * times.
  *
  * A node that is behind verifies the others through their cross-certificates. TLS carries a
  * server's; of a client's chain it keeps only the first, so the rest comes in a header.

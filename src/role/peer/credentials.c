@@ -12,9 +12,9 @@
 #include "codec/crypto/x509.h"
 #include "codec/hex.h"
 #include "codec/json.h"
-#include "model/join.h"
 #include "model/keys.h"
-#include "model/node_kind.h"
+#include "model/node/join.h"
+#include "model/node/node_kind.h"
 
 #include <errno.h>
 

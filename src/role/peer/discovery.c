@@ -12,7 +12,7 @@
 #include "base/rand.h"
 #include "cluster/lineage.h"
 #include "codec/json.h"
-#include "model/join.h"
+#include "model/node/join.h"
 
 #include <errno.h>
 

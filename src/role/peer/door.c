@@ -6,7 +6,7 @@
 #include "base/ip.h"
 #include "codec/rec.h"
 #include "http/dial.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 #include "store/service/routes.h"
 
 #include <errno.h>

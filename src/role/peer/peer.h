@@ -12,7 +12,7 @@
 #include "http/tls.h"
 #include "ipc/call.h"
 #include "model/op.h"
-#include "model/waiting.h"
+#include "model/node/waiting.h"
 #include "store/view.h"
 
 #include <pthread.h>

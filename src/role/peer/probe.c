@@ -8,8 +8,8 @@
 #include "base/ip.h"
 #include "codec/json.h"
 #include "http/dial.h"
-#include "model/check.h"
-#include "model/encryption.h"
+#include "model/network/encryption.h"
+#include "model/node/check.h"
 
 #include <errno.h>
 #include <netinet/in.h>

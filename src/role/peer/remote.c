@@ -10,8 +10,8 @@
 #include "codec/rec.h"
 #include "http/relay.h"
 #include "model/keys.h"
-#include "model/node_kind.h"
-#include "store/worker.h"
+#include "model/node/node_kind.h"
+#include "store/node/worker.h"
 
 #include <errno.h>
 #include <fcntl.h>

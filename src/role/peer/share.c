@@ -4,7 +4,7 @@
 #include "role/peer/peer.h"
 
 #include "base/budget.h"
-#include "model/share.h"
+#include "model/volume/share.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* The peer role's part of joining without a token (model/waiting.h). */
+/* The peer role's part of joining without a token (model/node/waiting.h). */
 #include "role/peer/peer.h"
 
 #include "base/agreed_time.h"

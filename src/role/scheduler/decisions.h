@@ -5,9 +5,9 @@
 
 #include "ipc/op.h"
 #include "model/command.h"
-#include "model/drbd_volume.h"
-#include "model/volume_restore.h"
-#include "model/volume_standby.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/volume_restore.h"
+#include "model/volume/volume_standby.h"
 #include "sched/liveness.h"
 #include "sched/moves.h"
 #include "sched/watch.h"

@@ -2,10 +2,10 @@
 #include "role/scheduler/decisions.h"
 
 #include "base/log.h"
-#include "model/failover.h"
+#include "model/container/reach.h"
 #include "model/keys.h"
-#include "model/reach.h"
-#include "model/shutdown.h"
+#include "model/node/failover.h"
+#include "model/node/shutdown.h"
 #include "store/view_records.h"
 
 struct pass {

@@ -12,7 +12,7 @@
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "model/op.h"
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/view_records.h"
 
 #include <errno.h>

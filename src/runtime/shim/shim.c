@@ -4,7 +4,7 @@
 #include "runtime/held.h"
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/oom.h"
+#include "model/container/oom.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"

@@ -7,7 +7,7 @@
 #define RUNTIME_SHIM_SHIM_H
 
 #include "base/list.h"
-#include "model/detach.h"
+#include "model/container/detach.h"
 #include "runtime/jsonlog.h"
 #include "runtime/parts.h"
 #include "runtime/shim/call.h"

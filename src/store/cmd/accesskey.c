@@ -1,7 +1,7 @@
-/* Access keys in the state (model/accesskey.h). */
+/* Access keys in the state (model/account/accesskey.h). */
 #include "store/cmd.h"
 
-#include "model/sealed_credential.h"
+#include "model/account/sealed_credential.h"
 
 #include <errno.h>
 

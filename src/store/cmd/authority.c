@@ -1,4 +1,4 @@
-/* The steps of a rotation (model/authority.h). Each can be sent again. */
+/* The steps of a rotation (model/node/authority.h). Each can be sent again. */
 #include "store/cmd.h"
 #include "store/record.h"
 #include "store/sealed.h"

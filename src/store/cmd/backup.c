@@ -1,9 +1,9 @@
-/* The record of backups with data (model/backup.h). */
-#include "model/backup.h"
+/* The record of backups with data (model/backup/backup.h). */
+#include "model/backup/backup.h"
 
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/backup_rotation.h"
+#include "model/backup/backup_rotation.h"
 #include "store/cmd.h"
 #include "store/project/project.h"
 

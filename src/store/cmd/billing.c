@@ -1,5 +1,5 @@
 /* Prices, the currency and the closing of months. None of them reaches into a closed month. */
-#include "store/ledger.h"
+#include "store/billing/ledger.h"
 
 #include "billing/calendar.h"
 #include "billing/money.h"

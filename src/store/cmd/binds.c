@@ -1,11 +1,11 @@
 #include "store/cmd.h"
 
 #include "codec/rec.h"
-#include "model/binds.h"
-#include "model/sizing.h"
+#include "model/container/sizing.h"
+#include "model/volume/binds.h"
 #include "sched/rules.h"
-#include "store/booking.h"
-#include "store/project/sites.h"
+#include "store/container/booking.h"
+#include "store/project/places.h"
 
 /* A sync comes before any container, so the tree gets the node and disk of a default one, which
  * prefers the projects that may come to bind it. The name may be that of a project's volume which

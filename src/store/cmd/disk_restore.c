@@ -1,10 +1,10 @@
-/* The steps of model/disk_restore.h. */
-#include "model/disk_restore.h"
+/* The steps of model/backup/disk_restore.h. */
+#include "model/backup/disk_restore.h"
 
 #include "codec/rec.h"
-#include "store/migration.h"
-#include "store/restore.h"
-#include "store/restored.h"
+#include "store/backup/restored.h"
+#include "store/volume/migration.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 

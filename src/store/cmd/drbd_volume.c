@@ -1,12 +1,12 @@
 /* The steps of a volume with two copies, and the ways in which its home changes. */
-#include "store/drbd_volume.h"
+#include "store/volume/drbd_volume.h"
 
 #include "codec/rec.h"
 #include "sched/drbd_volume.h"
 #include "store/cmd.h"
-#include "store/migration.h"
-#include "store/restore.h"
 #include "store/service/task.h"
+#include "store/volume/migration.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 

@@ -4,7 +4,7 @@
 #include "billing/stored.h"
 #include "billing/tally.h"
 #include "object/lock.h"
-#include "store/ledger.h"
+#include "store/billing/ledger.h"
 #include "store/record.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
-/* The leader's part in switching encryption (model/encryption.h). */
+/* The leader's part in switching encryption (model/network/encryption.h). */
 #include "store/cmd.h"
 
-#include "model/encryption.h"
+#include "model/network/encryption.h"
 #include "store/record.h"
 
 #include <errno.h>

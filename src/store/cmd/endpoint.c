@@ -1,10 +1,10 @@
 /* Containers on networks: joining at create and by `network connect`, leaving, and what the node reports about it. */
 #include "base/ip.h"
-#include "model/ifname.h"
-#include "model/link.h"
-#include "model/vm.h"
+#include "model/network/ifname.h"
+#include "model/container/link.h"
+#include "model/container/vm.h"
 #include "store/cmd.h"
-#include "store/default_ipv6.h"
+#include "store/network/default_ipv6.h"
 #include "store/project/project.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* docker exec: a record for each, so that every node can tell its exit code. */
 #include "codec/rec.h"
-#include "model/vm.h"
+#include "model/container/vm.h"
 #include "store/cmd.h"
 
 #include <errno.h>

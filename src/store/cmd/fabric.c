@@ -1,8 +1,8 @@
-/* VLANs and reserved addresses in the state (model/fabric.h). */
+/* VLANs and reserved addresses in the state (model/network/fabric.h). */
 #include "store/cmd.h"
 
 #include "base/find.h"
-#include "model/fabric.h"
+#include "model/network/fabric.h"
 
 #include <errno.h>
 

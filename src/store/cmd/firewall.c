@@ -1,9 +1,9 @@
-/* Firewall rules and guarded containers in the state (model/firewall.h). */
+/* Firewall rules and guarded containers in the state (model/network/firewall.h). */
 #include "store/cmd.h"
 
 #include "codec/rec.h"
 #include "firewall/rule.h"
-#include "model/firewall.h"
+#include "model/network/firewall.h"
 
 #include <errno.h>
 

@@ -1,8 +1,8 @@
-/* Grants of accounts (model/grant.h). */
+/* Grants of accounts (model/account/grant.h). */
 #include "store/cmd.h"
 
 #include "codec/rec.h"
-#include "model/grant.h"
+#include "model/account/grant.h"
 #include "store/gate/gate.h"
 #include "store/record.h"
 

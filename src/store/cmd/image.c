@@ -1,8 +1,8 @@
 /* Images of an account and the references to them. Blobs and layers belong to the nodes; here is who may see what. */
 #include "base/map.h"
 #include "codec/rec.h"
-#include "model/listing.h"
-#include "model/vm.h"
+#include "model/container/listing.h"
+#include "model/container/vm.h"
 #include "store/cmd.h"
 #include "store/service/images.h"
 

@@ -1,7 +1,7 @@
-/* Keeps a container's initial files (model/initial_files.h), or ties it to its node. */
-#include "model/initial_files.h"
+/* Keeps a container's initial files (model/container/initial_files.h), or ties it to its node. */
+#include "model/container/initial_files.h"
 
-#include "model/secrets_key.h"
+#include "model/service/secrets_key.h"
 #include "store/cmd.h"
 #include "store/record.h"
 

@@ -1,9 +1,9 @@
-/* Commands on the records of model/instance.h. */
+/* Commands on the records of model/container/instance.h. */
 #include "store/cmd.h"
 
-#include "model/instance.h"
-#include "model/vm.h"
-#include "store/root_keys.h"
+#include "model/container/instance.h"
+#include "model/container/vm.h"
+#include "store/account/root_keys.h"
 
 #include <errno.h>
 

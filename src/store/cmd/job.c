@@ -3,7 +3,7 @@
 #include "store/cmd/object.h"
 
 #include "codec/rec.h"
-#include "model/job.h"
+#include "model/object/job.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -3,7 +3,7 @@
 
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 
 #include <errno.h>
 

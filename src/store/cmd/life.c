@@ -1,16 +1,16 @@
 /* What is wanted of a container after it was created: start, stop, kill, remove... These write wishes; the node makes
  * them so and reports (cmd/node.c). */
 #include "codec/rec.h"
-#include "model/package.h"
-#include "store/address_handover.h"
-#include "store/booking.h"
+#include "model/billing/package.h"
+#include "store/network/address_handover.h"
+#include "store/container/booking.h"
 #include "store/cmd.h"
-#include "store/failover.h"
-#include "store/pool.h"
-#include "store/sites.h"
-#include "store/suspension.h"
+#include "store/node/failover.h"
+#include "store/network/pool.h"
+#include "store/volume/places.h"
+#include "store/account/suspension.h"
 #include "store/service/task.h"
-#include "store/tenancy.h"
+#include "store/account/tenancy.h"
 
 #include <errno.h>
 

@@ -1,8 +1,8 @@
-/* Legacy links in the state (model/link.h). */
+/* Legacy links in the state (model/container/link.h). */
 #include "store/cmd.h"
 
-#include "model/instance.h"
-#include "model/link.h"
+#include "model/container/instance.h"
+#include "model/container/link.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
-/* Commands on the image catalog (model/listing.h). */
-#include "model/listing.h"
+/* Commands on the image catalog (model/container/listing.h). */
+#include "model/container/listing.h"
 #include "store/cmd.h"
 
 #include <errno.h>

@@ -1,13 +1,13 @@
 /* The record of a migration and its transitions. */
-#include "store/migration.h"
+#include "store/volume/migration.h"
 
 #include "codec/rec.h"
-#include "store/drbd_volume.h"
-#include "store/loss.h"
-#include "store/node_volume.h"
+#include "store/account/loss.h"
 #include "store/project/gather.h"
-#include "store/removed.h"
 #include "store/service/task.h"
+#include "store/volume/drbd_volume.h"
+#include "store/volume/node_volume.h"
+#include "store/volume/removed.h"
 
 #include <errno.h>
 

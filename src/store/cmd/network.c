@@ -3,7 +3,7 @@
 #include "codec/rec.h"
 #include "model/messages.h"
 #include "store/cmd.h"
-#include "store/default_ipv6.h"
+#include "store/network/default_ipv6.h"
 #include "store/project/project.h"
 #include "store/service/task.h"
 

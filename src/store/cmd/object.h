@@ -1,8 +1,8 @@
-/* The commands of the object store (model/object.h). */
+/* The commands of the object store (model/object/object.h). */
 #ifndef STORE_CMD_OBJECT_H
 #define STORE_CMD_OBJECT_H
 
-#include "model/bucket.h"
+#include "model/object/bucket.h"
 #include "object/keys.h"
 #include "store/cmd.h"
 

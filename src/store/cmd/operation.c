@@ -1,10 +1,10 @@
-/* The commands of an operation (model/operation.h). Its driver changes the project with ordinary
- * commands, each within a CMD_IN_OPERATION that proves it to be the present driver. */
+/* The commands of an operation (model/project/operation.h). Its driver changes the project with
+ * ordinary commands, each within a CMD_IN_OPERATION that proves it to be the present driver. */
 #include "store/project/project.h"
 
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
 #include "store/project/mixed.h"
 
 #include <errno.h>

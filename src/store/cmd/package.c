@@ -1,8 +1,8 @@
 /* Packages: the sizes that containers can have. A container has its figures in its own record, so nothing here changes one. */
 #include "codec/rec.h"
-#include "model/package.h"
+#include "model/billing/package.h"
 #include "store/cmd.h"
-#include "store/tenancy.h"
+#include "store/account/tenancy.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* Adding and removing address pools, and what nodes report about them. */
-#include "store/pool.h"
+#include "store/network/pool.h"
 
 #include "codec/rec.h"
 #include "store/record.h"

@@ -1,11 +1,11 @@
-/* Users, roles and policies in the state (model/rbac.h). Membership is stored with the user, so a
- * request reads only its own roles. */
+/* Users, roles and policies in the state (model/account/rbac.h). Membership is stored with the
+ * user, so a request reads only its own roles. */
 #include "store/cmd.h"
 
 #include "codec/rec.h"
 #include "codec/uuid.h"
-#include "model/instance.h"
-#include "model/rbac.h"
+#include "model/account/rbac.h"
+#include "model/container/instance.h"
 #include "policy/policy.h"
 #include "store/service/task.h"
 

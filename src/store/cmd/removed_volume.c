@@ -1,16 +1,16 @@
 /* The records of removed volumes: when they are written, and when they are purged. */
-#include "store/removed.h"
+#include "store/volume/removed.h"
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/build.h"
-#include "model/drbd_volume.h"
-#include "model/node_volume.h"
-#include "model/rbac.h"
-#include "model/tidy.h"
-#include "store/drbd_volume.h"
+#include "model/account/rbac.h"
+#include "model/image/build.h"
+#include "model/node/tidy.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/node_volume.h"
 #include "store/project/failover.h"
-#include "store/restore.h"
+#include "store/volume/drbd_volume.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -1,8 +1,8 @@
-/* The configuration of S3 buckets (model/s3_setting.h). */
+/* The configuration of S3 buckets (model/object/s3_setting.h). */
 #include "store/cmd/object.h"
 
 #include "base/version.h"
-#include "model/s3_setting.h"
+#include "model/object/s3_setting.h"
 #include "store/record.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
-/* Commands on secrets and configs. What follows for services is in store/secret_use.c. */
+/* Commands on secrets and configs. What follows for services is in store/service/secret_use.c. */
 #include "codec/rec.h"
 #include "store/project/project.h"
 #include "store/record.h"
-#include "store/secret_use.h"
 #include "store/service/backend.h"
+#include "store/service/secret_use.h"
 
 #include <errno.h>
 

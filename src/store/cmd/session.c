@@ -1,4 +1,4 @@
-#include "model/session.h"
+#include "model/account/session.h"
 #include "base/clock.h"
 #include "store/cmd.h"
 

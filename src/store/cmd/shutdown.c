@@ -1,13 +1,13 @@
 /* The stages of a node's shutdown, and what they do about its tasks and containers. */
-#include "store/shutdown.h"
+#include "store/node/shutdown.h"
 
 #include "base/find.h"
 #include "base/map.h"
 #include "codec/rec.h"
-#include "model/node_kind.h"
+#include "model/node/node_kind.h"
+#include "store/container/vacate.h"
 #include "store/record.h"
 #include "store/service/task.h"
-#include "store/vacate.h"
 
 #include <errno.h>
 

@@ -1,10 +1,10 @@
-/* Which node is a volume's standby, and what that has reported. See store/restore.h. */
-#include "store/restore.h"
+/* Which node is a volume's standby, and what that has reported. See store/volume/restore.h. */
+#include "store/volume/restore.h"
 
 #include "base/backoff.h"
-#include "model/failover.h"
-#include "store/migration.h"
-#include "store/worker.h"
+#include "model/node/failover.h"
+#include "store/node/worker.h"
+#include "store/volume/migration.h"
 
 #include <errno.h>
 

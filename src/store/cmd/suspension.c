@@ -1,9 +1,9 @@
-/* Suspending, resuming and emptying an account (model/suspension.h). */
-#include "store/suspension.h"
+/* Suspending, resuming and emptying an account (model/account/suspension.h). */
+#include "store/account/suspension.h"
 
 #include "codec/rec.h"
-#include "model/instance.h"
-#include "model/job.h"
+#include "model/container/instance.h"
+#include "model/object/job.h"
 #include "store/service/task.h"
 
 #include <errno.h>

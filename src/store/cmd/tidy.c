@@ -1,11 +1,11 @@
-/* What a node that is short of disk space may delete of one account. See model/tidy.h. */
-#include "model/tidy.h"
+/* What a node that is short of disk space may delete of one account. See model/node/tidy.h. */
+#include "model/node/tidy.h"
 
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/build.h"
-#include "model/failover.h"
-#include "model/migration.h"
+#include "model/image/build.h"
+#include "model/node/failover.h"
+#include "model/volume/migration.h"
 #include "sched/copies.h"
 #include "store/service/task.h"
 

@@ -1,15 +1,15 @@
 /* An undelete finds or creates a volume on the node of the removed files, and begins a restore that
  * puts them in place. */
-#include "store/removed.h"
+#include "store/volume/removed.h"
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/instance.h"
-#include "model/project.h"
-#include "store/drbd_volume.h"
-#include "store/migration.h"
-#include "store/node_volume.h"
-#include "store/restore.h"
+#include "model/container/instance.h"
+#include "model/project/project.h"
+#include "store/volume/drbd_volume.h"
+#include "store/volume/migration.h"
+#include "store/volume/node_volume.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/snapshot_lineage.h"
+#include "model/volume/snapshot_lineage.h"
 #include "object/reserved.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #include "store/cmd/object.h"
 
 #include "codec/rec.h"
-#include "model/s3_setting.h"
+#include "model/object/s3_setting.h"
 #include "object/lifecycle.h"
 #include "object/lock.h"
 

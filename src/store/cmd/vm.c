@@ -1,5 +1,5 @@
 /* The disks of a VM. The VMM makes the files match at the next start. */
-#include "model/vm.h"
+#include "model/container/vm.h"
 #include "store/cmd.h"
 
 #include <errno.h>

@@ -1,17 +1,17 @@
 /* Named and anonymous volumes. What is in them belongs to the node. */
 #include "codec/rec.h"
 #include "model/messages.h"
-#include "model/share.h"
+#include "model/volume/share.h"
 #include "store/cmd.h"
-#include "store/migration.h"
-#include "store/drbd_volume.h"
-#include "store/node_volume.h"
+#include "store/volume/migration.h"
+#include "store/volume/drbd_volume.h"
+#include "store/volume/node_volume.h"
 #include "store/project/failover.h"
 #include "store/project/rerun.h"
-#include "store/project/sites.h"
+#include "store/project/places.h"
 #include "store/record.h"
-#include "store/removed.h"
-#include "store/restore.h"
+#include "store/volume/removed.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 

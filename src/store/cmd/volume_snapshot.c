@@ -1,20 +1,20 @@
-/* Which snapshots of volumes are due (model/volume_snapshot.h), and the end of a restore. */
+/* Which snapshots of volumes are due (model/volume/volume_snapshot.h), and the end of a restore. */
 #include "store/cmd.h"
 
 #include "codec/rec.h"
-#include "model/drbd_volume.h"
-#include "model/failover.h"
-#include "model/instance.h"
-#include "model/volume_default.h"
-#include "store/account_limits.h"
+#include "model/container/instance.h"
+#include "model/node/failover.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/volume_default.h"
+#include "store/account/account_limits.h"
 #include "store/books.h"
-#include "store/lasting.h"
-#include "store/migration.h"
-#include "store/node_volume.h"
+#include "store/node/worker.h"
 #include "store/record.h"
-#include "store/restore.h"
-#include "store/sites.h"
-#include "store/worker.h"
+#include "store/volume/lasting.h"
+#include "store/volume/migration.h"
+#include "store/volume/node_volume.h"
+#include "store/volume/places.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 #include <sys/param.h>

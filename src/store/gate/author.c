@@ -1,10 +1,10 @@
 #include "store/gate/author.h"
 
-#include "model/author.h"
-#include "model/rbac.h"
+#include "model/account/author.h"
+#include "model/account/rbac.h"
 #include "store/cmd.h"
 #include "store/gate/changes.h"
-#include "store/sites.h"
+#include "store/volume/places.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 #include "store/gate/builds.h"
 
 #include "codec/crypto/sha256.h"
-#include "model/build.h"
+#include "model/image/build.h"
 #include "store/gate/project.h"
 #include "store/project/read.h"
 

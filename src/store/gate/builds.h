@@ -10,7 +10,7 @@
 #ifndef STORE_GATE_BUILDS_H
 #define STORE_GATE_BUILDS_H
 
-#include "model/image.h"
+#include "model/image/image.h"
 #include "store/gate/judge.h"
 
 /* The user's id if the user is limited to host names, or nothing. */

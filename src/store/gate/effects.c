@@ -2,10 +2,10 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/binds.h"
-#include "model/build.h"
-#include "model/node_volume.h"
-#include "model/route_labels.h"
+#include "model/door/route_labels.h"
+#include "model/image/build.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
 
 static enum effect_kind volume_kind(const struct container *ct, const struct mount_point *m)
 {

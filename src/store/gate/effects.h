@@ -2,12 +2,12 @@
 #ifndef STORE_GATE_EFFECTS_H
 #define STORE_GATE_EFFECTS_H
 
-#include "model/container.h"
+#include "model/container/container.h"
 
 enum effect_kind {                      /* `object` is: */
 	           EFFECT_VOLUME,       /* its name, which in a template may have placeholders */
 	           EFFECT_BUILD_CACHE,  /* the name of the volume that a build's step mounts */
-	           EFFECT_TREE,         /* a path in the account's tree (model/binds.h) */
+	           EFFECT_TREE,         /* a path in the account's tree (model/volume/binds.h) */
 	           EFFECT_HOST_PATH,    /* a path of the node */
 	           EFFECT_SOCKET,       /* empty */
 	           EFFECT_NESTING,      /* empty */

@@ -14,12 +14,12 @@
  *
  * The API asks only for the action of a request's route, and for the rights to read.
  *
- * Authors. Every new container and template must name its author (model/author.h), who needs the
- * rights to all its effects, since their code gets them. If somebody else's command gives that code
- * an effect, both the sender and the author need the right to it. The tasks that follow from a
- * template are not judged again, so removing a user stops no service. What continues to act with a
- * user's rights is judged by the roles which that user has at the time: the API socket, nesting,
- * and the schedules that a rollback sets. */
+ * Authors. Every new container and template must name its author (model/account/author.h), who
+ * needs the rights to all its effects, since their code gets them. If somebody else's command gives
+ * that code an effect, both the sender and the author need the right to it. The tasks that follow
+ * from a template are not judged again, so removing a user stops no service. What continues to act
+ * with a user's rights is judged by the roles which that user has at the time: the API socket,
+ * nesting, and the schedules that a rollback sets. */
 #ifndef STORE_GATE_GATE_H
 #define STORE_GATE_GATE_H
 

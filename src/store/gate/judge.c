@@ -1,18 +1,18 @@
 #include "store/gate/judge.h"
 
 #include "codec/uuid.h"
-#include "model/author.h"
-#include "model/binds.h"
+#include "model/account/author.h"
+#include "model/account/rbac.h"
 #include "model/keys.h"
-#include "model/node_volume.h"
-#include "model/placeholder.h"
-#include "model/project.h"
-#include "model/rbac.h"
-#include "model/secret.h"
-#include "model/service.h"
+#include "model/project/project.h"
+#include "model/service/placeholder.h"
+#include "model/service/secret.h"
+#include "model/service/service.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
 #include "store/gate/builds.h"
 #include "store/gate/project.h"
-#include "store/secret.h"
+#include "store/service/secret.h"
 
 #include <errno.h>
 

@@ -4,7 +4,7 @@
 #ifndef STORE_GATE_JUDGE_H
 #define STORE_GATE_JUDGE_H
 
-#include "model/removed_volume.h"
+#include "model/volume/removed_volume.h"
 #include "object/tree.h"
 #include "policy/policy.h"
 #include "store/gate/effects.h"

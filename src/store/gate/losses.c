@@ -1,18 +1,18 @@
 #include "store/gate/losses.h"
 
 #include "base/map_values.h"
-#include "model/backup_schedule.h"
-#include "model/drbd_volume.h"
-#include "model/secret.h"
-#include "model/service.h"
+#include "model/backup/backup_schedule.h"
+#include "model/service/secret.h"
+#include "model/service/service.h"
+#include "model/volume/drbd_volume.h"
+#include "store/account/loss.h"
+#include "store/backup/restored.h"
 #include "store/gate/changes.h"
-#include "store/loss.h"
-#include "store/removed.h"
-#include "store/restored.h"
-#include "store/sites.h"
-#include "store/snapshot_list.h"
 #include "store/state_walk.h"
-#include "store/volume_copy.h"
+#include "store/volume/places.h"
+#include "store/volume/removed.h"
+#include "store/volume/snapshot_list.h"
+#include "store/volume/volume_copy.h"
 
 #include <stdarg.h>
 

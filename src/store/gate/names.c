@@ -4,7 +4,7 @@
 #include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/keys.h"
-#include "model/placeholder.h"
+#include "model/service/placeholder.h"
 
 #include <ctype.h>
 

@@ -3,7 +3,7 @@
 #ifndef STORE_GATE_NAMES_H
 #define STORE_GATE_NAMES_H
 
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/gate/judge.h"
 
 /* These two give pairs of a network's id, or "bridge", and a name in lower case. A zeroed record

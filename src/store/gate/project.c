@@ -1,8 +1,8 @@
 #include "store/gate/project.h"
 
-#include "model/binds.h"
 #include "model/keys.h"
-#include "model/node_volume.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
 #include "store/project/data.h"
 
 #include <errno.h>

@@ -2,8 +2,8 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/door/route_labels.h"
 #include "model/keys.h"
-#include "model/route_labels.h"
 #include "store/db.h"
 #include "store/gate/changes.h"
 

@@ -1,6 +1,6 @@
 /* Routes as holdings. A route is an account's name and path, and is held while a backend has it
- * (model/door.h). Like the other books (store/books.h), this one is in memory only: it is counted
- * from the backends when first needed, and then follows each write. Single-threaded. */
+ * (model/door/door.h). Like the other books (store/books.h), this one is in memory only: it is
+ * counted from the backends when first needed, and then follows each write. Single-threaded. */
 #ifndef STORE_GATE_ROUTE_BOOK_H
 #define STORE_GATE_ROUTE_BOOK_H
 

@@ -2,20 +2,20 @@
  * pointed at the volume when they are stored, so every release and every client finds the same
  * files.
  *
- * Files that the account's tree has there move by a restore (model/volume_restore.h) whose source
- * is the tree. It copies them while the containers run. Its switch points the containers at the
- * volume and holds them, in one transaction, and a last pass follows when they have stopped. */
+ * Files that the account's tree has there move by a restore (model/volume/volume_restore.h) whose
+ * source is the tree. It copies them while the containers run. Its switch points the containers at
+ * the volume and holds them, in one transaction, and a last pass follows when they have stopped. */
 #include "store/project/project.h"
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/binds.h"
-#include "model/sizing.h"
-#include "store/booking.h"
-#include "store/migration.h"
+#include "model/container/sizing.h"
+#include "model/volume/binds.h"
+#include "store/container/booking.h"
 #include "store/project/tree_paths.h"
-#include "store/restore.h"
 #include "store/service/service.h"
+#include "store/volume/migration.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 

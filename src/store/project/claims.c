@@ -1,7 +1,7 @@
 #include "store/project/claims.h"
 
-#include "model/binds.h"
-#include "model/route_labels.h"
+#include "model/door/route_labels.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 

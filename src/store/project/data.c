@@ -3,16 +3,16 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/backup.h"
-#include "model/binds.h"
-#include "model/deploy.h"
+#include "model/backup/backup.h"
 #include "model/keys.h"
-#include "model/node_volume.h"
-#include "model/placeholder.h"
+#include "model/project/deploy.h"
+#include "model/service/placeholder.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
 #include "object/reserved.h"
 #include "store/service/service.h"
-#include "store/snapshot_list.h"
-#include "store/volume_copy.h"
+#include "store/volume/snapshot_list.h"
+#include "store/volume/volume_copy.h"
 
 #include <errno.h>
 

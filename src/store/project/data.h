@@ -3,8 +3,8 @@
 #ifndef STORE_PROJECT_DATA_H
 #define STORE_PROJECT_DATA_H
 
-#include "model/image.h"
-#include "model/volume_copy.h"
+#include "model/image/image.h"
+#include "model/volume/volume_copy.h"
 #include "store/project/read.h"
 
 struct volume_use {

@@ -3,7 +3,7 @@
 #ifndef STORE_PROJECT_DEPLOYED_TASKS_H
 #define STORE_PROJECT_DEPLOYED_TASKS_H
 
-#include "model/project.h"
+#include "model/project/project.h"
 
 /* It has no tasks, and neither the load nor a rollback has decided that. */
 bool spec_is_scaled_to_zero(const struct service_spec *spec);

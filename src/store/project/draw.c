@@ -1,19 +1,19 @@
 /* Where a project's data draws a container, and with it the volumes that it is the first to mount.
  * Compose and `docker stack deploy` create services one by one, and a later one may mount the
  * volumes of several earlier ones. See sites.h. */
-#include "store/project/sites.h"
+#include "store/project/places.h"
 
 #include "base/find.h"
 #include "base/map_values.h"
-#include "model/binds.h"
-#include "model/node_volume.h"
-#include "model/room.h"
-#include "model/share.h"
+#include "model/node/room.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
+#include "model/volume/share.h"
 #include "sched/place.h"
-#include "store/migration.h"
 #include "store/project/read.h"
 #include "store/service/service.h"
-#include "store/sites.h"
+#include "store/volume/migration.h"
+#include "store/volume/places.h"
 
 #include <sys/param.h>
 

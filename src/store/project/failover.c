@@ -1,11 +1,11 @@
 #include "store/project/failover.h"
 
 #include "codec/rec.h"
-#include "model/drbd_volume.h"
-#include "model/instance.h"
+#include "model/container/instance.h"
 #include "model/keys.h"
-#include "model/node_kind.h"
-#include "model/node_volume.h"
+#include "model/node/node_kind.h"
+#include "model/volume/drbd_volume.h"
+#include "model/volume/node_volume.h"
 #include "store/project/data.h"
 #include "store/project/project.h"
 

@@ -1,11 +1,11 @@
 /* A project's failover switch. While it is on, each of its lasting volumes has the option
  * OPTION_PROJECT_FAILOVER beside whatever schedule its owner has given it
- * (model/volume_snapshot.h). The rest is the failover of single volumes, whose standbys and targets
- * follow the project's other volumes (gather.h). */
+ * (model/volume/volume_snapshot.h). The rest is the failover of single volumes, whose standbys and
+ * targets follow the project's other volumes (gather.h). */
 #ifndef STORE_PROJECT_FAILOVER_H
 #define STORE_PROJECT_FAILOVER_H
 
-#include "model/removed_volume.h"
+#include "model/volume/removed_volume.h"
 #include "store/project/read.h"
 
 #define FAILOVER_MANAGERS_MIN 3

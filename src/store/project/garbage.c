@@ -1,7 +1,7 @@
 /* Removes what only the releases needed that a project has given up, or a failed deploy. */
 #include "store/project/project.h"
 
-#include "model/deploy.h"
+#include "model/project/deploy.h"
 #include "store/service/images.h"
 #include "store/service/task.h"
 

@@ -1,11 +1,11 @@
 #include "store/project/gather.h"
 
 #include "base/find.h"
-#include "model/reach.h"
+#include "model/container/reach.h"
 #include "sched/rules.h"
-#include "store/migration.h"
-#include "store/project/sites.h"
+#include "store/project/places.h"
 #include "store/service/task.h"
+#include "store/volume/migration.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #ifndef STORE_PROJECT_GATHER_H
 #define STORE_PROJECT_GATHER_H
 
-#include "model/migration.h"
+#include "model/volume/migration.h"
 #include "store/commands.h"
 
 /* The rest of the projects to which the volumes of a migration belong. */

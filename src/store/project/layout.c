@@ -2,19 +2,19 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/binds.h"
-#include "model/node_volume.h"
-#include "model/placeholder.h"
-#include "model/reach.h"
-#include "model/share.h"
+#include "model/container/reach.h"
+#include "model/service/placeholder.h"
+#include "model/volume/binds.h"
+#include "model/volume/node_volume.h"
+#include "model/volume/share.h"
 #include "sched/place.h"
 #include "sched/rules.h"
-#include "store/booking.h"
-#include "store/migration.h"
+#include "store/container/booking.h"
 #include "store/project/gather.h"
+#include "store/project/places.h"
 #include "store/project/project.h"
-#include "store/project/sites.h"
 #include "store/service/task.h"
+#include "store/volume/migration.h"
 
 #include <errno.h>
 #include <sys/param.h>

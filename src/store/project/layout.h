@@ -4,7 +4,7 @@
 #ifndef STORE_PROJECT_LAYOUT_H
 #define STORE_PROJECT_LAYOUT_H
 
-#include "model/project.h"
+#include "model/project/project.h"
 #include "store/trial.h"
 
 struct layout_service {

@@ -5,7 +5,7 @@
 #define STORE_PROJECT_MIXED_H
 
 #include "base/version.h"
-#include "model/project.h"
+#include "model/project/project.h"
 #include "store/cmd.h"
 
 static inline int deploying_publish(struct command_env *c, const struct deploy_begin *deploy,

@@ -1,14 +1,14 @@
-/* What commands do to a project (model/project.h). Private to store/. Functions that take a record
- * change it, and the caller saves it. */
+/* What commands do to a project (model/project/project.h). Private to store/. Functions that take a
+ * record change it, and the caller saves it. */
 #ifndef STORE_PROJECT_PROJECT_H
 #define STORE_PROJECT_PROJECT_H
 
-#include "model/operation.h"
-#include "model/secret.h"
-#include "model/volume_restore.h"
+#include "model/project/operation.h"
+#include "model/service/secret.h"
+#include "model/volume/volume_restore.h"
 #include "store/cmd.h"
 #include "store/project/read.h"
-#include "store/sites.h"
+#include "store/volume/places.h"
 
 /* --- cmd/project.c --- */
 

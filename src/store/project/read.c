@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "base/find.h"
-#include "model/image.h"
+#include "model/door/route_labels.h"
+#include "model/image/image.h"
 #include "model/keys.h"
-#include "model/route_labels.h"
 #include "store/project/deployed_tasks.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
-/* Reads projects (model/project.h), in a reader's view or in a command alike. Results live in
- * state.a. */
+/* Reads projects (model/project/project.h), in a reader's view or in a command alike. Results live
+ * in state.a. */
 #ifndef STORE_PROJECT_READ_H
 #define STORE_PROJECT_READ_H
 
-#include "model/operation.h"
+#include "model/project/operation.h"
 #include "store/state_walk.h"
 
 /* These return 1, 0 with `out` zeroed, or -1. */

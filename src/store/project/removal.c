@@ -2,8 +2,8 @@
 #include "store/project/project.h"
 
 #include "codec/rec.h"
+#include "store/backup/restored.h"
 #include "store/project/data.h"
-#include "store/restored.h"
 #include "store/service/service.h"
 #include "store/service/task.h"
 

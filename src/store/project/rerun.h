@@ -3,8 +3,8 @@
 #ifndef STORE_PROJECT_RERUN_H
 #define STORE_PROJECT_RERUN_H
 
-#include "model/project.h"
-#include "model/volume_restore.h"
+#include "model/project/project.h"
+#include "model/volume/volume_restore.h"
 #include "sched/rerun.h"
 #include "store/commands.h"
 

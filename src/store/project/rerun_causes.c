@@ -3,14 +3,14 @@
 
 #include "base/find.h"
 #include "codec/json.h"
-#include "model/deploy.h"
-#include "model/node_volume.h"
-#include "model/placeholder.h"
+#include "model/project/deploy.h"
+#include "model/service/placeholder.h"
+#include "model/volume/node_volume.h"
+#include "store/backup/restored.h"
 #include "store/cmd.h"
 #include "store/project/read.h"
-#include "store/restored.h"
 #include "store/service/task.h"
-#include "store/sites.h"
+#include "store/volume/places.h"
 
 /* --- versions of a job --- */
 

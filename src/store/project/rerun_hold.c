@@ -3,13 +3,13 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/backup.h"
-#include "model/deploy.h"
-#include "model/volume_default.h"
+#include "model/backup/backup.h"
+#include "model/project/deploy.h"
+#include "model/volume/volume_default.h"
 #include "store/cmd.h"
 #include "store/project/data.h"
 #include "store/service/task.h"
-#include "store/sites.h"
+#include "store/volume/places.h"
 
 #include <sys/param.h>
 

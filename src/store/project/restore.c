@@ -13,7 +13,7 @@
 
 #include "store/project/data.h"
 #include "store/project/rerun.h"
-#include "store/restore.h"
+#include "store/volume/restore.h"
 
 #include <errno.h>
 

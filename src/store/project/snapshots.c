@@ -2,7 +2,7 @@
 #include "store/project/project.h"
 
 #include "base/find.h"
-#include "model/deploy.h"
+#include "model/project/deploy.h"
 #include "store/project/data.h"
 #include "store/project/rerun.h"
 

@@ -1,8 +1,8 @@
 #include "store/project/tree_paths.h"
 
 #include "codec/rec.h"
-#include "model/binds.h"
 #include "model/keys.h"
+#include "model/volume/binds.h"
 #include "os/path.h"
 #include "store/project/read.h"
 

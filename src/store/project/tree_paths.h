@@ -1,4 +1,4 @@
-/* Which volume holds a path of the account's tree (model/binds.h). Results live in state.a.
+/* Which volume holds a path of the account's tree (model/volume/binds.h). Results live in state.a.
  *
  * A project that ran under `docker compose up` has its data at the path of its folder on the
  * laptop, and its specs go on naming that path. So when the data moves to the project's volume, the

@@ -1,9 +1,9 @@
 #include "store/service/backend.h"
 
 #include "codec/rec.h"
-#include "model/door_dns.h"
+#include "model/door/door_dns.h"
+#include "model/door/route_labels.h"
 #include "model/messages.h"
-#include "model/route_labels.h"
 #include "sched/rollout.h"
 #include "store/cmd.h"
 #include "store/service/routes.h"

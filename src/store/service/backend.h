@@ -1,8 +1,9 @@
-/* Keeps the door's records of a container (struct door_backend, model/door.h) in step with it. */
+/* Keeps the door's records of a container (struct door_backend, model/door/door.h) in step with it.
+ */
 #ifndef STORE_SERVICE_BACKEND_H
 #define STORE_SERVICE_BACKEND_H
 
-#include "model/door.h"
+#include "model/door/door.h"
 #include "store/commands.h"
 
 int door_backend_save(struct command_env *c, const struct container *ct, struct err *e);

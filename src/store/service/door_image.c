@@ -1,9 +1,9 @@
 #include "store/service/door_image.h"
 
 #include "model/command.h"
-#include "model/image.h"
+#include "model/image/image.h"
 #include "model/keys.h"
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/view_records.h"
 
 #define TAGS KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/"

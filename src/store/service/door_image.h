@@ -2,7 +2,7 @@
 #ifndef STORE_SERVICE_DOOR_IMAGE_H
 #define STORE_SERVICE_DOOR_IMAGE_H
 
-#include "model/door.h"
+#include "model/door/door.h"
 #include "store/view.h"
 
 /* All zero if there is no door. */

@@ -1,8 +1,8 @@
 /* A service's address in each of its networks, and what is behind it. See service_endpoint.h. */
 #include "store/service/endpoint.h"
 
-#include "model/compose_rules.h"
-#include "store/pool.h"
+#include "model/project/compose_rules.h"
+#include "store/network/pool.h"
 
 #include <errno.h>
 

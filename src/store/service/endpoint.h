@@ -1,9 +1,9 @@
-/* The addresses and ports of a service in the leader's transaction (model/service_endpoint.h).
- * Private to store/. */
+/* The addresses and ports of a service in the leader's transaction
+ * (model/service/service_endpoint.h). Private to store/. */
 #ifndef STORE_SERVICE_ENDPOINT_H
 #define STORE_SERVICE_ENDPOINT_H
 
-#include "model/service_endpoint.h"
+#include "model/service/service_endpoint.h"
 #include "sched/rollout.h"
 #include "store/cmd.h"
 

@@ -2,7 +2,7 @@
 #ifndef STORE_SERVICE_ENDPOINT_TRIAL_H
 #define STORE_SERVICE_ENDPOINT_TRIAL_H
 
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/view.h"
 
 int service_endpoint_try(struct view_txn *view, int64_t now_ns, const struct service *s,

@@ -2,8 +2,8 @@
 
 #include "codec/rec.h"
 #include "model/keys.h"
-#include "model/project.h"
-#include "model/service.h"
+#include "model/project/project.h"
+#include "model/service/service.h"
 #include "store/view_records.h"
 
 /* A subset of task_template_fields. */

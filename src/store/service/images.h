@@ -11,7 +11,8 @@ int service_images_txn(struct txn *t, struct arena *a, struct str account, struc
                        struct err *e);
 int service_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
                         struct err *e);
-/* The first also gives the images of kept releases (model/project.h), as this does for a view. */
+/* The first also gives the images of kept releases (model/project/project.h), as this does for a
+ * view. */
 int release_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
                         struct err *e);
 

@@ -2,12 +2,12 @@
  */
 #include "store/service/endpoint.h"
 
-#include "model/listeners.h"
-#include "model/project.h"
-#include "store/address_use.h"
-#include "store/drbd_volume.h"
-#include "store/pool.h"
+#include "model/node/listeners.h"
+#include "model/project/project.h"
+#include "store/network/address_use.h"
+#include "store/network/pool.h"
 #include "store/service/backend.h"
+#include "store/volume/drbd_volume.h"
 
 #include <errno.h>
 

@@ -1,13 +1,13 @@
 #include "store/service/put_trial.h"
 
 #include "codec/rec.h"
-#include "model/compose_rules.h"
+#include "model/project/compose_rules.h"
 #include "sched/limits.h"
 #include "sched/rollout.h"
 #include "store/cmd.h"
 #include "store/project/read.h"
-#include "store/sites.h"
 #include "store/trial.h"
+#include "store/volume/places.h"
 
 #include <errno.h>
 

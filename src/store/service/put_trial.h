@@ -3,8 +3,8 @@
 #ifndef STORE_SERVICE_PUT_TRIAL_H
 #define STORE_SERVICE_PUT_TRIAL_H
 
-#include "model/rbac.h"
-#include "model/service.h"
+#include "model/account/rbac.h"
+#include "model/service/service.h"
 #include "store/view.h"
 
 struct put_trial {

@@ -1,9 +1,9 @@
 /* When services are spread (sched/rebalance.c), in the leader's transaction. */
 #include "store/service/task.h"
 
-#include "model/failover.h"
+#include "model/container/reach.h"
 #include "model/keys.h"
-#include "model/reach.h"
+#include "model/node/failover.h"
 #include "sched/rollout.h"
 #include "store/record.h"
 

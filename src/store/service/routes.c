@@ -5,11 +5,11 @@
 #include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/command.h"
+#include "model/door/route_labels.h"
 #include "model/keys.h"
-#include "model/pool.h"
-#include "model/route_labels.h"
-#include "store/secret.h"
+#include "model/network/pool.h"
 #include "store/service/route_guard.h"
+#include "store/service/secret.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>

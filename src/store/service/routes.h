@@ -1,9 +1,9 @@
-/* The door's routes, as they follow from backends, domains and certificates (model/door.h). Reads
- * the view; everything returned lives in the arena. */
+/* The door's routes, as they follow from backends, domains and certificates (model/door/door.h).
+ * Reads the view; everything returned lives in the arena. */
 #ifndef STORE_SERVICE_ROUTES_H
 #define STORE_SERVICE_ROUTES_H
 
-#include "model/door.h"
+#include "model/door/door.h"
 #include "store/view.h"
 
 DEFINE_LIST(door_backends, struct door_backend);

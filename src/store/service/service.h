@@ -3,7 +3,7 @@
 #ifndef STORE_SERVICE_SERVICE_H
 #define STORE_SERVICE_SERVICE_H
 
-#include "model/container.h"
+#include "model/container/container.h"
 #include "store/commands.h"
 
 #define LABEL_COMPOSE_PROJECT "com.docker.compose.project"

@@ -3,7 +3,7 @@
 
 #include "base/ip.h"
 #include "codec/rec.h"
-#include "model/task_ended.h"
+#include "model/service/task_ended.h"
 #include "store/service/endpoint.h"
 
 #include <errno.h>

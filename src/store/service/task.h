@@ -13,7 +13,7 @@ struct task_placement {
 	struct strs full;     /* nodes that have as many as the service allows */
 	struct strs failed;   /* nodes that have lately failed to start this version */
 	struct str previous;  /* where the slot ran last, unless another slot runs there now */
-	bool spares_standbys; /* see store/account_limits.h */
+	bool spares_standbys; /* see store/account/account_limits.h */
 };
 
 /* The container `gone` does not count. */

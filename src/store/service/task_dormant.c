@@ -1,8 +1,9 @@
-/* The containers of dormant tasks (model/service.h), and what a successor takes over from one. */
+/* The containers of dormant tasks (model/service/service.h), and what a successor takes over from
+ * one. */
 #include "store/service/task.h"
 
 #include "base/find.h"
-#include "store/worker.h"
+#include "store/node/worker.h"
 
 #include <errno.h>
 

@@ -3,14 +3,14 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/binds.h"
-#include "model/rbac.h"
-#include "model/template.h"
-#include "store/ledger.h"
-#include "store/migration.h"
-#include "store/node_volume.h"
-#include "store/restored.h"
-#include "store/sites.h"
+#include "model/account/rbac.h"
+#include "model/service/template.h"
+#include "model/volume/binds.h"
+#include "store/backup/restored.h"
+#include "store/billing/ledger.h"
+#include "store/volume/migration.h"
+#include "store/volume/node_volume.h"
+#include "store/volume/places.h"
 
 #include <errno.h>
 #include <sys/param.h>

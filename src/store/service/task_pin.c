@@ -6,7 +6,7 @@
 #include "base/find.h"
 #include "codec/json_format.h"
 #include "sched/rules.h"
-#include "store/sites.h"
+#include "store/volume/places.h"
 
 /* Returns the slot's task on `home`, if it has not ended or is the last that had a node. */
 static const struct task *predecessor_on(const struct rollout *r, const struct task *t,

@@ -4,15 +4,15 @@
 #include "model/keys.h"
 #include "sched/limits.h"
 #include "sched/rules.h"
-#include "store/image_choice.h"
-#include "store/ledger.h"
-#include "store/pool.h"
+#include "store/account/suspension.h"
+#include "store/billing/ledger.h"
+#include "store/image/image_choice.h"
+#include "store/network/pool.h"
 #include "store/project/rerun.h"
-#include "store/secret_use.h"
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
-#include "store/sites.h"
-#include "store/suspension.h"
+#include "store/service/secret_use.h"
+#include "store/volume/places.h"
 
 #include <errno.h>
 

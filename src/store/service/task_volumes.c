@@ -2,7 +2,7 @@
 #include "store/service/volumes.h"
 
 #include "codec/rec.h"
-#include "model/reach.h"
+#include "model/container/reach.h"
 #include "store/service/task.h"
 
 struct users {

@@ -2,11 +2,11 @@
  * spec changes, and never when a task starts. */
 #include "store/service/volumes.h"
 
-#include "model/placeholder.h"
-#include "model/share.h"
+#include "model/service/placeholder.h"
+#include "model/volume/share.h"
 #include "store/cmd.h"
 #include "store/gate/gate.h"
-#include "store/migration.h"
+#include "store/volume/migration.h"
 
 #include <errno.h>
 

@@ -2,7 +2,7 @@
 #ifndef STORE_SERVICE_VOLUMES_H
 #define STORE_SERVICE_VOLUMES_H
 
-#include "model/service.h"
+#include "model/service/service.h"
 #include "store/cmd.h"
 
 /* --- volumes.c --- */

@@ -6,14 +6,14 @@
 #include "base/rand.h"
 #include "codec/hex.h"
 #include "codec/json.h"
-#include "model/backup_schedule.h"
-#include "model/image.h"
+#include "model/backup/backup_schedule.h"
+#include "model/image/image.h"
 #include "model/messages.h"
-#include "model/secret.h"
+#include "model/service/secret.h"
 #include "object/s3_client.h"
 #include "os/path.h"
 #include "os/trust_store.h"
-#include "tool/bucket_env.h"
+#include "tool/object/bucket_env.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -27,7 +27,7 @@
 #define TOOL_BACKUP_BACKUP_H
 
 #include "codec/source.h"
-#include "model/backup.h"
+#include "model/backup/backup.h"
 #include "tool/admin.h"
 #include "tool/backup/restic.h"
 
@@ -46,7 +46,7 @@ struct backup_command { /* of `triton backup` and `triton restore` */
 	bool full, volumes;
 };
 
-/* --- the state alone (tool/backup.c) --- */
+/* --- the state alone (tool/backup/cli.c) --- */
 
 int backup_to(struct admin *c, const char *path, struct err *e);
 /* `data`: as for backup_restore(). */

@@ -2,11 +2,11 @@
 
 #include "base/map.h"
 #include "codec/rec.h"
-#include "model/disk_restore.h"
+#include "model/backup/disk_restore.h"
 #include "model/keys.h"
-#include "model/project.h"
+#include "model/project/project.h"
 #include "object/flat.h"
-#include "store/backup.h"
+#include "store/backup/backup.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
-/* What a saved state (store/backup.h) says there is. Everything lives in the arena. */
+/* What a saved state (store/backup/backup.h) says there is. Everything lives in the arena. */
 #ifndef TOOL_BACKUP_CONTENTS_H
 #define TOOL_BACKUP_CONTENTS_H
 
 #include "base/map.h"
-#include "model/backup.h"
-#include "model/image.h"
-#include "model/object.h"
+#include "model/backup/backup.h"
+#include "model/image/image.h"
+#include "model/object/object.h"
 
 struct saved_image {
 	struct str account, id;

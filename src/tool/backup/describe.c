@@ -4,11 +4,11 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/backup_summary.h"
-#include "model/door.h"
-#include "model/encryption.h"
+#include "model/backup/backup_summary.h"
+#include "model/door/door.h"
 #include "model/keys.h"
-#include "store/backup.h"
+#include "model/network/encryption.h"
+#include "store/backup/backup.h"
 #include "tool/backup/contents.h"
 #include "tool/backup/inventory.h"
 

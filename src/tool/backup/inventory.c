@@ -2,7 +2,7 @@
 
 #include "base/find.h"
 #include "codec/json.h"
-#include "model/object.h"
+#include "model/object/object.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,11 +3,11 @@
 
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
-#include "model/account.h"
-#include "model/migration.h"
-#include "model/project.h"
-#include "model/volume_snapshot.h"
-#include "store/backup.h"
+#include "model/account/account.h"
+#include "model/project/project.h"
+#include "model/volume/migration.h"
+#include "model/volume/volume_snapshot.h"
+#include "store/backup/backup.h"
 #include "tool/backup/expand.h"
 #include "tool/request.h"
 

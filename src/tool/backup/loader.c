@@ -1,6 +1,6 @@
 #include "tool/backup/loader.h"
 
-#include "api/transfer/volume_snapshots.h"
+#include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/json.h"
@@ -96,7 +96,7 @@ static int write_content(struct inventory *from, const struct saved_object *o, i
 	return 0;
 }
 
-/* The body begins with the description (admin/backup_data.h). */
+/* The body begins with the description (admin/backup/backup_data.h). */
 static int object_start(struct upload *u, struct admin *c, const char *target,
                         const struct object_change *q, struct err *e)
 {

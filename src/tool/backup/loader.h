@@ -2,7 +2,7 @@
 #ifndef TOOL_BACKUP_LOADER_H
 #define TOOL_BACKUP_LOADER_H
 
-#include "model/volume_restore.h"
+#include "model/volume/volume_restore.h"
 #include "tool/backup/contents.h"
 #include "tool/backup/inventory.h"
 

@@ -2,9 +2,9 @@
 #include "tool/backup/loader.h"
 
 #include "base/find.h"
-#include "model/migration.h"
-#include "model/node_volume.h"
-#include "model/volume_snapshot.h"
+#include "model/volume/migration.h"
+#include "model/volume/node_volume.h"
+#include "model/volume/volume_snapshot.h"
 #include "object/path.h"
 #include "tool/request.h"
 

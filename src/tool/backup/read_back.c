@@ -1,9 +1,9 @@
 /* A backup of the schedule counts when its job has read it back, with the key that the operator
- * has given (model/backup_rotation.h). */
+ * has given (model/backup/backup_rotation.h). */
 #include "tool/backup/backup.h"
 
-#include "model/backup_rotation.h"
-#include "model/backup_schedule.h"
+#include "model/backup/backup_rotation.h"
+#include "model/backup/backup_schedule.h"
 #include "tool/request.h"
 
 #include <errno.h>

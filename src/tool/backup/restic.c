@@ -3,12 +3,12 @@
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/json.h"
-#include "model/backup.h"
-#include "model/backup_schedule.h"
+#include "model/backup/backup.h"
+#include "model/backup/backup_schedule.h"
 #include "model/messages.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
-#include "tool/bucket_env.h"
+#include "tool/object/bucket_env.h"
 #include "tool/table.h"
 
 #include <errno.h>

@@ -48,8 +48,8 @@ int restic_create(struct restic *r, struct err *e);
 /* Makes use of what an interrupted backup has stored. Failure only costs time. */
 void restic_resume(struct restic *r);
 int restic_identify(struct restic *r, struct err *e);
-/* Checks that no file is missing, and reads every byte of a set of parts (model/backup.h), which
- * may be empty. EBADMSG: restic has found errors. */
+/* Checks that no file is missing, and reads every byte of a set of parts (model/backup/backup.h),
+ * which may be empty. EBADMSG: restic has found errors. */
 int restic_check(struct restic *r, int64_t parts, struct err *e);
 
 /* Write the tar file to r->stream. Only restic_write_end() keeps it; that adds to *added. */

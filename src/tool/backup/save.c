@@ -2,12 +2,12 @@
  * objects that are deleted afterwards for as long as the backup renews its lease. */
 #include "tool/backup/backup.h"
 
-#include "api/transfer/volume_snapshots.h"
+#include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/bucket.h"
 #include "model/messages.h"
-#include "store/backup.h"
+#include "model/object/bucket.h"
+#include "store/backup/backup.h"
 #include "tool/backup/expand.h"
 
 #include <errno.h>
@@ -126,7 +126,8 @@ struct arriving_tree {
 	struct blob snapshot; /* the packs that it may share */
 };
 
-/* Sends the previous manifest, and which of its packs are still in use (admin/backup_data.h). */
+/* Sends the previous manifest, and which of its packs are still in use
+ * (admin/backup/backup_data.h). */
 static int tree_request(struct saver *s, struct str name, struct str target, struct err *e)
 {
 	const struct saved_tree *old = inventory_tree(&s->previous, name);

@@ -1,11 +1,11 @@
-/* `triton backup schedule` (model/backup_schedule.h). */
+/* `triton backup schedule` (model/backup/backup_schedule.h). */
 #include "tool/backup/backup.h"
 
 #include "codec/hex.h"
-#include "model/backup_schedule.h"
-#include "tool/bucket_env.h"
+#include "model/backup/backup_schedule.h"
+#include "tool/image/system_images.h"
+#include "tool/object/bucket_env.h"
 #include "tool/request.h"
-#include "tool/system_images.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -4,11 +4,11 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "codec/crypto/sha256.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "tool/deploy/folder.h"
 #include "tool/deploy/model.h"
 #include "tool/profile.h"
-#include "tool/sync.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 

@@ -4,7 +4,7 @@
 #include "os/path.h"
 #include "tool/deploy/model.h"
 #include "tool/docker_command.h"
-#include "tool/sync.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,9 +2,9 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
-#include "model/compose_rules.h"
-#include "model/door.h"
-#include "model/route_labels.h"
+#include "model/door/door.h"
+#include "model/door/route_labels.h"
+#include "model/project/compose_rules.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 /* The half of `triton deploy` that reads the folder and talks to the data center; release.h has
- * the other. It ends with the hand-over of an operation (model/operation.h), which it only watches.
- * Everything here blocks. What is wrong with the project goes to `findings`, so that all of
- * it is reported at once; an error means that the work cannot go on. */
+ * the other. It ends with the hand-over of an operation (model/project/operation.h), which it only
+ * watches. Everything here blocks. What is wrong with the project goes to `findings`, so that all
+ * of it is reported at once; an error means that the work cannot go on. */
 #ifndef TOOL_DEPLOY_DEPLOY_H
 #define TOOL_DEPLOY_DEPLOY_H
 

@@ -4,11 +4,11 @@
 #include "base/find.h"
 #include "codec/crypto/sha256.h"
 #include "image/change.h"
-#include "model/binds.h"
-#include "model/secret.h"
+#include "model/service/secret.h"
+#include "model/volume/binds.h"
 #include "os/path.h"
 #include "tool/docker_command.h"
-#include "tool/sync.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 
 #include "base/pattern.h"
 #include "image/change.h"
-#include "tool/sync.h"
+#include "tool/volume/sync.h"
 
 #define NEVER_SENT "**/.git" /* the last pattern wins, so no line can take this back */
 

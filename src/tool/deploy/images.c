@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "os/path.h"
-#include "store/restored.h"
+#include "store/backup/restored.h"
 #include "tool/docker_command.h"
 
 #include <errno.h>

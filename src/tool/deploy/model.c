@@ -1,7 +1,7 @@
 #include "tool/deploy/model.h"
 
 #include "base/ip.h"
-#include "model/architecture.h"
+#include "model/node/architecture.h"
 
 #include <errno.h>
 

@@ -2,7 +2,7 @@
  * project's volume (store/project/tree_paths.h). It moves whole, so it must hold nobody else's. */
 #include "tool/deploy/folder.h"
 
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <sys/stat.h>
 

@@ -2,7 +2,7 @@
  * service that starts as root may become any user, so there the files keep their owner. */
 #include "tool/deploy/folder.h"
 
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <sys/stat.h>
 

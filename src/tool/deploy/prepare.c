@@ -2,7 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "codec/base64.h"
-#include "model/deploy.h"
+#include "model/project/deploy.h"
 
 #include <errno.h>
 

@@ -2,8 +2,8 @@
 #include "tool/deploy/translate.h"
 
 #include "base/find.h"
-#include "model/binds.h"
-#include "model/service.h"
+#include "model/service/service.h"
+#include "model/volume/binds.h"
 
 static void finding_add(struct arena *a, struct strs *list, struct str text)
 {

@@ -2,9 +2,9 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
-#include "model/door.h"
-#include "model/firewall.h"
+#include "model/door/door.h"
+#include "model/network/firewall.h"
+#include "model/volume/binds.h"
 #include "tool/request.h"
 
 #include <sys/param.h>

@@ -3,11 +3,11 @@
 
 #include "base/clock.h"
 #include "base/list.h"
-#include "tool/act_as.h"
+#include "tool/account/act_as.h"
 #include "tool/docker_context.h"
 #include "tool/profile.h"
-#include "tool/sync.h"
 #include "tool/tty.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 #include <signal.h>

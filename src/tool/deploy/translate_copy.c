@@ -2,8 +2,8 @@
 #include "tool/deploy/translate.h"
 
 #include "base/find.h"
-#include "model/binds.h"
-#include "model/door.h"
+#include "model/door/door.h"
+#include "model/volume/binds.h"
 
 #define OUTWARD_LABELS "triton.schedule* triton.network.* triton.cns.* triton.cmon.*"
 

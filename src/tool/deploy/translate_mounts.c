@@ -3,7 +3,7 @@
 
 #include "base/find.h"
 #include "image/change.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>

@@ -2,9 +2,9 @@
 #include "tool/deploy/translate.h"
 
 #include "base/find.h"
-#include "model/compose_rules.h"
-#include "model/deploy.h"
-#include "model/door.h"
+#include "model/door/door.h"
+#include "model/project/compose_rules.h"
+#include "model/project/deploy.h"
 #include "tool/profile.h"
 
 #define NETWORKS "TaskTemplate/Networks"

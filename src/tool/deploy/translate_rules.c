@@ -1,4 +1,4 @@
-/* The labels that give a service Compose's rules (model/compose_rules.h). */
+/* The labels that give a service Compose's rules (model/project/compose_rules.h). */
 #include "tool/deploy/translate.h"
 
 #include "base/find.h"

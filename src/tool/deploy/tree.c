@@ -3,8 +3,8 @@
 
 #include "codec/hex.h"
 #include "image/change.h"
-#include "model/binds.h"
-#include "tool/sync.h"
+#include "model/volume/binds.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -2,10 +2,10 @@
 #include "tool/deploy/folder.h"
 
 #include "deploy/checkout.h"
-#include "model/binds.h"
-#include "model/volume_restore.h"
-#include "tool/sync.h"
-#include "tool/volume.h"
+#include "model/volume/binds.h"
+#include "model/volume/volume_restore.h"
+#include "tool/volume/sync.h"
+#include "tool/volume/volume.h"
 
 #include <errno.h>
 #include <sys/stat.h>

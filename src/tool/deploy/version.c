@@ -7,11 +7,11 @@
 #include "codec/crypto/sha256.h"
 #include "codec/hex.h"
 #include "codec/tar.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
 #include "tool/docker_command.h"
-#include "tool/sync.h"
+#include "tool/volume/sync.h"
 #include "volume/sync/mark.h"
 
 #include <errno.h>

@@ -3,9 +3,9 @@
 #include "codec/crypto/sha256.h"
 #include "tool/commands.h"
 #include "tool/import/transfer.h"
-#include "tool/sync.h"
 #include "tool/table.h"
 #include "tool/tty.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 #include <signal.h>

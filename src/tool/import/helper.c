@@ -1,7 +1,7 @@
 #include "tool/import/helper.h"
 
 #include "codec/base64.h"
-#include "model/container.h"
+#include "model/container/container.h"
 #include "os/path.h"
 #include "tool/import/document.h"
 #include "volume/copy/parts.h"

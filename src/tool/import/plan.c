@@ -2,8 +2,8 @@
  */
 #include "tool/import/transfer.h"
 
-#include "model/binds.h"
 #include "model/messages.h"
+#include "model/volume/binds.h"
 #include "tool/table.h"
 
 #include <errno.h>

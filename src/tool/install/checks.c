@@ -2,7 +2,7 @@
 #include "tool/install/install.h"
 
 #include "base/find.h"
-#include "model/check.h"
+#include "model/node/check.h"
 #include "model/remedy.h"
 #include "tool/install/release.h"
 #include "tool/table.h"

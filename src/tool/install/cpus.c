@@ -1,7 +1,7 @@
 /* What will not run because the hosts have another kind of CPU than the images are for. */
 #include "tool/install/install.h"
 
-#include "model/architecture.h"
+#include "model/node/architecture.h"
 
 static bool cpu_stays(const struct install *i, struct str arch, bool among_managers)
 {

@@ -1,11 +1,12 @@
-/* --dns and --no-dns: the door's name, for which the managers answer (model/door_dns.h). The data
- * center keeps the setting and opens the port, so later runs only check the hosts that are new. */
+/* --dns and --no-dns: the door's name, for which the managers answer (model/door/door_dns.h). The
+ * data center keeps the setting and opens the port, so later runs only check the hosts that are
+ * new. */
 #include "tool/install/install.h"
 
 #include "base/clock.h"
-#include "model/architecture.h"
-#include "model/door_dns.h"
+#include "model/door/door_dns.h"
 #include "model/messages.h"
+#include "model/node/architecture.h"
 
 #include <errno.h>
 

@@ -2,7 +2,7 @@
  * snapshot that somebody has kept of a removed volume: that is data of its own. */
 #include "tool/install/install.h"
 
-#include "model/deploy.h"
+#include "model/project/deploy.h"
 
 #include <ctype.h>
 

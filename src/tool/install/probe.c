@@ -1,7 +1,7 @@
 #include "tool/install/probe.h"
 
 #include "base/ip.h"
-#include "model/encryption.h"
+#include "model/network/encryption.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "overlay/docker_engine.h"

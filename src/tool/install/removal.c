@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "base/find.h"
-#include "model/node_ssh.h"
-#include "model/storage_report.h"
+#include "model/node/node_ssh.h"
+#include "model/object/storage_report.h"
 
 #include <errno.h>
 

@@ -9,7 +9,7 @@
 #include "model/messages.h"
 #include "os/fd.h"
 #include "tool/admin.h"
-#include "tool/bucket_env.h"
+#include "tool/object/bucket_env.h"
 
 #include <errno.h>
 #include <fcntl.h>

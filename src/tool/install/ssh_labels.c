@@ -1,8 +1,8 @@
-/* Keeps the labels of model/node_ssh.h current. They only serve advice, so they are no step of the
- * plan, and a failure is a remark. */
+/* Keeps the labels of model/node/node_ssh.h current. They only serve advice, so they are no step of
+ * the plan, and a failure is a remark. */
 #include "tool/install/install.h"
 
-#include "model/node_ssh.h"
+#include "model/node/node_ssh.h"
 
 #include <limits.h>
 

@@ -5,9 +5,9 @@
 #include "base/ip.h"
 #include "base/scan.h"
 #include "model/alert.h"
-#include "model/architecture.h"
+#include "model/node/architecture.h"
+#include "tool/account/invitation.h"
 #include "tool/admin.h"
-#include "tool/invitation.h"
 #include "tool/profile.h"
 #include "tool/table.h"
 

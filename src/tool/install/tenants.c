@@ -3,8 +3,8 @@
 
 #include "base/find.h"
 #include "billing/money.h"
-#include "model/failover.h"
 #include "model/messages.h"
+#include "model/node/failover.h"
 
 #include <errno.h>
 

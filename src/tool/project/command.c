@@ -3,7 +3,7 @@
 #include "base/find.h"
 #include "model/messages.h"
 #include "tool/project/verbs.h"
-#include "tool/sync.h"
+#include "tool/volume/sync.h"
 
 #include <errno.h>
 

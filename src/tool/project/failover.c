@@ -1,7 +1,7 @@
 /* `triton project failover`. */
 #include "tool/project/verbs.h"
 
-#include "model/volume_snapshot.h"
+#include "model/volume/volume_snapshot.h"
 
 #include <errno.h>
 

@@ -2,7 +2,7 @@
 #include "tool/project/verbs.h"
 
 #include "base/clock.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 
 #include <errno.h>
 

@@ -2,7 +2,7 @@
 #include "tool/project/verbs.h"
 
 #include "base/clock.h"
-#include "model/volume_snapshot.h"
+#include "model/volume/volume_snapshot.h"
 
 #include <errno.h>
 

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "base/page_set.h"
-#include "model/write_tracking.h"
+#include "model/volume/write_tracking.h"
 
 #include <sys/stat.h>
 

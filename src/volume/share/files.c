@@ -1,7 +1,7 @@
 /* The server's operations on open files and directories. */
 #include "volume/share/server.h"
 
-#include "model/share.h"
+#include "model/volume/share.h"
 #include "os/fd.h"
 
 #include <dirent.h>

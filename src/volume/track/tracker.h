@@ -8,7 +8,7 @@
 #ifndef VOLUME_TRACK_TRACKER_H
 #define VOLUME_TRACK_TRACKER_H
 
-#include "model/write_tracking.h"
+#include "model/volume/write_tracking.h"
 #include "os/block_trace.h"
 
 #define TRACKER_RING_BYTES (4 << 20) /* about 50,000 requests, and 6,000 or more a processor */

@@ -40,12 +40,12 @@ FRONT_ENDS = {
 
 # The files that send a command which makes a container or a spec: the requests below, or why none.
 MAKERS = {
-    "src/api/container_create.c": ["create", "imported", "cloud_create"],
+    "src/api/container/container_create.c": ["create", "imported", "cloud_create"],
     "src/api/service/services.c": ["service_create", "update", "relabel", "rollback", "schedule"],
-    "src/admin/services.c": ["run"],
+    "src/admin/service/services.c": ["run"],
     "src/docker/builder/run.c": ["build", "buildkit"],
-    "src/admin/backup_schedule.c": "operators only",
-    "src/api/transfer/backup_fetch.c": "the operators' own job, for a restore, which no user may ask for",
+    "src/admin/backup/backup_schedule.c": "operators only",
+    "src/api/volume/backup_fetch.c": "the operators' own job, for a restore, which no user may ask for",
 }
 MAKING = ("CMD_CONTAINER_CREATE", "CMD_INSTANCE_CREATE", "CMD_SERVICE_PUT", "CMD_SERVICE_RUN")
 

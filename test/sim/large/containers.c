@@ -2,7 +2,7 @@
 #include "sim/large/large.h"
 
 #include "codec/rec.h"
-#include "model/author.h"
+#include "model/account/author.h"
 #include "model/keys.h"
 #include "store/view.h"
 

@@ -5,7 +5,7 @@
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/keys.h"
-#include "model/room.h"
+#include "model/node/room.h"
 #include "replica/parts.h"
 #include "store/view.h"
 

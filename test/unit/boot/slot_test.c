@@ -1,7 +1,7 @@
 #include "boot/slot.h"
 
 #include "base/version.h"
-#include "model/system.h"
+#include "model/node/system.h"
 #include "node/system.h"
 #include "os/path.h"
 #include "unit/test.h"

@@ -1,6 +1,6 @@
 /* The door's name: which names are taken, and which addresses it has. */
 #include "dns/door_zone.h"
-#include "model/node_address.h"
+#include "model/node/node_address.h"
 #include "unit/test.h"
 
 #define NAME "door.dc1.example.com"

@@ -3,7 +3,7 @@
 #include "codec/json.h"
 #include "docker/docker.h"
 #include "docker/bodies.h"
-#include "api/network_request.h"
+#include "api/network/network_request.h"
 
 #include <stdio.h>
 

@@ -98,7 +98,7 @@ static void names_check(const char *file, struct str text)
 static glob_t handler_files(void)
 {
 	static const char *const patterns[] = { "src/docker/*.c", "src/docker/builder/*.c", "src/docker/buildkit/*.c", "src/admin/*.c", "src/api/*.c",
-		"src/api/*/*.c" };
+		"src/api/*/*.c", "src/admin/*/*.c" };
 	glob_t files;
 
 	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)

@@ -1,7 +1,7 @@
 /* Id maps: every id inside is mapped once, and never to another container's private range. */
 #include "unit/test.h"
 
-#include "model/container.h"
+#include "model/container/container.h"
 #include "os/ns.h"
 
 static uint64_t end_of(struct ns_extent x)

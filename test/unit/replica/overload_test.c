@@ -3,7 +3,7 @@
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
-#include "model/task_log.h"
+#include "model/service/task_log.h"
 #include "replica/parts.h"
 #include "sched/watch.h"
 #include "unit/cluster/simdisk.h"

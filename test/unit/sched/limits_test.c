@@ -1,7 +1,7 @@
 #include "sched/limits.h"
 
 #include "codec/rec.h"
-#include "model/image.h"
+#include "model/image/image.h"
 #include "unit/test.h"
 
 #include <errno.h>

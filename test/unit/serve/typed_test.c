@@ -1,5 +1,5 @@
 /* What a joining machine is given, as people paste it. */
-#include "model/token.h"
+#include "model/node/token.h"
 #include "serve/options.h"
 
 #include "unit/test.h"

@@ -3,9 +3,9 @@
 #define TEST_UNIT_STORE_AUTHORED_H
 
 #include "codec/rec.h"
-#include "model/author.h"
-#include "model/instance.h"
-#include "model/service.h"
+#include "model/account/author.h"
+#include "model/container/instance.h"
+#include "model/service/service.h"
 #include "store/commands.h"
 
 static inline struct container *container_of_command(int cmd, void *in)

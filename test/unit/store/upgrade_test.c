@@ -1,6 +1,6 @@
 #include "unit/store/fixture.h"
 
-#include "model/operation.h"
+#include "model/project/operation.h"
 
 static struct fixture f;
 

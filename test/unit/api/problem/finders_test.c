@@ -2,11 +2,11 @@
 #include "unit/api/problem/reader.h"
 
 #include "base/clock.h"
-#include "model/deploy.h"
-#include "model/door.h"
-#include "model/drbd_volume.h"
-#include "model/failover.h"
-#include "model/room.h"
+#include "model/door/door.h"
+#include "model/node/failover.h"
+#include "model/node/room.h"
+#include "model/project/deploy.h"
+#include "model/volume/drbd_volume.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
 

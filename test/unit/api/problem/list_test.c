@@ -1,5 +1,5 @@
 #include "api/problem/list.h"
-#include "model/binds.h"
+#include "model/volume/binds.h"
 #include "unit/test.h"
 
 TEST(one_account_leaves_room_for_the_problems_of_others)

@@ -2,8 +2,8 @@
 #include "unit/api/problem/reader.h"
 
 #include "base/clock.h"
-#include "model/failover.h"
-#include "model/node_ssh.h"
+#include "model/node/failover.h"
+#include "model/node/node_ssh.h"
 #include "object/disk.h"
 #include "unit/store/fixture.h"
 

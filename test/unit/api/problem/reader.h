@@ -4,8 +4,8 @@
 #define UNIT_API_PROBLEM_READER_H
 
 #include "model/admin.h"
-#include "model/service.h"
-#include "model/service_progress.h"
+#include "model/service/service.h"
+#include "model/service/service_progress.h"
 #include "store/view.h"
 
 /* One line for each problem: "type name: text". */

@@ -1,6 +1,6 @@
 #include "api/service/spec.h"
 
-#include "model/secret.h"
+#include "model/service/secret.h"
 #include "unit/test.h"
 
 /* "target uid:gid mode" of the last of the files, or the error. */

@@ -1,7 +1,7 @@
 #include "api/service/spec.h"
 
-#include "model/network_ids.h"
-#include "model/placeholder.h"
+#include "model/network/network_ids.h"
+#include "model/service/placeholder.h"
 #include "unit/test.h"
 
 static struct arena a;

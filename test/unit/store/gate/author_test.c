@@ -2,9 +2,9 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
-#include "model/author.h"
-#include "model/rbac.h"
-#include "model/service.h"
+#include "model/account/author.h"
+#include "model/account/rbac.h"
+#include "model/service/service.h"
 
 static struct fixture f;
 

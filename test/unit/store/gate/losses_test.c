@@ -1,10 +1,10 @@
 /* Which commands leave a loss record, and what an account reads of them. */
-#include "model/loss.h"
+#include "model/account/loss.h"
 
 #include "base/clock.h"
-#include "model/node_removal.h"
-#include "model/removed_volume.h"
-#include "model/shutdown.h"
+#include "model/node/node_removal.h"
+#include "model/node/shutdown.h"
+#include "model/volume/removed_volume.h"
 #include "unit/api/problem/reader.h"
 #include "unit/store/fixture.h"
 

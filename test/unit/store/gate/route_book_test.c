@@ -1,7 +1,7 @@
 /* The book must agree with a count from scratch, whatever was written, refused and undone. */
 #include "store/gate/route_book.h"
 
-#include "model/door.h"
+#include "model/door/door.h"
 #include "unit/store/fixture.h"
 
 #define BACKENDS 200

@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "model/command.h"
-#include "model/secret.h"
-#include "model/service.h"
+#include "model/service/secret.h"
+#include "model/service/service.h"
 #include "store/db.h"
 #include "store/txn.h"
 #include "unit/test.h"

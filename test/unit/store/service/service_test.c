@@ -2,7 +2,7 @@
 #include "store/service/service.h"
 
 #include "base/version.h"
-#include "model/pool.h"
+#include "model/network/pool.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
 

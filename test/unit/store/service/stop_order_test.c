@@ -2,9 +2,9 @@
 #include "sched/stop_order.h"
 
 #include "base/version.h"
-#include "model/deploy.h"
-#include "model/service_endpoint.h"
-#include "model/suspension.h"
+#include "model/account/suspension.h"
+#include "model/project/deploy.h"
+#include "model/service/service_endpoint.h"
 #include "unit/store/fixture.h"
 
 #define MOST     6

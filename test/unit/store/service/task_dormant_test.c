@@ -1,7 +1,7 @@
 #include "store/service/task.h"
 
-#include "model/billing.h"
-#include "model/room.h"
+#include "model/billing/billing.h"
+#include "model/node/room.h"
 #include "unit/store/fixture.h"
 
 static struct fixture f;

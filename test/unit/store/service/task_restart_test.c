@@ -2,7 +2,7 @@
 #include "sched/compose.h"
 
 #include "base/version.h"
-#include "model/service_endpoint.h"
+#include "model/service/service_endpoint.h"
 #include "unit/store/fixture.h"
 
 static struct fixture f;

@@ -1,12 +1,12 @@
-#include "model/task_ended.h"
+#include "model/service/task_ended.h"
 #include "store/service/task.h"
 
 #include "codec/rec.h"
-#include "model/billing.h"
-#include "model/failover.h"
-#include "model/migration.h"
-#include "model/object.h"
-#include "model/room.h"
+#include "model/billing/billing.h"
+#include "model/node/failover.h"
+#include "model/node/room.h"
+#include "model/object/object.h"
+#include "model/volume/migration.h"
 #include "unit/store/fixture.h"
 
 #include <errno.h>

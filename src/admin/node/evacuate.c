@@ -1,0 +1,150 @@
+/* `triton node drain --move-data`: begins a migration for everything on a node. */
+#include "admin/door/routes.h"
+
+#include "api/service/services.h"
+#include "api/volume/migrations.h"
+#include "base/map.h"
+#include "codec/rec.h"
+#include "store/view_records.h"
+
+#include <errno.h>
+
+struct evacuator {
+	struct req *r;
+	struct str node;
+	struct map handled; /* keys of containers and volumes */
+	struct evacuation out;
+};
+
+static void note_move(struct evacuator *x, const struct migration *m)
+{
+	struct migrations *moves = &x->out.moves;
+	struct arena *a = &x->r->arena;
+
+	for (size_t i = 0; i < m->containers.n; i++)
+		map_put(&x->handled, key_make(a, KEY_CONTAINER, m->account, m->containers.v[i].key),
+		        x);
+	for (size_t i = 0; i < m->volumes.n; i++)
+		map_put(&x->handled, key_make(a, KEY_VOLUME, m->account, m->volumes.v[i].key), x);
+	ARENA_APPEND(a, moves, *m);
+}
+
+static void evacuate_one(struct evacuator *x, struct str key)
+{
+	struct migration_begin q = { .automatic = true };
+	struct req *r = x->r;
+	struct principal *caller = r->principal, owner = *caller;
+	struct migration m;
+	struct err e;
+
+	str_cut(str_drop(key, 2), '/', &owner.login, key.p[0] == 'v' ? &q.volume : &q.container);
+	r->principal = &owner;
+	if (api_migration_begin(r, &q, &m, &e) == 0) {
+		note_move(x, &m);
+	} else if (e.code != ENOENT) {
+		struct str why = arena_printf(&r->arena, "%.*s: %s", STR_ARG(owner.login), e.msg);
+
+		if (!strs_has(&x->out.refused, why))
+			strs_add(&r->arena, &x->out.refused, why);
+	}
+	r->principal = caller;
+}
+
+/* A move that its owner has left paused must not keep the node from being emptied. */
+static void take_over(struct evacuator *x, const struct migration *m)
+{
+	struct principal *caller = x->r->principal, owner = *caller;
+	struct migration resumed = *m;
+	struct err e;
+
+	owner.login = m->account;
+	x->r->principal = &owner;
+	if (str_is(m->state, "paused") && api_migration_act(x->r, &resumed, STR("switch"), &e) == 0)
+		m = &resumed;
+	x->r->principal = caller;
+	note_move(x, m);
+}
+
+/* Returns whether the container is a task. Its service replaces it, or it moves with a named
+ * volume; either way its anonymous volumes need no move of their own. */
+static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
+{
+	struct container c = { 0 };
+
+	if (rec_decode(a, record, container_fields, &c, NULL) || !c.task.id.n)
+		return false;
+	for (const struct mount_point *mp = c.mounts.v; mp < c.mounts.v + c.mounts.n; mp++)
+		if (mp->anonymous)
+			map_put(&x->handled, key_make(a, KEY_VOLUME, c.account, mp->name), x);
+	return true;
+}
+
+static bool skip_volume(struct evacuator *x, struct view_txn *t, const struct volume *v)
+{
+	struct arena *a = &x->r->arena;
+
+	if (!volume_is_of_global_service(t, v))
+		return false;
+	if (!map_put(&x->handled, key_make(a, KEY_VOLUME, v->account, v->name), x))
+		strs_add(a, &x->out.kept,
+		         arena_printf(a, "%.*s/%.*s", STR_ARG(v->account), STR_ARG(v->name)));
+	return true;
+}
+
+static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *keys, struct err *e)
+{
+	auto_records containers =
+		view_records(t, STR(KEY_CONTAINER "/"), container_place_fields, e);
+	auto_records volumes = view_records(t, STR(KEY_VOLUME "/"), volume_fields, e);
+	struct arena *a = &x->r->arena;
+	struct container c;
+	struct volume v;
+
+	while (RECORDS_NEXT(&containers, &c))
+		if (str_eq(c.node, x->node) && !skip_task(x, &containers.a, containers.val))
+			strs_add(a, keys, arena_str(a, containers.key));
+	while (!containers.failed && RECORDS_NEXT(&volumes, &v))
+		if (str_eq(v.node, x->node) && !skip_volume(x, t, &v))
+			strs_add(a, keys, arena_str(a, volumes.key));
+	return containers.failed || volumes.failed ? -1 : 0;
+}
+
+static int evacuate_all(struct evacuator *x, struct err *e)
+{
+	bool first = !x->handled.n;
+	struct migrations earlier = { 0 };
+	struct strs keys = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(x->r, &t, e) || keys_on_node(x, &t, &keys, e) ||
+	    (first && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
+	                        sizeof *earlier.v, &earlier, e)))
+		return -1;
+	view_end(&t);
+	for (size_t i = 0; i < earlier.n; i++)
+		if (migration_is_pending(&earlier.v[i]) && str_eq(earlier.v[i].source, x->node))
+			take_over(x, &earlier.v[i]);
+	for (size_t i = 0; i < keys.n; i++)
+		if (!map_put(&x->handled, keys.v[i], x))
+			evacuate_one(x, keys.v[i]);
+	return 0;
+}
+
+/* The moves are recorded before the drain, which would reschedule some containers without their
+ * files. The second round takes what has arrived meanwhile. */
+int admin_evacuate(struct req *r, struct err *e)
+{
+	struct node_update drain = { .availability = STR("drain") };
+	struct evacuator x = { .r = r };
+	struct node n = { 0 };
+	int rc;
+
+	if (admin_node_named(r, req_var(r, "node"), &n, e))
+		return -1;
+	x.node = drain.id = n.id;
+	rc = evacuate_all(&x, e) ||
+	     api_command(r, CMD_NODE_UPDATE, node_update_fields, &drain, NULL, NULL, e) ||
+	     evacuate_all(&x, e);
+	map_release(&x.handled);
+	return rc ? -1 : reply(r, 202, evacuation_fields, &x.out, e);
+}

@@ -1,0 +1,167 @@
+/* The routes that keep a project's volumes on one node (store/project/places.h). */
+#include "admin/project/projects.h"
+
+#include "admin/door/routes.h"
+#include "api/container/create_steps.h"
+#include "api/handler.h"
+#include "api/service/services.h"
+#include "api/volume/migrations.h"
+#include "base/agreed_time.h"
+#include "codec/json.h"
+#include "model/network/cns.h"
+#include "store/project/gather.h"
+#include "store/project/layout.h"
+
+#include <errno.h>
+
+/* --- the layout of a deploy --- */
+
+struct given_service {
+	struct raw spec;
+	bool stays;
+};
+static const struct field given_service_fields[] = {
+	FIELD(0, given_service, spec, "spec", FIELD_REQUIRED),
+	FIELD(0, given_service, stays, "stays", 0),
+	FIELD_END,
+};
+
+struct layout_question {
+	LIST_OF(struct given_service) services;
+	bool has_binds;
+	struct str copy_of;
+	struct str holder; /* of the project's lock; without it, nothing is stored */
+};
+static const struct field layout_question_fields[] = {
+	FIELD_LIST(0, layout_question, services, "services", 0, given_service_fields,
+	           struct given_service),
+	FIELD(0, layout_question, has_binds, "has_binds", 0),
+	FIELD(0, layout_question, copy_of, "copy_of", 0),
+	FIELD(0, layout_question, holder, "holder", 0),
+	FIELD_END,
+};
+
+static const struct field served_volume_fields[] = {
+	FIELD(0, served_volume, service, "service", 0),
+	FIELD(0, served_volume, volume, "volume", 0),
+	FIELD(0, served_volume, home, "home", 0),
+	FIELD(0, served_volume, node, "node", 0),
+	FIELD_END,
+};
+static const struct field layout_forecast_fields[] = {
+	FIELD_LIST(0, layout_forecast, served, "served", 0, served_volume_fields,
+	           struct served_volume),
+	FIELD(0, layout_forecast, gather_on, "gather_on", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+/* The image says which nodes can run it, but may not be built yet. */
+static int service_plan(struct req *r, struct str json, bool with_image, struct layout_service *out,
+                        struct err *e)
+{
+	struct service_request q;
+
+	if (service_decode(&r->arena, json, &q, e) || service_roles_relax(r, &q, e))
+		return -1;
+	q.create.config.image = service_image_reference(&r->arena, &q);
+	q.create.without_image = !with_image;
+	q.create.never_runs = q.create.no_traffic = true;
+	q.create.config.labels = labels_without_traffic(&r->arena, &q.create.config.labels);
+	q.create.config.cmd = (struct strs){ 0 };
+	strs_add(&r->arena, &q.create.config.cmd, STR("true"));
+	out->spec = q.spec;
+	return service_container_plan(r, &q, &out->template, e);
+}
+
+static int layout_try(struct req *r, const struct layout_request *q, struct layout_forecast *out,
+                      struct err *e)
+{
+	auto_view t = { 0 };
+	auto_trial *trial = api_view(r, &t, e) ? NULL : trial_new(&t, agreed_now_ns(), e);
+
+	return trial ? layout_foresee(trial, &r->arena, q, out, e) : -1;
+}
+
+/* A spec that cannot be planned is left out, since the deploy reports that as its own refusal. */
+int admin_project_layout(struct req *r, struct err *e)
+{
+	struct layout_request q = { .account = who(r)->login };
+	struct layout_question given = { 0 };
+	struct layout_forecast out = { 0 };
+	struct project_layout_set set;
+	struct err why;
+	struct str body;
+
+	if (admin_project_named(r, &q.project, e) || req_body(r, 2 * RELEASE_SPECS_MAX, &body, e) ||
+	    json_decode(&r->arena, body, layout_question_fields, &given, e))
+		return -1;
+	if (given.services.n > SERVICES_PER_ACCOUNT)
+		return err_set(e, EINVAL, "a project has at most %d services",
+		               SERVICES_PER_ACCOUNT);
+	if (api_of(r)->alone)
+		return reply(r, 200, layout_forecast_fields, &out, e);
+	q.has_binds = given.has_binds;
+	q.copy_of = given.copy_of;
+	for (size_t i = 0; i < given.services.n; i++) {
+		struct layout_service it = { .stays = given.services.v[i].stays };
+		struct str json = given.services.v[i].spec.json;
+
+		if (service_plan(r, json, true, &it, &why) == 0 ||
+		    service_plan(r, json, false, &it, &why) == 0)
+			ARENA_APPEND(&r->arena, &q.services, it);
+	}
+	if (layout_try(r, &q, &out, e))
+		return -1;
+	set = (struct project_layout_set){ q.project, given.holder, out.layout };
+	if (given.holder.n &&
+	    api_command(r, CMD_PROJECT_LAYOUT, project_layout_set_fields, &set, NULL, NULL, e))
+		return -1;
+	return reply(r, 200, layout_forecast_fields, &out, e);
+}
+
+/* --- gathering --- */
+
+static int gathering_try(struct req *r, struct str project, struct str node, struct gathering *out,
+                         struct err *e)
+{
+	auto_view t = { 0 };
+	auto_trial *trial = api_view(r, &t, e) ? NULL : trial_new(&t, agreed_now_ns(), e);
+	struct command_env c;
+
+	if (!trial)
+		return -1;
+	c = trial_env(trial, &r->arena, who(r)->login);
+	return gathering_plan(&c, project, node, out, e);
+}
+
+static int move_begin(struct req *r, const struct gathering *g, struct migration *m, struct err *e)
+{
+	const struct migration_begin q = { g->volume, .node = g->target, .automatic = true };
+
+	if (!g->is_moving)
+		return api_migration_begin(r, &q, m, e);
+	if (api_migration_find(r, g->volume, m, e) == 0 && migration_is_pending(m))
+		return 0;
+	return err_set(e, EBUSY, "volume %.*s is being moved or restored; try again after that",
+	               STR_ARG(g->volume));
+}
+
+/* Two moves cannot share a container, so each request begins one, or returns the one that is under
+ * way. The client repeats it until the answer is 204. */
+int admin_project_gather(struct req *r, struct err *e)
+{
+	struct str project = req_var(r, "project"), ref = req_query(r, "node");
+	struct node target = { 0 };
+	struct gathering g;
+	struct migration m;
+
+	if (admin_choose_account(r, e) || (ref.n && admin_move_target(r, ref, &target, e)))
+		return -1;
+	if (gathering_try(r, project, target.id, &g, e) ||
+	    (g.target.n && move_begin(r, &g, &m, e))) {
+		if (e->code == ENOSPC) /* a conflict, not a fault of the server */
+			e->code = EBUSY;
+		return e->code == ENOENT ? -1 : err_wrap(e, "cannot gather %.*s", STR_ARG(project));
+	}
+	return g.target.n ? reply(r, 202, migration_fields, &m, e) : reply_empty(r, 204, e);
+}

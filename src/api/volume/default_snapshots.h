@@ -1,0 +1,29 @@
+/* Takes and deletes default snapshots (model/volume/volume_default.h). All but the scanners block.
+ */
+#ifndef API_DEFAULT_SNAPSHOTS_H
+#define API_DEFAULT_SNAPSHOTS_H
+
+#include "api/background.h"
+#include "model/volume/volume_default.h"
+
+/* Starts the turns that are due on this node. */
+background_scan_fn default_snapshots_scan;
+
+/* volume_snapshot_driver.c: one turn, as the volume's account. False: a restore or the removal of
+ * a snapshot has come between, so there is nothing to report, and the turn is still due. */
+bool default_snapshot_take(struct req *r, const struct volume *v,
+                           const struct snapshot_plan *before, struct snapshot_plan *report);
+
+/* --- default_retention.c --- */
+
+/* On one manager, starts a sweep for those that must go although no new one was taken. */
+background_scan_fn default_retention_scan;
+int default_snapshots_sweep(struct api *api, struct err *e);
+
+/* Deletes those of one volume that are no longer kept. */
+int default_snapshots_prune(struct api *api, struct str account, struct str volume, struct err *e);
+
+/* ENOSPC if so many more bytes would exceed their share of a single server's disk. */
+int default_snapshots_admit(struct api *api, int64_t bytes, struct err *e);
+
+#endif

@@ -1,0 +1,29 @@
+/* Stores a snapshot as a packed blob (model/object/object.h), which shares packs with the one
+ * before. */
+#ifndef API_VOLUME_SNAPSHOT_STORE_H
+#define API_VOLUME_SNAPSHOT_STORE_H
+
+#include "api/object/objects.h"
+#include "api/volume/packing.h"
+#include "api/volume/snapshot_base.h"
+
+struct snapshot_store {
+	struct packing packing; /* first; the caller sets its transfer */
+	struct object_write write;
+	struct snapshot_base base;
+	bool may_skip; /* nothing is stored if the base is still current */
+	int (*confirm)(struct snapshot_store *s, struct err *e); /* before it gets its name */
+	int (*admit)(struct snapshot_store *s, int64_t bytes, struct err *e); /* may be NULL */
+
+	bool skipped;
+	bool lost_base; /* it has failed, because that was removed meanwhile */
+
+	/* private */
+	struct str upload, link_id; /* the etag of the base, if a link to that would do */
+	struct blob_parts parts;    /* those of the base, and then the new ones */
+	size_t shared;
+};
+
+int snapshot_store_run(struct snapshot_store *s, struct err *e);
+
+#endif

@@ -1,0 +1,57 @@
+#include "tool/account/invite.h"
+
+#include "tool/account/invitation.h"
+#include "tool/managers.h"
+#include "tool/profile.h"
+#include "tool/table.h"
+
+/* A guess, quoted for the shell. ssh-keygen puts its default files, id_TYPE, into ~/.ssh. */
+static struct str private_key_of(struct arena *a, struct str public_path)
+{
+	const struct str suffix = STR(".pub");
+	struct str name = str_drop(public_path, (size_t)(str_rfind(public_path, '/') + 1));
+	bool in_ssh = str_starts(name, STR("id_")) ||
+	              str_ends(str_head(public_path, public_path.n - name.n), STR(".ssh/"));
+
+	if (!str_ends(name, suffix))
+		return STR("PRIVATE_KEY");
+	return arena_printf(a, "%s%s", in_ssh ? "~/.ssh/" : "",
+	                    shell_quote(a, str_head(name, name.n - suffix.n)).p);
+}
+
+/* The address by which the caller reaches the data center is likelier to work than the node's. */
+static struct invitation invitation_of(struct admin *c, const struct invitee *who)
+{
+	struct profile own = { 0 };
+	struct err none;
+
+	if (!c->as || profile_load(&c->arena, c->as, &own, &none))
+		own.cloudapi = who->cloudapi;
+	managers_fetch(&c->http, &c->arena, &own.managers);
+	return invitation_make(&c->arena, own.cloudapi, own.managers, who->ca_fingerprint);
+}
+
+/* An older node names no platform, and hands out no program. */
+static const char *download_text(struct arena *a, const struct invitation *in, struct str platform)
+{
+	if (!platform.n)
+		return "";
+	return arena_printf(a, "On %s, this line installs ~/.local/bin/triton:\n  %s\n",
+	                    arena_cstr(a, table_clean(a, platform)), invitation_download(a, in).p)
+	        .p;
+}
+
+const char *invite_text(struct admin *c, struct invitee who)
+{
+	struct arena *a = &c->arena;
+	const struct invitation in = invitation_of(c, &who);
+
+	return arena_printf(a,
+	                    "%sTo connect, run this with the path of the private key:\n"
+	                    "  triton setup -k %.*s -a %.*s %.*s\n"
+	                    "  eval \"$(triton env)\"\n",
+	                    download_text(a, &in, who.client),
+	                    STR_ARG(private_key_of(a, str_of(c->key))), STR_ARG(who.account),
+	                    STR_ARG(shell_quote(a, invitation_url(a, &in))))
+	        .p;
+}
