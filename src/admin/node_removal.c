@@ -373,7 +373,7 @@ static struct str surviving_snapshot(struct object_tree state, const struct resi
 	struct volume_snapshots all;
 	struct err e;
 
-	if (snapshots_list(state, it->volume.account, it->volume.name, &all, &e))
+	if (snapshots_list_own(state, it->volume.account, it->volume.name, &all, &e))
 		return STR_NONE;
 	for (size_t i = all.n; i-- > 0;) {
 		const struct volume_snapshot *s = &all.v[i];

@@ -3,6 +3,7 @@
 #include "manta/manta.h"
 
 #include "api/auth/access.h"
+#include "api/auth/reserved.h"
 #include "api/auth/revocation.h"
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
@@ -114,6 +115,7 @@ int manta_authorize_name(struct req *r, const char *action, struct object_name n
 	bool directory = str_ends(str_of(action), STR("directory"));
 	struct str caller = who(r)->login;
 	struct policy_resource resource = { 0 };
+	struct policy_request q;
 	auto_view t = { 0 };
 	struct object_walk w;
 
@@ -132,8 +134,10 @@ int manta_authorize_name(struct req *r, const char *action, struct object_name n
 		return -1;
 	resource.path = w.path.text;
 	resource.role_tags = w.chain[w.depth].meta.roles;
+	q = api_policy_request(r);
+	q.action = str_of(action);
 	if (api_authorize(r, action, &resource, e) ||
-	    manta_authorize_reserved(r, &t, action, &w.path, object_walk_end(&w), e))
+	    reserved_authorize(r, &t, &who(r)->roles, q, &w.path, object_walk_end(&w), e))
 		return -1;
 	revocation_watch_object(r, &w);
 	return 0;

@@ -47,10 +47,6 @@ bool manta_is_signed_url(struct req *r);
  * if there is none, on its nearest ancestor. EPERM. */
 int manta_authorize(struct req *r, const char *action, struct str path, struct err *e);
 int manta_authorize_name(struct req *r, const char *action, struct object_name name, struct err *e);
-/* Its part for a user at the snapshots of volumes and the kept logs (reserved.c). */
-int manta_authorize_reserved(struct req *r, struct view_txn *t, const char *action,
-                             const struct object_path *path, const struct object *existing,
-                             struct err *e);
 /* Comes before an object is deleted or replaced. If the account does that to a snapshot, the rules
  * of `triton volume remove-snapshot` apply. */
 int manta_snapshot_release(struct req *r, struct objects o, struct object_name name, struct err *e);

@@ -102,6 +102,7 @@ struct volume_snapshot {
 	struct str content; /* the same for snapshots between which nothing has changed */
 	struct str tracker; /* these three: see their headers in object/reserved.h */
 	bool audited, suspect;
+	bool foreign; /* an upload that is not the account's own, and so no copy of the volume */
 };
 extern const struct field volume_snapshot_fields[];
 

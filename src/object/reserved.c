@@ -1,6 +1,8 @@
 #include "object/reserved.h"
 
+#include "model/deploy.h"
 #include "model/image.h"
+#include "model/shutdown.h"
 
 #include <errno.h>
 
@@ -38,11 +40,49 @@ bool path_names_a_snapshot(const struct object_path *p, struct str *volume)
 	       !str_is(p->names.v[3], "latest");
 }
 
-void snapshot_headers_confine(const struct object_path *p, const struct object_change *change,
-                              struct pairs *headers)
+static int refuse_name(struct str name, struct err *e)
+{
+	return err_set(
+		e, EPERM,
+		"the snapshot name %.*s is of a form that the data center gives; choose another",
+		STR_ARG(str_head(name, 128)));
+}
+
+int snapshot_name_check_free(struct str name, struct err *e)
+{
+	struct str kind, time;
+
+	if (str_starts(name, STR(SNAPSHOT_SHUTDOWN_PREFIX)) ||
+	    (str_cut(name, '-', &kind, &time) &&
+	     (str_is(kind, "auto") || str_is(kind, "default")) &&
+	     time.n == strlen("20270131-235959.999") && str_glob(STR("2*-*.*"), time)))
+		return refuse_name(name, e);
+	return 0;
+}
+
+int snapshot_check_addition(const struct object_path *p, const struct object_change *change,
+                            struct err *e)
 {
 	struct str volume;
-	size_t kept = 0;
+
+	if (!change->for_client || !path_is_of_snapshots(p, &volume) ||
+	    (change->object.directory && p->names.n < 4))
+		return 0;
+	if (change->object.directory || !path_names_a_snapshot(p, &volume))
+		return err_set(e, EPERM,
+		               "%.*s is not the path of a snapshot; in " SNAPSHOTS_BUCKET
+		               ", write an object VOLUME/NAME",
+		               STR_ARG(str_head(p->text, 128)));
+	if (snapshot_name_is_automatic(p->names.v[3]))
+		return refuse_name(p->names.v[3], e);
+	return snapshot_name_check_free(p->names.v[3], e);
+}
+
+void snapshot_headers_confine(struct arena *a, const struct object_path *p,
+                              const struct object_change *change, struct pairs *headers)
+{
+	struct str volume;
+	struct pairs kept = { 0 };
 
 	if (!change->for_client || !path_is_of_snapshots(p, &volume))
 		return;
@@ -51,8 +91,10 @@ void snapshot_headers_confine(const struct object_path *p, const struct object_c
 		    !str_is(headers->v[i].key, SNAPSHOT_TRACKER_HEADER) &&
 		    !str_is(headers->v[i].key, SNAPSHOT_CONTENT_HEADER) &&
 		    !str_is(headers->v[i].key, SNAPSHOT_AFTER_HEADER))
-			headers->v[kept++] = headers->v[i];
-	headers->n = kept;
+			ARENA_APPEND(a, &kept, headers->v[i]);
+	if (path_names_a_snapshot(p, &volume))
+		pairs_set(a, &kept, STR(SNAPSHOT_FOREIGN_HEADER), STR("true"));
+	*headers = kept;
 }
 
 int snapshot_check_untouched(const struct object_path *p, const struct object *existing,

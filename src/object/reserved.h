@@ -21,6 +21,7 @@
 #define SNAPSHOT_TRACKER_HEADER  "m-volume-tracker" /* the node whose write tracking it rests on */
 #define SNAPSHOT_AUDITED_HEADER  "m-volume-audited" /* it was an audit, which passed */
 #define SNAPSHOT_SUSPECT_HEADER  "m-volume-suspect" /* a later audit on that node has failed */
+#define SNAPSHOT_FOREIGN_HEADER  "m-volume-foreign" /* a client but the account has uploaded it */
 
 /* Is the path that directory, or below it? If so, `owner` is the name of the volume, or the id of
  * the service; it is empty for the directory itself. */
@@ -30,10 +31,19 @@ bool path_is_of_logs(const struct object_path *p, struct str *owner);
 /* Is it VOLUME/NAME in the first of them, with names that the snapshot commands accept? */
 bool path_names_a_snapshot(const struct object_path *p, struct str *volume);
 
+/* EPERM for the names that schedules give, by which a snapshot would count as one of theirs. */
+int snapshot_name_check_free(struct str name, struct err *e);
+
+/* A client other than the account may add only a volume's directory, or a snapshot under a name
+ * that the data center does not give: anything else would be in the way of a real one. EPERM. */
+int snapshot_check_addition(const struct object_path *p, const struct object_change *change,
+                            struct err *e);
+
 /* If a client other than the account writes a snapshot, this drops the headers by which it
- * would count towards `keep`, stay the latest, or pass for an audit or for another snapshot. */
-void snapshot_headers_confine(const struct object_path *p, const struct object_change *change,
-                              struct pairs *headers);
+ * would count towards `keep`, stay the latest, or pass for an audit or for another snapshot. It
+ * marks the snapshot as foreign, so that it is restored only if the account names it. */
+void snapshot_headers_confine(struct arena *a, const struct object_path *p,
+                              const struct object_change *change, struct pairs *headers);
 
 /* Only the account itself replaces or deletes a snapshot: EPERM if another client is about to do
  * that to `existing`, the entry at the path, which may be NULL. */

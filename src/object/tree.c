@@ -202,7 +202,7 @@ int object_put_check(struct object_tree t, const struct object_walk *w,
 	    !(object_walk_bucket(w) && object_walk_bucket(w)->versioning.lock))
 		return err_set(e, EINVAL, "the bucket has no object lock");
 	if (snapshot_check_untouched(&w->path, old, c, e) ||
-	    object_meta_check(&c->object.meta, e) ||
+	    snapshot_check_addition(&w->path, c, e) || object_meta_check(&c->object.meta, e) ||
 	    (names > 1 && object_path_in(&w->path, "uploads") && part_check(t, w, &c->object, e)))
 		return -1;
 	if (!c->object.directory && (c->object.copies < 1 || c->object.copies > OBJECT_COPIES_MAX))

@@ -327,6 +327,17 @@ enum bucket_verdict bucket_policy_judge(const struct bucket_policy *p,
 	return best;
 }
 
+bool bucket_policy_gives(const struct bucket_policy *p, struct str permission)
+{
+	auto_arena a = ARENA_INIT;
+	struct str action = arena_lower(&a, permission);
+
+	for (const struct bucket_statement *s = p->v; s < p->v + p->n; s++)
+		if (str_is(s->effect, "Allow") && patterns_match(&s->actions, action))
+			return true;
+	return false;
+}
+
 static bool allows_anyone(const struct bucket_policy *p, bool from_anywhere)
 {
 	for (const struct bucket_statement *s = p->v; s < p->v + p->n; s++) {

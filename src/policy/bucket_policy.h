@@ -41,6 +41,8 @@ enum bucket_verdict bucket_policy_judge(const struct bucket_policy *p,
 /* Does it allow anything to "*", other than from listed addresses? */
 bool bucket_policy_is_public(const struct bucket_policy *p);
 bool bucket_policy_allows_anyone(const struct bucket_policy *p); /* also from those */
+/* Does a statement allow this permission, to whomever and on whichever key? */
+bool bucket_policy_gives(const struct bucket_policy *p, struct str permission);
 
 /* Splits one of `principals`. `account` is a login or an id; `user` may be empty. */
 bool bucket_principal_parse(struct str text, struct str *account, struct str *user);

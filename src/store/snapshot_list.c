@@ -69,6 +69,7 @@ static struct volume_snapshot snapshot_of(struct arena *a, struct str directory,
 		.tracker = arena_str(a, pairs_value(&o->meta.headers, SNAPSHOT_TRACKER_HEADER)),
 		.audited = pairs_get(&o->meta.headers, STR(SNAPSHOT_AUDITED_HEADER)),
 		.suspect = pairs_get(&o->meta.headers, STR(SNAPSHOT_SUSPECT_HEADER)),
+		.foreign = pairs_get(&o->meta.headers, STR(SNAPSHOT_FOREIGN_HEADER)),
 	};
 }
 
@@ -208,6 +209,20 @@ int snapshots_list(struct object_tree state, struct str account, struct str volu
 			ARENA_APPEND(state.a, out, defaults.v[i]);
 	}
 	return collect(state, top, volume, false, out, e);
+}
+
+int snapshots_list_own(struct object_tree state, struct str account, struct str volume,
+                       struct volume_snapshots *out, struct err *e)
+{
+	size_t kept = 0;
+
+	if (snapshots_list(state, account, volume, out, e))
+		return -1;
+	for (size_t i = 0; i < out->n; i++)
+		if (!out->v[i].foreign)
+			out->v[kept++] = out->v[i];
+	out->n = kept;
+	return 0;
 }
 
 int snapshot_parts(struct object_tree state, const struct volume_snapshot *s,

@@ -9,6 +9,9 @@
 /* Those that the account sees, oldest first for each volume; without `volume`, of all. */
 int snapshots_list(struct object_tree state, struct str account, struct str volume,
                    struct volume_snapshots *out, struct err *e);
+/* Without the foreign ones. Whatever chooses a snapshot for the account chooses among these. */
+int snapshots_list_own(struct object_tree state, struct str account, struct str volume,
+                       struct volume_snapshots *out, struct err *e);
 
 /* Only the default snapshots, including the orphans. */
 int snapshots_list_default(struct object_tree state, struct str account, struct str volume,

@@ -169,7 +169,8 @@ static int origin_find(struct search *s, struct files_origin from, struct err *e
 		return found < 0 ? -1 : 0;
 	for (size_t i = (size_t)(origin - all.v);
 	     !found && i-- > 0 && existed_at(s->v, all.v[i].order);)
-		found = snapshot_offer(s, &all.v[i], began_ns(&all.v[i]), e);
+		if (!all.v[i].foreign)
+			found = snapshot_offer(s, &all.v[i], began_ns(&all.v[i]), e);
 	return found < 0 ? -1 : 0;
 }
 
@@ -210,7 +211,7 @@ static int snapshot_find(struct search *s, struct err *e)
 	struct volume_snapshots all;
 	int found = 0;
 
-	if (snapshots_list(s->state, s->v->account, s->v->name, &all, e) ||
+	if (snapshots_list_own(s->state, s->v->account, s->v->name, &all, e) ||
 	    record_get(s, KEY_SNAPSHOT_PLAN, snapshot_plan_fields, &plan, e) < 0)
 		return -1;
 	confirmed = FIND_BY(&all, name, plan.turn.snapshot);

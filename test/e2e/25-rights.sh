@@ -144,6 +144,19 @@ test_scaling_up_needs_the_volumes_as_they_are_now() {
 	has "$(ci_get /triton/v1/snapshots)" "may not listvolumes"
 }
 
+test_a_task_mounts_no_later_volume_that_its_author_may_not() {
+	local create=(service create -d --no-resolve-image --init --stop-grace-period 1s --restart-delay 0s) first
+	rights_begin '"CAN list*, getservice, createservice, createmachine and createvolume everything"'
+	ci "${create[@]}" --name own --mount src=own,dst=/d busybox sleep 999
+	ci "${create[@]}" --name waits --mount src=later,dst=/d --constraint node.labels.go==1 busybox sleep 999
+	docker volume create later
+	wait_for 30 tasks_run own 1
+	first=$(task_of own)
+	docker kill "$first"
+	wait_for 30 eval 'task_of own | grep -qv "$first"'
+	wait_for 30 eval 'docker service ps --no-trunc waits | grep -q "may not getvolume on /me/volumes/later"'
+}
+
 test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
 	local site=(-l triton.http.host=example.test -l triton.http.path=/admin) _
 	rights_begin "$DEPLOY"

@@ -66,8 +66,10 @@ static bool has_image(struct req *r, struct str ref)
 	return api_view(r, &t, &ignored) == 0 && image_find(r, &t, ref, &image, &ignored) == 0;
 }
 
-static int image_prepare(struct req *r, struct str *ref, struct err *e)
+/* The default image is the data center's choice, so its pull needs no right. */
+static int image_prepare(struct job_worker *w, struct str *ref, struct err *e)
 {
+	struct req *r = w->r;
 	struct pull_call call = { .account = who(r)->login };
 	struct reference parsed;
 	struct str status;
@@ -77,6 +79,8 @@ static int image_prepare(struct req *r, struct str *ref, struct err *e)
 		                                           : STR(IMAGE_DEFAULT);
 	if (has_image(r, *ref))
 		return 0;
+	if (!str_is(*ref, IMAGE_DEFAULT) && job_authorize_pull(w, e))
+		return err_wrap(e, "the account has no image %.*s", STR_ARG(*ref));
 	if (reference_parse(&r->arena, *ref, &parsed, e))
 		return -1;
 	reference_default_tag(&parsed);
@@ -129,7 +133,7 @@ static int create(struct job_worker *w, const struct job_phase *p, struct contai
 	};
 	struct str package;
 
-	if (job_package(w->r, p, &package, e) || image_prepare(w->r, &q.config.image, e))
+	if (job_package(w->r, p, &package, e) || image_prepare(w, &q.config.image, e))
 		return -1;
 	strs_add(a, &q.config.entrypoint, STR("/bin/sh"));
 	strs_add(a, &q.config.healthcheck.test, STR("NONE"));

@@ -69,6 +69,7 @@ int job_split_find(struct source from, int64_t size, int64_t reducers, int64_t r
 
 /* The job's creator, with the rights that they have now (worker.c). */
 int job_creator(struct job_worker *w, struct arena *a, struct principal *out, struct err *e);
+int job_authorize_pull(struct job_worker *w, struct err *e); /* may they pull images? EPERM */
 
 /* --- a queue's container (container.c) --- */
 

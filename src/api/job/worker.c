@@ -2,6 +2,8 @@
 #include "api/job/jobs.h"
 
 #include "api/auth/access.h"
+#include "api/auth/reserved.h"
+#include "api/auth/resource.h"
 #include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -63,18 +65,46 @@ static int owner_check(struct job_worker *w, struct str login, struct err *e)
 	return err_set(e, EPERM, "the public objects of %.*s are not served", STR_ARG(login));
 }
 
+/* As if it came with the request that created the job. */
+static struct policy_request request_of(const struct job_worker *w, const struct principal *creator,
+                                        const char *action)
+{
+	return (struct policy_request){
+		.user = creator->user,
+		.action = str_of(action),
+		.method = STR("GET"),
+		.source_ip = w->job.caller.address,
+		.user_agent = w->job.caller.user_agent,
+		.datacenter = api_of(w->r)->datacenter,
+		.now_ns = agreed_now_ns(),
+	};
+}
+
+int job_authorize_pull(struct job_worker *w, struct err *e)
+{
+	struct principal creator;
+	struct policy_request q;
+	struct resource images;
+	auto_view t = { 0 };
+
+	if (job_creator(w, &w->r->arena, &creator, e))
+		return -1;
+	if (!creator.user.n)
+		return 0;
+	if (api_view(w->r, &t, e) || resource_find(w->r, &t, STR("images"), STR(""), &images, e))
+		return -1;
+	q = request_of(w, &creator, "createimage");
+	q.method = STR("POST");
+	q.resource = images.policy;
+	return policy_authorize(&creator.roles, &q, e);
+}
+
 /* Looks up an input or an asset with the rights that the job's creator has now. */
 static int input_find(struct job_worker *w, struct objects o, struct str path, struct object *obj,
                       struct err *e)
 {
-	struct policy_request q = {
-		.action = STR("getobject"),
-		.method = STR("GET"),
-		.source_ip = w->job.caller.address,
-		.user_agent = w->job.caller.user_agent,
-		.datacenter = o.api->datacenter,
-		.now_ns = agreed_now_ns(),
-	};
+	struct policy_request q;
+	auto_view t = { 0 };
 	struct principal caller;
 	struct object_path p;
 
@@ -84,12 +114,14 @@ static int input_find(struct job_worker *w, struct objects o, struct str path, s
 		return owner_check(w, p.login, e);
 	if (job_creator(w, o.a, &caller, e))
 		return -1;
-	q.user = caller.user;
+	q = request_of(w, &caller, "getobject");
 	q.resource.path = p.text;
 	q.resource.role_tags = obj->meta.roles;
 	if (!str_eq(p.login, caller.login) || (caller.user.n && !policy_allows(&caller.roles, &q)))
 		return err_set(e, EPERM, "the job's creator may not read %.*s", STR_ARG(path));
-	return 0;
+	if (!caller.user.n)
+		return 0;
+	return api_view(w->r, &t, e) ?: reserved_authorize(w->r, &t, &caller.roles, q, &p, obj, e);
 }
 
 /* After phase 0 the objects are the job's own. */

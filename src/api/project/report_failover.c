@@ -46,7 +46,7 @@ static int standby_add(struct object_tree state, const struct volume *v,
 	    state_get(state, key_make(state.a, KEY_SNAPSHOT_PLAN, v->account, v->name),
 	              snapshot_plan_fields, &plan, e) < 0 ||
 	    node_read(state, standby.node, &n, e) ||
-	    snapshots_list(state, v->account, v->name, &all, e))
+	    snapshots_list_own(state, v->account, v->name, &all, e))
 		return -1;
 	out->standby = n.name;
 	out->standby_error = plan.schedule_error.n ? plan.schedule_error

@@ -160,7 +160,7 @@ static int source_find(struct req *r, struct str volume, struct str name, struct
 	if (api_volume_snapshot_find(r, in_tree, &tree, e))
 		return e->code == ENOENT ? 0 : -1;
 	for (size_t i = 0; i < own.n; i++)
-		if (own.v[i].began.ns <= tree.created.ns)
+		if (!own.v[i].foreign && own.v[i].began.ns <= tree.created.ns)
 			*out = reference(r, volume, own.v[i].name);
 	if (tree.began.ns >= p.left_tree.ns)
 		return 0;

@@ -6,6 +6,7 @@
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
+#include "store/snapshot_list.h"
 #include "store/volume_copy.h"
 
 #include <errno.h>
@@ -52,7 +53,8 @@ static int source_choose(struct req *r, const struct volume *v, struct volume_co
 	struct volume_snapshots all;
 	auto_view t = { 0 };
 
-	if (api_volume_snapshots(r, v->name, &all, e) || api_view(r, &t, e))
+	if (api_view(r, &t, e) ||
+	    snapshots_list_own(object_tree_of(&t, &r->arena), v->account, v->name, &all, e))
 		return -1;
 	if (!lost)
 		return all.n ? 0 : volume_backup_copy(object_tree_of(&t, &r->arena), v, q, out, e);

@@ -23,7 +23,7 @@ static bool can_build_on(struct api *api, const struct holders *all,
 	struct err ignored;
 	struct blob b;
 
-	return s->blob.n &&
+	return s->blob.n && !s->foreign &&
 	       blob_get((struct objects){ .api = api, .a = &a }, s->blob, &b, &ignored) == 0 &&
 	       b.packed && is_sound(api, all, b.parts.v->id, STR(""));
 }

@@ -96,7 +96,7 @@ static int exposed_parts_add(struct api *api, struct view_txn *t, struct arena *
 		return -1;
 	if (!home.id.n || node_is_lost(&home) || !background_node_is_ours(api, t, v.node))
 		return 0;
-	if (snapshots_list(state, s->account, s->volume, &all, e))
+	if (snapshots_list_own(state, s->account, s->volume, &all, e))
 		return -1;
 	if (!all.n || snapshot_is_readable(state, &all.v[all.n - 1], without_home, e) > 0)
 		return 0;

@@ -262,8 +262,12 @@ static int attempt(struct taker *k, struct err *e)
 	struct err none;
 	int rc;
 
-	if (object_stat(OBJECTS_OF(k->r), path, &stored, e) == 0)
-		return 0; /* by an attempt that could not report it */
+	if (object_stat(OBJECTS_OF(k->r), path, &stored, e) == 0) {
+		if (!pairs_get(&stored.meta.headers, STR(SNAPSHOT_FOREIGN_HEADER)))
+			return 0; /* by an attempt that could not report it */
+		return err_set(e, EEXIST, "an upload has taken the name %.*s; choose another",
+		               STR_ARG(k->status.name));
+	}
 	if (last_restore(k, &k->restore, e))
 		return -1;
 	if (api_volume_snapshots(k->r, v->name, &all, &none))

@@ -6,6 +6,7 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
+#include "object/reserved.h"
 #include "store/snapshot_list.h"
 
 #include <errno.h>
@@ -54,7 +55,7 @@ int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapsh
 	if (api_volume_snapshots(r, volume, &all, e))
 		return -1;
 	for (size_t i = all.n; i-- > 0;)
-		if (str_is(name, "latest") || str_eq(name, all.v[i].name)) {
+		if ((str_is(name, "latest") && !all.v[i].foreign) || str_eq(name, all.v[i].name)) {
 			*out = all.v[i];
 			return 0;
 		}
@@ -93,7 +94,8 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 	if (object_stat(OBJECTS_OF(r), s->path, &source, e))
 		return -1;
 	for (size_t i = 0; i < source.meta.headers.n; i++)
-		pairs_add(a, headers, source.meta.headers.v[i].key, source.meta.headers.v[i].val);
+		if (!str_is(source.meta.headers.v[i].key, SNAPSHOT_FOREIGN_HEADER))
+			ARENA_APPEND(a, headers, source.meta.headers.v[i]);
 	pairs_set(a, headers, STR(SNAPSHOT_AFTER_HEADER),
 	          arena_printf(a, "%lld", (long long)to->origin_installed.ns));
 	pairs_set(a, headers, STR(SNAPSHOT_SCHEDULE_HEADER),
@@ -169,7 +171,8 @@ int api_volume_snapshot(struct req *r, struct str volume, struct str name,
 		               "invalid snapshot name \"%.*s\": use up to 128 letters, digits, "
 		               "'.', '_' and '-', and not \"latest\"",
 		               STR_ARG(str_head(name, 128)));
-	if (volume_name_check(volume, e) || records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))
+	if (snapshot_name_check_free(q.name, e) || volume_name_check(volume, e) ||
+	    records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))
 		return -1;
 	if (object_stat(OBJECTS_OF(r), volume_snapshot_path(r, volume, q.name), &existing,
 	                &absent) == 0)

@@ -155,6 +155,21 @@ int s3_authorize_at(struct s3 *s, const char *permission, const char *action, st
 	return own ? -1 : s3_denied(s, permission, e);
 }
 
+int s3_authorize_keys(struct s3 *s, const char *action, struct str prefix, struct err *e)
+{
+	const struct policy_resource keys = {
+		.path = arena_printf(s->o.a, "/%.*s/stor/%.*s/%.*s*", STR_ARG(s->owner),
+		                     STR_ARG(s->bucket), STR_ARG(prefix)),
+	};
+
+	if (api_authorize(s->r, action, &keys, e) == 0)
+		return 0;
+	return err_set(e, EPERM,
+	               "user %.*s may not %s on all of %.*s, as this setting would; it needs a "
+	               "rule that names that path",
+	               STR_ARG(who(s->r)->user), action, STR_ARG(str_head(keys.path, 100)));
+}
+
 /* "GetObjectVersion" for "GetObject", and the like, if a version is selected. */
 static const char *version_permission(struct s3 *s, const char *permission)
 {

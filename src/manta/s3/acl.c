@@ -143,6 +143,16 @@ static int acl_read(struct s3 *s, struct str *out, struct err *e)
 	return grants_parse(s, list, out, e);
 }
 
+static int bucket_acl_authorize(struct s3 *s, struct str acl, struct err *e)
+{
+	if (acl.n && s3_authorize_keys(s, "getdirectory", STR(""), e))
+		return -1;
+	if (!canned_of(acl)->writes)
+		return 0;
+	return s3_authorize_keys(s, "putobject", STR(""), e)
+	               ?: s3_authorize_keys(s, "deleteobject", STR(""), e);
+}
+
 int s3_acl_put(struct s3 *s, struct err *e)
 {
 	struct object_change c = { .set_acl = true };
@@ -151,7 +161,7 @@ int s3_acl_put(struct s3 *s, struct err *e)
 	if (acl_read(s, acl, e))
 		return -1;
 	if (!s->key.n)
-		return s3_acl_prepare(s, *acl, e) ?: s3_setting_put(s, S3_ACL, *acl, e);
+		return bucket_acl_authorize(s, *acl, e) ?: s3_acl_prepare(s, *acl, e) ?: s3_setting_put(s, S3_ACL, *acl, e);
 	/* Otherwise a user who may only write could read any object by publishing it. */
 	if (acl->n && s3_is_own(s) && who(s->r)->user.n &&
 	    s3_authorize(s, "GetObject", "getobject", e))
@@ -203,8 +213,9 @@ int s3_bucket_put(struct s3 *s, struct err *e)
 	if (body.n && (s3_document(s, "CreateBucketConfiguration", &content, e) ||
 	               s3_elements_check(s, content, "LocationConstraint", e)))
 		return -1;
-	if (acl.n && (records_need(s->r, RECORDS_S3, "an ACL", e) ||
-	              s3_authorize(s, "PutBucketAcl", "putbucketacl", e)))
+	if (acl.n &&
+	    (records_need(s->r, RECORDS_S3, "an ACL", e) ||
+	     s3_authorize(s, "PutBucketAcl", "putbucketacl", e) || bucket_acl_authorize(s, acl, e)))
 		return -1;
 	if (s3_bucket_create(s, e))
 		return -1;

@@ -25,6 +25,18 @@ int s3_lifecycle_get(struct s3 *s, struct err *e)
 	return 0;
 }
 
+static int rule_authorize(struct s3 *s, const struct lifecycle_rule *rule, struct err *e)
+{
+	if (!rule->enabled)
+		return 0;
+	if ((rule->days || rule->date.ns) && s3_authorize_keys(s, "deleteobject", rule->prefix, e))
+		return -1;
+	if ((rule->noncurrent_days || rule->markers) &&
+	    s3_authorize_keys(s, "deleteobjectversion", rule->prefix, e))
+		return -1;
+	return rule->upload_days ? s3_authorize_keys(s, "putobject", rule->prefix, e) : 0;
+}
+
 int s3_lifecycle_put(struct s3 *s, struct err *e)
 {
 	struct lifecycle l;
@@ -42,9 +54,12 @@ int s3_lifecycle_put(struct s3 *s, struct err *e)
 		s->code = e->code == EBADMSG ? "MalformedXML" : NULL;
 		return -1;
 	}
-	for (size_t i = 0; i < l.rules.n; i++)
+	for (size_t i = 0; i < l.rules.n; i++) {
+		if (rule_authorize(s, &l.rules.v[i], e))
+			return -1;
 		if (!l.rules.v[i].id.n)
 			l.rules.v[i].id = rand_hex(s->o.a, RULE_ID_DIGITS);
+	}
 	return s3_setting_put(s, S3_LIFECYCLE, rec_encode_arena(s->o.a, lifecycle_fields, &l), e);
 }
 

@@ -100,6 +100,38 @@ static bool involves_others(struct s3 *s, const struct bucket_policy *policy)
 	return bucket_policy_allows_anyone(policy);
 }
 
+/* The permissions that reach a bucket's objects, by the action that gives them to a user. */
+static const struct {
+	const char *action, *permissions;
+} gifts[] = {
+	{ "getobject", "GetObject GetObjectVersion GetObjectAttributes GetObjectVersionAttributes "
+	               "GetObjectTagging GetObjectVersionTagging" },
+	{ "getdirectory", "ListBucket ListBucketVersions ListBucketMultipartUploads" },
+	{ "putobject", "PutObject PutObjectAcl PutObjectVersionAcl PutObjectTagging "
+	               "PutObjectVersionTagging DeleteObjectTagging DeleteObjectVersionTagging "
+	               "AbortMultipartUpload" },
+	{ "deleteobject", "DeleteObject" },
+	{ "deleteobjectversion", "DeleteObjectVersion" },
+	{ "deletedirectory", "DeleteBucket" },
+	{ "putobjectretention", "PutObjectRetention" },
+	{ "putobjectlegalhold", "PutObjectLegalHold" },
+	{ "bypassgovernanceretention", "BypassGovernanceRetention" },
+	{ "putbucketversioning", "PutBucketVersioning" },
+	{ "putbucketobjectlockconfiguration", "PutBucketObjectLockConfiguration" },
+	{ "putlifecycleconfiguration", "PutLifecycleConfiguration" },
+};
+
+static int gifts_authorize(struct s3 *s, const struct bucket_policy *policy, struct err *e)
+{
+	for (size_t i = 0; i < sizeof gifts / sizeof *gifts; i++)
+		for (struct str rest = str_of(gifts[i].permissions), one;
+		     str_next(&rest, ' ', &one);)
+			if (bucket_policy_gives(policy, one) &&
+			    s3_authorize_keys(s, gifts[i].action, STR(""), e))
+				return -1;
+	return 0;
+}
+
 int s3_policy_put(struct s3 *s, struct err *e)
 {
 	struct stored_policy stored = { 0 };
@@ -114,7 +146,8 @@ int s3_policy_put(struct s3 *s, struct err *e)
 	if (bucket_policy_is_public(&policy) && s3_is_blocked(s, "BlockPublicPolicy"))
 		return err_set(e, EPERM,
 		               "the policy is public, and the bucket has BlockPublicPolicy");
-	if ((involves_others(s, &policy) && s3_bucket_share(s, e)) ||
+	if (gifts_authorize(s, &policy, e) ||
+	    (involves_others(s, &policy) && s3_bucket_share(s, e)) ||
 	    s3_setting_put(s, S3_POLICY, rec_encode_arena(s->o.a, stored_policy_fields, &stored),
 	                   e))
 		return -1;

@@ -92,6 +92,10 @@ int s3_authorize(struct s3 *s, const char *permission, const char *action, struc
 /* The same for `key` of the bucket, whose entry is at `path`. */
 int s3_authorize_at(struct s3 *s, const char *permission, const char *action, struct str key,
                     struct str path, struct err *e);
+/* What a user writes into a bucket's settings is carried out without a look at their roles. So they
+ * need `action` on all keys that begin with `prefix`, by a rule that names those: a role tag on the
+ * bucket says nothing about its objects. EPERM. */
+int s3_authorize_keys(struct s3 *s, const char *action, struct str prefix, struct err *e);
 void s3_put_owner(struct s3 *s);
 bool s3_is_own(const struct s3 *s); /* the caller is the bucket's account, or one of its users */
 bool s3_may_list(struct s3 *s);

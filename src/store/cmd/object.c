@@ -31,13 +31,15 @@ static int update(struct edit *x, struct object_walk *w, struct object_change *q
 	if (obj->version.marker)
 		return err_set(e, ENOENT, "that version is a delete marker");
 	/* Another type or encoding could make the bytes useless. */
-	if (q->set_meta && (lock_check(&obj->lock, x->c->now_ns, false, e) ||
-	                    snapshot_check_untouched(&w->path, obj, q, e)))
+	if (q->set_meta && lock_check(&obj->lock, x->c->now_ns, false, e))
+		return -1;
+	/* A tag could make one of the account's lifecycle rules delete it. */
+	if ((q->set_meta || q->set_tags) && snapshot_check_untouched(&w->path, obj, q, e))
 		return -1;
 	x->objects -= object_weight(obj);
 	meta_apply(&obj->meta, q);
 	if (q->set_meta)
-		snapshot_headers_confine(&w->path, q, &obj->meta.headers);
+		snapshot_headers_confine(x->c->a, &w->path, q, &obj->meta.headers);
 	x->objects += object_weight(obj);
 	if (obj->parts_etag.n && !obj->md5.n && q->object.md5.n == 16)
 		obj->md5 = q->object.md5;
@@ -75,7 +77,7 @@ static int put(struct edit *x, struct object_walk *w, struct object_change *q, s
 	    (int64_t)obj->data.n != (in_entry ? obj->size : 0) ||
 	    (in_entry && object_path_in(&w->path, "uploads")))
 		return err_set(e, EINVAL, "the object's size does not fit its content");
-	snapshot_headers_confine(&w->path, q, &obj->meta.headers);
+	snapshot_headers_confine(x->c->a, &w->path, q, &obj->meta.headers);
 	obj->id = alloc_uuid(x->c);
 	obj->upload = (struct object_upload){ 0 };
 	return !in_entry && blob_create(x, q, e) ? -1 : edit_write(x, w, obj, e);
@@ -153,7 +155,7 @@ COMMAND(cmd_object_link)
 	obj->lock = q->object.lock;
 	q->set_acl = true; /* a new name is private unless it says otherwise */
 	meta_apply(&obj->meta, q);
-	snapshot_headers_confine(&w.path, q, &obj->meta.headers);
+	snapshot_headers_confine(c->a, &w.path, q, &obj->meta.headers);
 	if (q->object.checksum.n)
 		obj->checksum = q->object.checksum;
 	q->object = *obj;

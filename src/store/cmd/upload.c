@@ -212,7 +212,7 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 	if (object_locate(x->tree, upload_target(upload), false, &w, e) ||
 	    object_put_check(x->tree, &w, q, e))
 		return -1;
-	snapshot_headers_confine(&w.path, q, &obj->meta.headers);
+	snapshot_headers_confine(x->c->a, &w.path, q, &obj->meta.headers);
 	return edit_write(x, &w, obj, e);
 }
 

@@ -62,6 +62,48 @@ int author_check_effects(struct command_env *c, struct object_tree state, struct
 	                   "change its image's name or its command)");
 }
 
+/* 1, 0, -1. */
+static int is_later_stranger(struct command_env *c, struct str name, int64_t since_ns,
+                             const struct strs *tags, struct err *e)
+{
+	struct role_tags own = { 0 };
+	struct volume v = { 0 };
+
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_VOLUME, c->account, name), volume_fields, &v,
+	            e) < 0 ||
+	    txn_get(c->t, c->a, role_tags_key(c->a, c->account, STR("volumes"), name),
+	            role_tags_fields, &own, e) < 0)
+		return -1;
+	for (size_t i = 0; i < own.roles.n; i++)
+		if (strs_has(tags, own.roles.v[i]))
+			return 0;
+	return v.created.ns > since_ns;
+}
+
+/* A service without tags cannot tell its tasks' volumes from others, and must not stop for them. */
+int author_check_task(struct command_env *c, const struct container *ct, int64_t service_created_ns,
+                      const struct strs *tags, struct err *e)
+{
+	struct str user_id = author_user_id(ct->author);
+	struct effects all, later = { 0 };
+
+	if (!user_id.n || !tags->n)
+		return 0;
+	all = effects_of(c->a, ct);
+	for (const struct effect *it = all.v; it < all.v + all.n; it++) {
+		int is_later =
+			it->kind == EFFECT_VOLUME && !it->anonymous
+				? is_later_stranger(c, it->object, service_created_ns, tags, e)
+				: 0;
+
+		if (is_later < 0)
+			return -1;
+		if (is_later)
+			ARENA_APPEND(c->a, &later, *it);
+	}
+	return author_check_effects(c, command_state(c), user_id, &later, e);
+}
+
 int author_check_nesting(struct command_env *c, const struct container *ct, struct err *e)
 {
 	auto_arena a = ARENA_INIT;

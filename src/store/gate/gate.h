@@ -17,9 +17,9 @@
  * Authors. Every new container and template must name its author (model/author.h), who needs the
  * rights to all its effects, since their code gets them. If somebody else's command gives that code
  * an effect, both the sender and the author need the right to it. The tasks that follow from a
- * template are not judged again, so removing a user stops no service. What continues to act with a
- * user's rights is judged by the roles which that user has at the time: the API socket, nesting,
- * and the schedules that a rollback sets. */
+ * template are judged only for volumes that are newer than their service, and removing a user stops
+ * no service. What continues to act with a user's rights is judged by the roles which that user has
+ * at the time: the API socket, nesting, and the schedules that a rollback sets. */
 #ifndef STORE_GATE_GATE_H
 #define STORE_GATE_GATE_H
 
@@ -41,5 +41,11 @@ struct str gate_sender(const struct command_env *c);
 int author_check_nesting(struct command_env *c, const struct container *ct, struct err *e);
 int author_check_schedule(struct command_env *c, struct str author, const struct volume *v,
                           struct err *e);
+
+/* A template names its volumes, so a task could get one that somebody else has created since the
+ * author was judged. `tags` are those of its service, which the tasks' own volumes have too. EPERM.
+ */
+int author_check_task(struct command_env *c, const struct container *ct, int64_t service_created_ns,
+                      const struct strs *tags, struct err *e);
 
 #endif

@@ -239,7 +239,7 @@ static struct str recovery_from_snapshot(struct review *r, const struct volume *
 	struct volume_snapshots all;
 	struct err ignored;
 
-	if (snapshots_list(state, v->account, v->name, &all, &ignored))
+	if (snapshots_list_own(state, v->account, v->name, &all, &ignored))
 		return STR("");
 	for (size_t i = all.n; i-- > 0;)
 		if (!all.v[i].by_default && snapshot_is_readable(state, &all.v[i], q, &ignored) > 0)

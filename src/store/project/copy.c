@@ -186,7 +186,7 @@ static int snapshot_check(struct command_env *c, const struct project_record *so
 	struct volume_snapshots all = { 0 };
 
 	if (from && is_listed(source, volume, label) &&
-	    snapshots_list(command_state(c), c->account, volume, &all, e))
+	    snapshots_list_own(command_state(c), c->account, volume, &all, e))
 		return -1;
 	if (!from || !(it = FIND_BY(&all, name, label)))
 		return err_set(e, ENOENT, "%.*s has no snapshot %.*s@%.*s", STR_ARG(source->name),

@@ -243,14 +243,16 @@ bool volume_snapshot_exists(struct object_tree state, struct str account, struct
                             struct str label)
 {
 	auto_arena scratch = ARENA_INIT;
+	const struct object *it;
 	struct object_walk walk;
 	struct err absent;
 
 	state.a = &scratch;
-	return object_find(state,
-	                   arena_printf(state.a, "/%.*s/stor/" SNAPSHOTS_BUCKET "/%.*s/%.*s",
-	                                STR_ARG(account), STR_ARG(volume), STR_ARG(label)),
-	                   &walk, &absent);
+	it = object_find(state,
+	                 arena_printf(state.a, "/%.*s/stor/" SNAPSHOTS_BUCKET "/%.*s/%.*s",
+	                              STR_ARG(account), STR_ARG(volume), STR_ARG(label)),
+	                 &walk, &absent);
+	return it && !pairs_get(&it->meta.headers, STR(SNAPSHOT_FOREIGN_HEADER));
 }
 
 static bool is_whole(struct object_tree state, struct str account, const struct project_snapshot *s)

@@ -6,6 +6,7 @@
 #include "model/binds.h"
 #include "model/rbac.h"
 #include "model/template.h"
+#include "store/gate/gate.h"
 #include "store/ledger.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
@@ -213,6 +214,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	inner.roles = tags.roles;
 	if (standbys_spare(c, r, t, &placement, e) ||
 	    prepare(c, r->service, t, &placement, &create, e) ||
+	    author_check_task(c, &create.c, r->service->created.ns, &tags.roles, e) ||
 	    task_pins_lift(c, r, t, &create.c, e) ||
 	    (woken && dormant_volumes_inherit(c, woken, &create.c, e)) ||
 	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,

@@ -137,7 +137,8 @@ def s3_signer(key_id, secret):
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         signed = {"host": f"127.0.0.1:{STORE}", "x-amz-content-sha256": "UNSIGNED-PAYLOAD", "x-amz-date": now}
         names, scope = ";".join(signed), f"{now[:8]}/us-east-1/s3/aws4_request"
-        request = "\n".join([method, path, "", *(f"{k}:{v}" for k, v in signed.items()), "", names, "UNSIGNED-PAYLOAD"])
+        path, _, query = path.partition("?")
+        request = "\n".join([method, path, query, *(f"{k}:{v}" for k, v in signed.items()), "", names, "UNSIGNED-PAYLOAD"])
         key = f"AWS4{secret}".encode()
         for part in [*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{hashlib.sha256(request.encode()).hexdigest()}"]:
             key = hmac.digest(key, part.encode(), "sha256")

@@ -15,7 +15,7 @@ import random
 import sys
 import time
 
-from rights import CLOUD, DOCKER, STORE, TMP, Client, http_signer
+from rights import CLOUD, DOCKER, STORE, TMP, Client, http_signer, s3_signer
 
 OPERATOR = bool(os.environ.get("OPERATOR"))
 BOUND = pathlib.Path(TMP, "bound")  # the node and the account's tree both have this directory
@@ -192,6 +192,91 @@ def snapshot_keeps_its_volumes_tags():
     assert statuses == [403, 200], statuses
 
 
+def s3_of(user):
+    rules_set(user, more=["CAN createaccesskey everything"])
+    key = docker[user].do("POST", "/triton/v1/accesskeys")
+    return Client(STORE, sign=s3_signer(key["accesskeyid"], key["accesskeysecret"]))
+
+
+def refused(answer, text):
+    assert answer[0] == 403 and text in answer[1].decode(), answer
+
+
+def snapshot_passes_for_no_automatic_one():
+    rules_set("ci", more=["CAN createvolumesnapshot everything"])
+    for name in "auto-shutdown-1", "auto-20990101-000000.000", "default-20990101-000000.000":
+        refused(docker["ci"].send("POST", f"/triton/v1/volumes/data/snapshot?name={name}"), "choose another")
+    for name in "auto-20990101-000000.000", "before-deploy.20990101000000000":
+        refused(store_of("ci").send("PUT", f"/stor/volume-snapshots/data/{name}", b"x"), "choose another")
+    refused(store_of("ci").send("PUT", "/stor/volume-snapshots/later", b"x"), "VOLUME/NAME")
+
+
+def upload_is_not_the_latest():
+    rules_set("ci", more=["CAN createvolumesnapshot everything"])
+    store_of("ci").do("PUT", "/stor/volume-snapshots/data/planted", b"no archive")
+    owner.do("POST", "/volumes/create", {"Name": "latest", "DriverOpts": {"from": "data@latest"}})
+    answer = owner.send("POST", "/volumes/create", {"Name": "named", "DriverOpts": {"from": "data@planted"}})
+    assert b"cannot restore data@planted" in answer[1], answer
+
+
+def snapshot_gets_no_tag_for_a_lifecycle_rule():
+    s3 = s3_of("ci")
+    rules_set("ci", more=["CAN createvolumesnapshot everything"])
+    tags = b"<Tagging><TagSet><Tag><Key>old</Key><Value>1</Value></Tag></TagSet></Tagging>"
+    refused(s3.send("PUT", "/volume-snapshots/data/taken?tagging=", tags), "own key")
+
+
+def bucket_settings_give_no_more_than_their_writer_has():
+    def expiry(prefix, what="<Expiration><Days>1</Days></Expiration>"):
+        rule = f"<Rule><Prefix>{prefix}</Prefix><Status>Enabled</Status>{what}</Rule>"
+        return s3.send("PUT", "/files?lifecycle=", f"<LifecycleConfiguration>{rule}</LifecycleConfiguration>".encode())
+
+    def policy(action, effect="Allow"):
+        return s3.send("PUT", "/files?policy=", {"Version": "2012-10-17", "Statement": [
+            {"Effect": effect, "Principal": "*", "Action": action, "Resource": "arn:aws:s3:::files/*"}]})
+
+    def acl(name):
+        grants = "".join(f'<Grant><Grantee><URI>http://acs.amazonaws.com/groups/global/AllUsers</URI></Grantee>'
+                         f"<Permission>{it}</Permission></Grant>" for it in name.split())
+        body = f"<AccessControlPolicy><AccessControlList>{grants}</AccessControlList></AccessControlPolicy>"
+        return s3.send("PUT", "/files?acl=", body.encode())
+    s3 = s3_of("ci")
+    s3.do("PUT", "/files", b"")
+    rules_set("ci", without="base", more=["CAN putlifecycleconfiguration, putbucketpolicy and putbucketacl everything",
+                                          "CAN getobject and getdirectory /firm/stor/files*",
+                                          "CAN deleteobject /firm/stor/files/tmp/*"])
+    refused(expiry(""), "may not deleteobject")
+    refused(expiry("tmp/", "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"),
+            "may not deleteobjectversion")
+    refused(policy("s3:DeleteO*t"), "may not deleteobject")
+    refused(policy("s3:PutObject"), "may not putobject")
+    refused(acl("READ WRITE"), "may not putobject")
+    answers = [expiry("tmp/"), policy("s3:GetObject"), policy("s3:PutObject", "Deny"), acl("READ")]
+    assert all(status < 300 for status, text in answers), answers
+
+
+def job_error(image, path, before_task=lambda: None):
+    store, name = store_of("ci"), image.split("/")[-1]
+    store.do("POST", "/jobs", {"name": name, "phases": [{"type": "reduce", "exec": "cat", "image": image}]})
+    live = f"/jobs/{store.do('GET', f'/jobs?name={name}')['name']}/live"
+    store.do("POST", f"{live}/in", f"/firm{path}".encode(), {"Content-Type": "text/plain"})
+    before_task()
+    store.do("POST", f"{live}/in/end", b"")
+    wait_for(lambda: store.do("GET", f"{live}/status")["state"] == "done")
+    return str(store.do("GET", f"{live}/err"))
+
+
+def job_reads_a_snapshot_only_while_its_creator_may():
+    rules_set("ci", more=["CAN readvolumesnapshot everything"])
+    error = job_error("box", "/stor/volume-snapshots/data/taken", lambda: rules_set("ci"))
+    assert "may not readvolumesnapshot" in error, error
+
+
+def job_pulls_only_what_its_creator_may():
+    error = job_error("127.0.0.1:1/absent", "/stor/input")
+    assert "may not createimage" in error, error
+
+
 def passes(check, *arguments):
     try:
         check(*arguments)
@@ -211,5 +296,9 @@ if __name__ == "__main__":
     prepare()
     results = [passes(pair, *drawn) for drawn in pairs_draw(random.Random(int(sys.argv[1])), int(sys.argv[2]))]
     if not OPERATOR:
-        results += map(passes, (job_gets_no_route, upload_joins_no_schedule, snapshot_keeps_its_volumes_tags))
+        results += map(passes, (job_gets_no_route, upload_joins_no_schedule, snapshot_keeps_its_volumes_tags,
+                                upload_is_not_the_latest, snapshot_passes_for_no_automatic_one,
+                                snapshot_gets_no_tag_for_a_lifecycle_rule,
+                                bucket_settings_give_no_more_than_their_writer_has,
+                                job_reads_a_snapshot_only_while_its_creator_may, job_pulls_only_what_its_creator_may))
     sys.exit(not all(results))
