@@ -98,15 +98,40 @@ static int tags_remove(struct command_env *c, struct str start, const struct pai
 	return all.rc;
 }
 
-/* How the names of its pinned images begin. */
-static struct strs pinned_starts(struct arena *a, struct str project, const struct strs *names)
+/* Whoever writes a service chooses its name, and "shop" with "api-web" spells the same repository
+ * as "shop-api" with "web". A project that cannot be read may have any service. */
+static bool is_also_of_another(struct command_env *c, struct str project, struct str repository)
 {
+	for (size_t at = 1; at < repository.n && at <= PROJECT_NAME_MAX; at++) {
+		struct err damaged;
+		struct strs names;
+
+		if (repository.p[at] != '-' || at == project.n ||
+		    !project_name_is_valid(str_head(repository, at)))
+			continue;
+		if (project_service_names(c, str_head(repository, at), &names, &damaged))
+			return true;
+		for (size_t i = 0; i < names.n; i++)
+			if (str_eq_nocase(names.v[i], str_drop(repository, at + 1)))
+				return true;
+	}
+	return false;
+}
+
+/* How the names of its pinned images begin. */
+static struct strs pinned_starts(struct command_env *c, struct str project,
+                                 const struct strs *names)
+{
+	struct arena *a = c->a;
 	struct strs all = { 0 };
 
-	for (size_t i = 0; i < names->n; i++)
-		strs_add(a, &all,
-		         arena_lower(a, arena_printf(a, "%.*s-%.*s:" PINNED_TAG, STR_ARG(project),
-		                                     STR_ARG(names->v[i]))));
+	for (size_t i = 0; i < names->n; i++) {
+		struct str repository = arena_lower(
+			a, arena_printf(a, "%.*s-%.*s", STR_ARG(project), STR_ARG(names->v[i])));
+
+		if (!is_also_of_another(c, project, repository))
+			strs_add(a, &all, arena_printf(a, "%.*s:" PINNED_TAG, STR_ARG(repository)));
+	}
 	strs_add(a, &all, arena_printf(a, FILES_REPOSITORY ":%.*s.", STR_ARG(project)));
 	return all;
 }
@@ -114,7 +139,7 @@ static struct strs pinned_starts(struct arena *a, struct str project, const stru
 int project_collect_garbage(struct command_env *c, struct str project, const struct strs *names,
                             struct err *e)
 {
-	struct strs starts = pinned_starts(c->a, project, names);
+	struct strs starts = pinned_starts(c, project, names);
 	struct pairs needed = { 0 };
 
 	if (secrets_remove(c, project, e) || service_images_txn(c->t, c->a, c->account, &needed, e))
@@ -149,7 +174,7 @@ static int names_remove(struct command_env *c, struct str start, struct err *e)
 
 int project_remove_images(struct command_env *c, const struct project_record *p, struct err *e)
 {
-	struct strs starts = pinned_starts(c->a, p->name, &p->former_services);
+	struct strs starts = pinned_starts(c, p->name, &p->former_services);
 
 	for (size_t i = 0; i < starts.n; i++)
 		if (names_remove(c, starts.v[i], e))

@@ -203,6 +203,37 @@ TEST(project_copy_takes_only_the_snapshots_of_its_source)
 	fixture_close(&f);
 }
 
+static struct str pinned_tag_add(const char *repository)
+{
+	struct str digits = str_head(str_drop(f.image_id, strlen("sha256:")), PINNED_DIGITS);
+	struct str ref = arena_printf(&f.a, "%s:" PINNED_TAG "%.*s", repository, STR_ARG(digits));
+
+	REQUIRE_OK(RUN(&f, CMD_IMAGE_TAG, image_tag, { .ref = ref, .image_id = f.image_id }), f.e);
+	return key_make(&f.a, KEY_IMAGE_TAG, STR("alice"), ref);
+}
+
+TEST(project_removes_no_image_name_of_a_project_with_a_longer_name)
+{
+	struct pair label = { STR(LABEL_DEPLOY_SERVICE), STR("web") };
+	struct release_service web = { .spec.labels = { &label, 1 } };
+	struct str claimed[] = { STR("api-web"), STR("api-own") }, others, own;
+
+	begin();
+	others = pinned_tag_add("p1-api-web");
+	own = pinned_tag_add("p1-api-own");
+	record_store(release_key(&f.a, STR("alice"), STR("p1-api"), 1), release_record_fields,
+	             &(struct release_record){ STR("p1-api"), 1, .services = { &web, 1 } });
+	record_store(key_of(1), project_record_fields,
+	             &(struct project_record){ STR("alice"), STR("p1"),
+	                                       .former_services = { claimed, 2 } });
+	REQUIRE_OK(lock("p1"), f.e);
+	REQUIRE_OK(RUN(&f, CMD_PROJECT_REMOVE, project_remove, { STR("p1"), .holder = STR("me") }),
+	           f.e);
+	CHECK(fixture_has(&f, others));
+	CHECK(!fixture_has(&f, own));
+	fixture_close(&f);
+}
+
 TEST(project_lists_a_snapshot_for_as_long_as_its_data_is_there)
 {
 	const struct str label = STR(DEPLOY_SNAPSHOT "20270101000000000");

@@ -203,6 +203,20 @@ TEST(what_a_failover_would_cost_goes_by_the_snapshot)
 	close_datacenter();
 }
 
+TEST(a_failover_takes_no_upload_of_a_user)
+{
+	open_datacenter();
+	snapshot_put(f.now_ns);
+	f.now_ns += NS_PER_MINUTE;
+	REQUIRE_OK(RUN(&f, CMD_OBJECT_PUT, object_change,
+	               { .path = STR("/alice/stor/volume-snapshots/data/planted"),
+	                 .object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
+	                 .for_client = true }),
+	           f.e);
+	CHECK_STR(copy_for((struct copy_query){ .unattended = true }).ref, "data@old");
+	close_datacenter();
+}
+
 TEST(a_copy_whose_restore_has_failed_gives_way_to_an_older_one)
 {
 	const struct volume_restore failed = { .id = STR("1"),
