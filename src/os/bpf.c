@@ -163,16 +163,6 @@ bool bpf_map_next(int map, const void *key, void *next)
 	return syscall(SYS_bpf, BPF_MAP_GET_NEXT_KEY, &attr, sizeof attr) == 0;
 }
 
-int bpf_map_clear(int map, struct err *e)
-{
-	char first[64];
-
-	while (bpf_map_next(map, NULL, first))
-		if (bpf_map_delete(map, first, e))
-			return -1;
-	return errno == ENOENT ? 0 : err_sys(e, "read a BPF map");
-}
-
 static struct bpf_map_info map_info(int map)
 {
 	struct bpf_map_info info = { 0 };

@@ -46,7 +46,6 @@ int bpf_map_set(int map, const void *key, const void *value, struct err *e);
 int bpf_map_get(int map, const void *key, void *value, struct err *e);
 int bpf_map_delete(int map, const void *key, struct err *e); /* absent is success */
 bool bpf_map_next(int map, const void *key, void *next);     /* key NULL: the first */
-int bpf_map_clear(int map, struct err *e);                   /* keys have at most 64 bytes */
 
 /* A map lives as long as a program uses it, and a later process finds it by its number. Returns a
  * descriptor, or -1 if the map is gone or has another name. */

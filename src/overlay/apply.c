@@ -265,7 +265,6 @@ static int begin(struct overlay *o, const struct overlay_config *c, struct err *
 	o->netns = netns_self(e);
 	if (o->netns < 0 || find_networks(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e) || transit_take_over(o, e))
 		return -1;
-	fast_path_take_over(o);
 	for (size_t i = 0; i < o->nnet; i++)
 		if (o->net[i].v6 && node_begin6(o, e))
 			return -1;
@@ -321,7 +320,7 @@ static bool same(const struct overlay_network *a, const struct overlay_network *
 	return ip_eq(a->subnet.ip, b->subnet.ip) && a->subnet.bits == b->subnet.bits && ip_eq(a->gateway, b->gateway) &&
 	       a->vni == b->vni && a->internal == b->internal && a->offline == b->offline && a->isolated == b->isolated && a->mtu == b->mtu && ip_eq(a->self, b->self) &&
 	       ip_eq(a->subnet6.ip, b->subnet6.ip) && a->subnet6.bits == b->subnet6.bits && ip_eq(a->gateway6, b->gateway6) &&
-	       ip_eq(a->self6, b->self6) && a->masks_clients == b->masks_clients;
+	       ip_eq(a->self6, b->self6);
 }
 
 static int check(const struct overlay_network *n, struct err *e)

@@ -4,8 +4,6 @@
 #include "base/log.h"
 #include "os/machine.h"
 #include "os/net/netns.h"
-#include "os/net/short_way.h"
-#include "os/path.h"
 #include "os/tunable.h"
 #include "overlay/lan.h"
 #include "overlay/state.h"
@@ -13,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #define TCP             "netfilter/nf_conntrack_tcp_"
@@ -268,40 +265,4 @@ void fast_path_add_port(struct netlink *nl, int index)
 {
 	tc_hooks_add(nl, index);
 	netlink_commit(nl, NULL);
-}
-
-/* --- the upgrade from release 0.5.0 --- */
-
-#define SHORT_WAY_FILE ".short-way" /* in <run dir>/netns: struct short_way_ids */
-
-static int netns_of_zone(void *overlay, uint32_t zone)
-{
-	const struct overlay *o = overlay;
-
-	for (size_t i = 0; i < o->nnet; i++)
-		if (zone_of(str_of(o->net[i].id)) == zone)
-			return o->net[i].netns;
-	return -1;
-}
-
-/* Without a network the file may be of an earlier boot, and its numbers those of others' maps. */
-void fast_path_take_over(struct overlay *o)
-{
-	auto_arena a = ARENA_INIT;
-	struct short_way_ids ids;
-	struct str found;
-	struct err e;
-	int moved = 0;
-
-	if (path_read(&a, o->dir, SHORT_WAY_FILE, sizeof ids, &found, NULL))
-		return;
-	if (o->nnet && found.n == sizeof ids) {
-		memcpy(&ids, found.p, sizeof ids);
-		moved = short_way_hand_over(ids, netns_of_zone, o, &e);
-	}
-	if (moved < 0)
-		log_failed("connections from before the upgrade may be reset", &e);
-	else if (moved)
-		log_info("connections moved to conntrack", L("count", moved));
-	unlinkat(o->dir, SHORT_WAY_FILE, 0);
 }

@@ -47,13 +47,6 @@ static void udp_now(struct overlay *o, struct published *p, uint64_t udp)
 	p->udp_seen = udp;
 }
 
-bool net_is_remote(const struct net *n, struct ip ip)
-{
-	struct nft_tuple key = rules_address(ip);
-
-	return nft_elems_get(&n->remote[ip.family == 6], &key);
-}
-
 /* `l`: its own. */
 static int net_table_ports(struct net *n, const struct plan_ports *l, bool known, struct err *e)
 {
@@ -82,7 +75,7 @@ static int net_ports(struct overlay *o, struct net *n, const struct plan_ports *
 	for (const struct plan_port *p = l.v; p < l.v + l.n; p++) {
 		h = digest_port(h, p);
 		if (p->p.proto == IPPROTO_UDP)
-			udp = overlay_digest(digest_port(udp, p), &(bool){ net_is_remote(n, p->p.ip) }, sizeof(bool));
+			udp = digest_port(udp, p);
 	}
 	n->published.seen = 0;
 	if (h != before && (net_table_ports(n, &l, before, e) || flow_cache_flush(&o->cache, e)))

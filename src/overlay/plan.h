@@ -37,7 +37,6 @@ struct overlay_network {
 	int         mtu;                              /* of containers; 0 or more than the node's: the node's */
 	struct ip   self;                             /* this node's own address in it, for published ports whose container
 	                                                 is on another node; family 0: none */
-	bool        masks_clients;                    /* they get that as their source: older nodes cannot hand replies back (relay.h) */
 	struct cidr subnet6;                          /* family 0: no IPv6 */
 	struct ip   gateway6, self6;
 };

@@ -471,7 +471,6 @@ static void network_forward(struct nft *n, const struct side *s, const struct ov
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net)
 {
 	const struct side *s = side_of(f);
-	struct ip self = f == NFT_IPV6 ? net->self6 : net->self;
 
 	nft_table_replace(n, f, OVERLAY_NET_TABLE);
 	nft_set(n, RULES_NET_PORTS, port_key, s->target);
@@ -491,12 +490,6 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 	nft_rule(n, "postrouting");
 	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
 	nft_masquerade(n);
-	if (self.family && net->masks_clients) {          /* the answer must come back here, not to the other node's gateway */
-		nft_rule(n, "postrouting");
-		nft_iif(n, NFT_IS, OVERLAY_UPLINK);
-		nft_daddr_in(n, NFT_IS, RULES_REMOTE);
-		nft_snat(n, self);
-	}
 	if (f == NFT_IPV4)
 		transit_port_rules(n, net->subnet);
 	network_input(n, s, net);

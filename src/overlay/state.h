@@ -111,7 +111,6 @@ int net_container_mtu(const struct overlay *o, const struct net *n, bool tunnel)
 
 bool net_own_remaps_to(const struct net *n, struct ip own, uint16_t port); /* another port of that address leads there. own.c */
 
-bool net_is_remote(const struct net *n, struct ip ip);        /* that of a container on another node */
 
 /* Forwarding is off here, and will not be: remember between which interfaces. */
 int forwarding_mark(struct overlay *o, const char *mark, struct err *e);

@@ -27,7 +27,6 @@ static bool goes_astray(const struct published *p, const struct conntrack_flow *
 	return !nft_tuple_eq(&goes, target(p, f));
 }
 
-/* Beside older nodes, a container on another node must answer to this node's address in the network. */
 static bool stale_in_network(void *ctx, const struct conntrack_flow *f)
 {
 	const struct net *n = ctx;
@@ -39,7 +38,7 @@ static bool stale_in_network(void *ctx, const struct conntrack_flow *f)
 		return of_service;
 	if (ip_eq(f->dst, n->want.gateway) || ip_eq(f->dst, n->want.gateway6)) /* host-gateway: the node's table decides */
 		return false;
-	return f->udp && f->redirected && (goes_astray(&n->published, f) || (n->want.masks_clients && !f->masqueraded && net_is_remote(n, f->answerer)));
+	return f->udp && f->redirected && goes_astray(&n->published, f);
 }
 
 struct on_node { const struct overlay *o; struct addr_infos own; };

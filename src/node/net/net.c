@@ -203,7 +203,6 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 	auto_arena a = ARENA_INIT;
 	struct network net = { 0 };
 	struct overlay_network o = { 0 };
-	struct cluster dc = { 0 };
 	bool had = overlay_network_ensured(n->overlay, id);
 	struct str own;
 	int rc = view_get(t, &a, key_make(&a, "N", account, id, STR_NONE), network_fields, &net, e);
@@ -220,9 +219,6 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 	if (view_get_raw(t, &a, key_make(&a, "Z", id, n->id, STR_NONE), &own, e) == 1)
 		self_addresses(own, &o.self, &o.self6);
 	*self = o.self.family != 0;
-	if (*self && view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, e) < 0)
-		return -1;
-	o.masks_clients = *self && dc.records < RECORDS_CLIENT_ADDRESS;
 	rc = overlay_network_ensure(n->overlay, &o, e);
 	if (!had && overlay_network_ensured(n->overlay, id)) { /* also when only its ports failed: nobody comes here again */
 		outgoing_network_added();

@@ -86,7 +86,6 @@ static void one(void *ctx, struct nlmsghdr *h)
 	f.timeout_s = ntohl(netlink_u32(tb[CTA_TIMEOUT]));
 	tuple(tb[CTA_TUPLE_REPLY], &f.answerer, &f.nat_ip, &f.answerer_port, &f.nat_port);
 	f.redirected = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_DST_NAT;
-	f.masqueraded = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_SRC_NAT;
 	if (!s->match(s->ctx, &f))
 		return;
 	m = request(&s->del, IPCTNL_MSG_CT_DELETE, f.src.family == 6 ? NFPROTO_IPV6 : NFPROTO_IPV4, 0, "forget a flow");

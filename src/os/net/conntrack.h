@@ -13,7 +13,7 @@ struct conntrack_flow {
 	uint16_t  answerer_port;
 	struct ip nat_ip;                             /* where the answers go: src, unless that was translated */
 	uint16_t  nat_port;                           /* where the answers go: sport, unless that was translated */
-	bool      redirected, masqueraded, udp, tcp;
+	bool      redirected, udp, tcp;
 	bool      assured;                            /* TCP: the handshake is complete */
 	bool      closed;                             /* TCP in TIME_WAIT or CLOSE */
 	uint8_t   tcp_state;                          /* TCP_CONNTRACK_ESTABLISHED or the like */

@@ -87,8 +87,7 @@ int conntrack_batch_add(struct conntrack_batch *b, const struct conntrack_tcp *c
 	struct nl_msg *m;
 
 	forget(&b->nl, CTA_TUPLE_REPLY, c->server, c->client);
-	if (!c->yields)
-		forget(&b->nl, CTA_TUPLE_ORIG, c->client, c->entrance);
+	forget(&b->nl, CTA_TUPLE_ORIG, c->client, c->entrance);
 	m = request(&b->nl, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL);
 	put_tuple(m, CTA_TUPLE_ORIG, c->client, c->entrance);
 	put_tuple(m, CTA_TUPLE_REPLY, c->entrance, c->client); /* the kernel applies NAT to it */
@@ -105,15 +104,4 @@ int conntrack_batch_end(struct conntrack_batch *b, struct err *e)
 
 	netlink_close(&b->nl);
 	return rc;
-}
-
-int conntrack_add_tcp(int netns, const struct conntrack_tcp *c, struct err *e)
-{
-	struct conntrack_batch b;
-	int rc;
-
-	if (conntrack_batch_begin(&b, netns, e))
-		return -1;
-	rc = conntrack_batch_add(&b, c, e);
-	return conntrack_batch_end(&b, e) ?: rc;
 }

@@ -18,17 +18,13 @@ struct conntrack_tcp {
 	struct conntrack_end entrance, server; /* its destination before and after NAT */
 	uint8_t state;                         /* TCP_CONNTRACK_ESTABLISHED or the like */
 	uint32_t timeout_s;
-	bool yields; /* to an entry that leads from this client and entrance to another server */
 };
 
 /* From the first FIN or RST on. */
 bool conntrack_is_closing(uint8_t state);
 
-/* Replaces the entries that are in its way. The new one knows nothing of the window, so the
- * namespace needs nf_conntrack_tcp_be_liberal. */
-int conntrack_add_tcp(int netns, const struct conntrack_tcp *c, struct err *e);
-
-/* The same for many connections, of which the last ones are added by conntrack_batch_end(). */
+/* A connection replaces the entries that are in its way. The new one knows nothing of the window,
+ * so the namespace needs nf_conntrack_tcp_be_liberal. conntrack_batch_end() adds the last ones. */
 struct conntrack_batch {
 	struct netlink nl;
 	size_t n;

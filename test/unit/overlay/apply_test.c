@@ -577,12 +577,6 @@ TEST(networks_span_nodes)
 	CHECK_INT(reach(node, "127.0.0.1", 8080, sb, seen), 0);
 	CHECK_INT(reach(a, NODE, 8080, sb, seen), 0);
 	CHECK_INT(reach(a, OUTSIDE, 8080, sb, seen), 0);  /* which the second itself does not pass on */
-	n.self = ip("172.17.0.251");
-	n.masks_clients = true;                           /* beside older nodes */
-	REQUIRE_OK(overlay_network_ensure(first, &n, &e), e);
-	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 2, &e), e);
-	CHECK_INT(reach(outside, NODE, 8080, sb, seen), 0);
-	CHECK_STR(seen, "172.17.0.251");
 
 	REQUIRE_OK(nft_open(&t, node, &e), e);            /* `nft flush ruleset` on the first node: the second may still send */
 	nft_table_delete(&t, NFT_IPV4, "triton");
