@@ -210,8 +210,8 @@ static int mtu_over(struct ip vtep, struct err *e)
 			index = addrs.v[i].index;
 	for (size_t i = 0; i < links.n; i++)
 		if (links.v[i].index == index && strcmp(links.v[i].name, "lo") != 0)
-			return plan_mtu(links.v[i].mtu - (vtep.family == 6 ? IPV6_HEADER_EXTRA : 0));
-	return plan_mtu(ETHERNET_MTU);
+			return links.v[i].mtu - (vtep.family == 6 ? IPV6_HEADER_EXTRA : 0);
+	return ETHERNET_MTU;
 }
 
 int overlay_mtu(const struct overlay *o)
@@ -238,9 +238,15 @@ static int configure(struct overlay *o, const struct overlay_config *c, struct e
 	o->store = c->store;
 	o->cache_node = c->cache_node;
 	o->vxlan_port = c->vxlan_port ? c->vxlan_port : VXLAN_PORT;
-	o->mtu = c->mtu ? c->mtu : c->vtep.family ? mtu_over(c->vtep, e) : ETHERNET_MTU;
-	if (o->mtu < 0)
-		return -1;
+	o->mtu = c->mtu ? c->mtu : ETHERNET_MTU;
+	if (!c->mtu && c->vtep.family) {
+		int link = mtu_over(c->vtep, e);
+
+		if (link < 0)
+			return -1;
+		o->mtu = plan_mtu(link);
+		o->vxlan_room = link - VXLAN_BYTES < o->mtu ? link - VXLAN_BYTES : 0;
+	}
 	o->ndeny = c->ndeny;
 	o->deny = calloc(c->ndeny + 1, sizeof *o->deny);
 	if (!o->deny)
@@ -371,6 +377,7 @@ int overlay_network_ensure(struct overlay *o, const struct overlay_network *want
 	n->want.id = str_of(n->id);
 	n->ensured = false;
 	n->remotes_seen = 0;
+	n->vxlan_room = o->vxlan_room;
 	n->v6 = want->subnet6.ip.family;
 	if ((n->v6 && node_begin6(o, e)) || net_tables(n, e) || net_build(o, n, e))       /* closed before it is connected */
 		return err_wrap(e, "network %.12s", n->id);

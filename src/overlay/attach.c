@@ -6,6 +6,7 @@
 #include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/leaf.h"
+#include "overlay/mtu.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -37,7 +38,7 @@ struct overlay_link overlay_link_plan(struct overlay *o, struct str network)
 {
 	const struct net *known = net_get(o, network);
 
-	return (struct overlay_link){ .leaf = known ? known->leaf : 0, .mtu = net_container_mtu(o, known, o->tunnel.reserved),
+	return (struct overlay_link){ .leaf = known ? known->leaf : 0, .mtu = net_container_mtu(o, known),
 		.isolated = known && known->want.isolated, .fast = known && known->fast };
 }
 

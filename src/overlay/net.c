@@ -1,6 +1,9 @@
 /* One network's namespace: links, addresses, sysctls, tables. Every step looks first, so that it also repairs. */
+#include "base/log.h"
 #include "os/net/netns.h"
+#include "os/net/too_big.h"
 #include "overlay/fast_path.h"
+#include "overlay/mtu.h"
 #include "overlay/relay.h"
 #include "overlay/state.h"
 #include "overlay/transit.h"
@@ -59,13 +62,15 @@ static int uplink(struct overlay *o, struct net *n, struct netlink *inside, bool
 
 		n->fast = false;
 		link_add_veth(inside, &(struct veth){ .name = OVERLAY_UPLINK, .index = OVERLAY_UPLINK_INDEX, .up = true,
-			.mtu = o->mtu, .peer_name = name, .peer_netns = o->netns, .peer_mac = &mac });
+			.mtu = net_container_mtu(o, n), .peer_name = name, .peer_netns = o->netns, .peer_mac = &mac });
 		if (netlink_commit(inside, e))
 			return -1;
 	}
 	found = link_find(&outside, name, &l, e);
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENODEV, "the uplink %s is gone", name);
+	if (l.mtu != net_container_mtu(o, n) && net_uplink_mtu_set(o, n, e))
+		return -1;
 	link_set_up(&outside, l.index);
 	addr_add(&outside, l.index, (struct cidr){ n->uplink_node, 31 });
 	if (netlink_commit(&outside, e))
@@ -89,10 +94,11 @@ static int vxlan(struct overlay *o, struct net *n, struct netlink *inside, bool 
 	const struct bridge_port port = { .neigh_suppress = true, .mcast_flood = !n->want.isolated, .bcast_flood = !n->want.isolated };
 	auto_netlink outside = NETLINK_INIT;
 	struct mac mac = mac_of_ip(n->uplink_net);
+	struct err refusal;
 
 	if (!there) {
 		n->remotes_seen = 0;                      /* they went with the one before */
-		n->fast = false;
+		n->fast = n->tells_mtu = false;
 		if (netlink_open(&outside, o->netns, e))
 			return -1;
 		link_add_vxlan(&outside, &(struct vxlan){ .name = OVERLAY_VXLAN, .index = OVERLAY_VXLAN_INDEX,
@@ -106,7 +112,12 @@ static int vxlan(struct overlay *o, struct net *n, struct netlink *inside, bool 
 	link_set_master(inside, OVERLAY_VXLAN_INDEX, OVERLAY_BRIDGE_INDEX);
 	link_set_port(inside, OVERLAY_VXLAN_INDEX, &port);
 	link_set_up(inside, OVERLAY_VXLAN_INDEX);
-	return netlink_commit(inside, e) ? -1 : relay_routes(n, e);
+	if (netlink_commit(inside, e))
+		return -1;
+	if (!n->tells_mtu && too_big_attach(inside, OVERLAY_VXLAN_INDEX, &refusal))
+		log_failed("large packets may be lost on a narrow way between nodes", &refusal, L("network", n->want.id));
+	n->tells_mtu = true;
+	return relay_routes(n, e);
 }
 
 static int links(struct overlay *o, struct net *n, struct err *e)
@@ -151,6 +162,8 @@ static int sysctls(struct err *e)
 		{ "bridge/bridge-nf-call-iptables", "0", 1 },  /* only there when br_netfilter is */
 		{ "bridge/bridge-nf-call-ip6tables", "0", 1 },
 		{ "bridge/bridge-nf-call-arptables", "0", 1 },
+		/* VXLAN teaches the routes its path's MTU, and br_netfilter would drop larger fragments in silence. */
+		{ "ipv4/route/mtu_expires", "0", 1 },
 		/* An unanswered SYN ties its source port to the container that it was sent to, by default for two minutes after that is gone. */
 		{ "netfilter/nf_conntrack_tcp_timeout_syn_sent", "10", 1 },
 	};
@@ -209,6 +222,7 @@ static int replace_tables(struct net *n, struct err *e)
 	}
 	rules_network_bridge(t, n->want.gateway, n->v6);
 	relay_bridge_rules(t, &n->want);
+	mtu_bridge_rules(t, n);
 	kept_put(t, bridge, 1 + count);
 	return nft_commit(t, e);
 }

@@ -48,7 +48,9 @@ struct net {
 	bool        ensured;                          /* `want` is what this process brought about */
 	bool        present;                          /* has its links: ensured, or found so after a restart */
 	bool        fast;                             /* this process has given it the flow cache (fast_path.h) */
+	bool        tells_mtu;                        /* and its VXLAN port the program of os/net/too_big.h */
 	bool        v6;                               /* it has IPv6; its uplink's addresses follow from the IPv4 ones (plan_uplink6) */
+	int         vxlan_room;                       /* the overlay's */
 	int         leaf;                             /* where the next container is attached (leaf.h); 0: the bridge itself */
 	uint64_t    leaves_made;                      /* a bit for each, by this process */
 	struct overlay_network want;                  /* want.id points to id */
@@ -70,7 +72,9 @@ struct overlay {
 	struct ip   vtep;
 	uint16_t    vxlan_port;
 	int         mtu;
-	struct { uint64_t guard_seen, rules_seen; bool reserved; } tunnel; /* tunnel.c: digests, 0 if not known; tunnel_reserve_mtu() */
+	int         vxlan_room;                       /* what its link leaves for a packet in VXLAN, if that is less than `mtu`; else 0 */
+	int         mtu_limit;                        /* of containers (mtu.h); 0: `mtu` */
+	struct { uint64_t guard_seen, rules_seen; } tunnel; /* tunnel.c: digests, 0 if not known */
 	bool        v6;                               /* a network here has, or had, IPv6: there is a table for it */
 	int         dir;                              /* <run dir>/netns */
 	int         netns;                            /* the node's */
@@ -107,7 +111,6 @@ static const struct { enum nft_family nft; uint8_t ip; } families[] = { { NFT_IP
 int net_open(const struct overlay *o, struct str id, struct err *e); /* its namespace, by its path: for a child */
 struct net *net_get(struct overlay *o, struct str id);        /* NULL when not here */
 
-int net_container_mtu(const struct overlay *o, const struct net *n, bool tunnel); /* `n` may be NULL */
 
 bool net_own_remaps_to(const struct net *n, struct ip own, uint16_t port); /* another port of that address leads there. own.c */
 

@@ -7,6 +7,7 @@
 #include "os/net/conntrack_add.h"
 #include "os/path.h"
 #include "overlay/fast_path.h"
+#include "overlay/mtu.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -280,7 +281,7 @@ int overlay_transit_enable(struct overlay *o, const struct overlay_transit *t, s
 			m.first_peer_port = TRANSIT_FIRST_PORT;
 		}
 		m.outer_mtu = (uint16_t)o->mtu;
-		m.inner_mtu = (uint16_t)net_container_mtu(o, n, o->tunnel.reserved);
+		m.inner_mtu = (uint16_t)net_container_mtu(o, n);
 		m.link = link;
 		m.mac = t->mac;
 		m.gateway = mac_of_ip(n->want.self.family ? n->want.self : n->want.gateway);

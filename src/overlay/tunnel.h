@@ -27,11 +27,4 @@ int tunnel_ensure(struct overlay *o, struct tunnel_plan *p, struct handshake_age
 bool tunnel_exists(struct overlay *o);
 int tunnel_remove(struct overlay *o, struct err *e); /* absent is success */
 
-/* Containers that are attached from now on leave room for the tunnel, or do not. */
-void tunnel_reserve_mtu(struct overlay *o, bool reserve);
-
-/* Does the same for a link of a running container, unless that has chosen an MTU of its own. */
-int tunnel_adjust_mtu(struct overlay *o, struct str network, const char *ifname, int netns,
-                      struct err *e);
-
 #endif

@@ -422,7 +422,9 @@ test_dns_option_and_host_gateway_across_nodes() {
 test_the_mtu_follows_the_peer_link() {
 	wire() { node_stop 3; on 3 ip link set e0 mtu "$1"; serve_start 3; }
 	trap 'wire 1500' EXIT
+	on_node 1 running bb:1 sleep 1000
 	wire 1420
+	until_is 20 1370 docker_at 1 exec running cat /sys/class/net/eth0/mtu
 	until_is 20 1370 docker_at 1 run --rm -e constraint:node==n3 bb:1 cat /sys/class/net/eth0/mtu
 	has "$(docker_at 1 network create -o com.docker.network.driver.mtu=1400 wide 2>&1)" "node n3 can have an MTU of 1370 at most"
 	docker_at 1 network create -o com.docker.network.driver.mtu=1370 fits >/dev/null

@@ -1,5 +1,6 @@
 /* The node's part in encryption (model/encryption.h): keeps its tunnel at the data center's stage,
- * and reports how far it is. A node without peers needs no tunnel, and makes none. */
+ * and reports how far it is. A node without peers needs no tunnel, and makes none. The containers'
+ * MTU follows the stage and the other nodes (overlay/mtu.h). */
 #include "node/net/sync.h"
 
 #include "base/clock.h"
@@ -14,9 +15,11 @@
 #include "node/net/net.h"
 #include "node/report.h"
 #include "os/ns.h"
+#include "overlay/mtu.h"
 #include "overlay/tunnel.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define REPAIR_MS    5000
 #define BUSY_MS      250   /* between looks while something is awaited */
@@ -64,7 +67,7 @@ static int adjust_container(struct local *l, struct view_txn *t, struct err *e)
 
 		endpoint_ifname(ep, ifname);
 		if (net_ensure(l->n, t, l->account, ep->network_id, &found, &own_address, e) ||
-		    tunnel_adjust_mtu(l->n->overlay, ep->network_id, ifname, netns, e))
+		    overlay_mtu_adjust(l->n->overlay, ep->network_id, ifname, netns, e))
 			return -1;
 	}
 	return 0;
@@ -84,6 +87,22 @@ static bool adjust_containers(struct node_role *n, struct view_txn *t)
 			           L("id", l->id));
 	}
 	return unfinished;
+}
+
+static int follow_nodes(struct node_role *n, struct view_txn *t, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct nodes all = { 0 };
+	int64_t narrowest = UINT16_MAX;
+
+	if (view_nodes(t, &a, &all, e))
+		return -1;
+	for (const struct node *it = all.v; it < all.v + all.n; it++)
+		if (it->mtu >= plan_mtu(0) && !str_eq(it->id, n->id))
+			narrowest = MIN(narrowest, it->mtu);
+	if (overlay_mtu_limit(n->overlay, (int)narrowest, self.stage != ENCRYPTION_OFF))
+		self.mtu_stale = self.due = true;
+	return 0;
 }
 
 /* --- reports --- */
@@ -195,15 +214,13 @@ static void set_stage(struct node_role *n, int64_t stage)
 	if (!self.begun) {
 		self.n = n;
 		self.timer.fire = look_again;
-		self.mtu_stale = self.present = tunnel_exists(n->overlay);
-		self.begun = self.due = true;
+		self.present = tunnel_exists(n->overlay);
+		self.begun = self.due = self.mtu_stale = true;
 	}
 	if (stage == self.stage)
 		return;
-	self.mtu_stale |= !stage || !self.stage;
 	self.stage = stage;
 	self.due = true;
-	tunnel_reserve_mtu(n->overlay, stage != ENCRYPTION_OFF);
 }
 
 bool encryption_sync(struct node_role *n, struct view_txn *t)
@@ -222,6 +239,11 @@ bool encryption_sync(struct node_role *n, struct view_txn *t)
 		return false;
 	}
 	set_stage(n, dc.encryption_stage);
+	if ((self.due || n->nodes_dirty) && follow_nodes(n, t, &e)) {
+		self.due = true;
+		scan_within(n, BUSY_MS);
+		return false;
+	}
 	if (!self.due && !(self.stage && (n->nodes_dirty || n->remotes_dirty) && !n->alone))
 		return true;
 	safe = view_nodes(t, &a, &all, &e) == 0 && apply(n, &a, &all, &r, &e);

@@ -1,7 +1,6 @@
 #include "node/net/transit.h"
 
 #include "base/log.h"
-#include "base/version.h"
 #include "node/net/net.h"
 #include "node/net/sync.h"
 #include "overlay/transit.h"
@@ -25,14 +24,9 @@ static void port_add(struct overlay_transit *end, struct ip on, const struct pub
 			                                           (uint16_t)p->container_port };
 }
 
-/* An older release knows nothing of the mappings, so they wait until no node can go back to one. */
 static bool may_cross(struct view_txn *t, const struct container *c)
 {
-	auto_arena a = ARENA_INIT;
-	struct cluster dc = { 0 };
-
-	return c->ports.n && view_cluster(t, &a, &dc, NULL) == 1 &&
-	       dc.records >= RECORDS_OPERATIONS && !firewall_guards(t, c->account, c->id);
+	return c->ports.n && !firewall_guards(t, c->account, c->id);
 }
 
 static void ports_add(struct overlay_transit *end, const struct container *c)

@@ -131,6 +131,9 @@ void nft_interval_set(struct nft *n, const char *name, enum nft_field f, struct 
 void nft_field_in(struct nft *n, enum nft_field f, enum nft_cmp c, const char *set);
 void nft_field_range(struct nft *n, enum nft_field f, enum nft_cmp c, const struct wide_range *r);
 
+/* Lowers the MSS that a TCP SYN announces; ends the rule. */
+void nft_mss_limit(struct nft *n, uint16_t mss);
+
 void nft_ct_marked(struct nft *n, uint32_t bits);
 void nft_ct_mark_set(struct nft *n, uint32_t mark);
 

@@ -78,6 +78,24 @@ void nft_service_in(struct nft *n, const char *set)
 	lookup(n, NFT_IS, set, false);
 }
 
+void nft_mss_limit(struct nft *n, uint16_t mss)
+{
+	enum { AT_FLAGS = 13, SYN = 0x02, OPTION_MSS = 2, AT_VALUE = 2 };
+
+	nft_l4proto(n, IPPROTO_TCP);
+	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, AT_FLAGS, 1, SLOT(0));
+	mask(n, &(uint8_t){ SYN }, 1);
+	cmp(n, NFT_IS, &(uint8_t){ SYN }, 1);
+	immediate(n, SLOT(0), &(uint16_t){ htons(mss) }, sizeof mss);
+	expr(n, "exthdr"); /* which never raises it */
+	be32(n, NFTA_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
+	nla_put_u8(n->nl.msg, NFTA_EXTHDR_TYPE, OPTION_MSS);
+	be32(n, NFTA_EXTHDR_OFFSET, AT_VALUE);
+	be32(n, NFTA_EXTHDR_LEN, sizeof mss);
+	be32(n, NFTA_EXTHDR_SREG, SLOT(0));
+	expr_end(n);
+}
+
 void nft_ct_marked(struct nft *n, uint32_t bits)
 {
 	conntrack(n, NFT_CT_MARK, bits);

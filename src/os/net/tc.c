@@ -84,6 +84,14 @@ int tc_programs_set(struct netlink *nl, int index, struct tc_programs p, struct 
 	return netlink_commit(nl, e);
 }
 
+int tc_first_ingress_set(struct netlink *nl, int index, int program, struct err *e)
+{
+	add_clsact(nl, index, 0);
+	set_classifier(nl, filter(index, TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS), 1), program,
+	               TCA_BPF_FLAG_ACT_DIRECT);
+	return netlink_commit(nl, e);
+}
+
 void tc_programs_delete(struct netlink *nl, int index)
 {
 	request(nl, RTM_DELTFILTER, 0, last_filter(index, TC_H_MIN_INGRESS), "bpf");

@@ -17,6 +17,9 @@ struct tc_programs {
 int tc_programs_set(struct netlink *nl, int index, struct tc_programs p, struct err *e);
 void tc_programs_delete(struct netlink *nl, int index);
 
+/* At once, for a link of our own: this one runs ahead of those. */
+int tc_first_ingress_set(struct netlink *nl, int index, int program, struct err *e);
+
 /* Shares of what a link sends, by HTB. A packet's class is its tc_index (os/net/flow_cache.h). Each
  * class is sure of its rate, and borrows what others leave in proportion to its quantum. */
 enum { TC_CLASS_UNLABELLED = 2, TC_CLASS_UNKNOWN }; /* tc_index 0; one without a class */

@@ -403,7 +403,7 @@ COMMAND(cmd_node_register)
 	if (rc && (!n->address.n || (str_starts(n->address, STR("127.")) && !str_starts(old.address, STR("127.")))))
 		n->address = old.address;             /* it has none yet, after a boot: others look for it where it was */
 	moved = rc && (!str_eq(n->address, old.address) || !strs_eq(&n->other_ips, &old.other_ips) ||
-		       !pairs_eq(&n->listeners, &old.listeners) || n->runs_as_worker != old.runs_as_worker);
+		       !pairs_eq(&n->listeners, &old.listeners) || n->runs_as_worker != old.runs_as_worker || n->mtu != old.mtu);
 	if (records_check(c, n->records, e) || node_name_again(c, n, old.name, e) || txn_put(c->t, key, node_fields, n, e) || place_node_changed(c, n, e) ||
 	    records_raise(c, e) || (moved && node_event(c, n, "update", e))) /* by that the others hear of it */
 		return -1;

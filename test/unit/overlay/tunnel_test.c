@@ -1,5 +1,6 @@
 /* The plan of the tunnel, and the guard against clear text, which needs no WireGuard.
  * test/long/encryption has the rest. */
+#include "overlay/mtu.h"
 #include "overlay/tunnel.h"
 #include "unit/overlay/nets.h"
 
@@ -210,9 +211,9 @@ TEST(containers_follow_the_mtu_unless_their_network_has_less)
 	for (int reserve = 1; reserve >= 0; reserve--) {
 		const char *address = reserve ? "172.17.0.3/16" : "172.17.0.4/16";
 
-		tunnel_reserve_mtu(o, reserve);
-		CHECK_OK(tunnel_adjust_mtu(o, STR("one"), "eth0", old, &e), e);
-		CHECK_OK(tunnel_adjust_mtu(o, STR("narrow"), "eth0", small, &e), e);
+		CHECK(overlay_mtu_limit(o, 1450, reserve));
+		CHECK_OK(overlay_mtu_adjust(o, STR("one"), "eth0", old, &e), e);
+		CHECK_OK(overlay_mtu_adjust(o, STR("narrow"), "eth0", small, &e), e);
 		CHECK_INT(mtu_in(old), reserve ? 1390 : 1450);
 		CHECK_INT(mtu_in(container("one", address)), mtu_in(old));
 		CHECK_INT(mtu_in(small), 1300);
