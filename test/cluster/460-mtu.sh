@@ -117,7 +117,10 @@ test_a_vpn_is_too_narrow_for_the_least_mtu_of_containers() {
 
 test_a_router_between_the_nodes_is_narrower_than_their_links() {
 	rack_create 1500 1500
-	for i in 1 2; do on 9 ip route replace 10.77.0.$i dev to$i mtu lock 1400; done
+	for i in 1 2; do
+		on 9 ip route replace 10.77.0.$i dev to$i mtu lock 1400
+		on $i ip route replace 10.77.0.0/24 via 10.77.0.254 mtu 1400 # as they would learn
+	done
 	containers_create 1 2
 	all_paths_carry
 }
