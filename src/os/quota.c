@@ -8,6 +8,7 @@
 #include <linux/fs.h>
 #include <linux/quota.h>
 #include <sys/ioctl.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 
 #ifndef SYS_quotactl_fd
@@ -41,6 +42,26 @@ uint32_t quota_project(int dir)
 	uint32_t own = inherited(dir, ".");
 
 	return own == inherited(dir, "..") ? 0 : own; /* a project of what we lie in is not ours */
+}
+
+bool quota_holds(int fd)
+{
+	struct fsxattr x;
+
+	return ioctl(fd, FS_IOC_FSGETXATTR, &x) == 0 && (x.fsx_projid & OURS);
+}
+
+/* By default XFS charges 128 KiB for each write to a shared block, and keeps the rest for minutes. Overlayfs shares the blocks of
+ * each file that it copies up. New files inherit this; other file systems refuse it. */
+static void copy_single_blocks_on_write(int dir, struct fsxattr x)
+{
+	struct statfs fs;
+
+	if (fstatfs(dir, &fs))
+		return;
+	x.fsx_xflags |= FS_XFLAG_COWEXTSIZE;
+	x.fsx_cowextsize = (uint32_t)fs.f_bsize;
+	ioctl(dir, FS_IOC_FSSETXATTR, &x);
 }
 
 static int limit(int dir, uint32_t project, int64_t bytes, int64_t files)
@@ -85,8 +106,10 @@ int quota_limit_tree(int dir, int64_t bytes, int64_t files, struct err *e)
 	if (ioctl(dir, FS_IOC_FSGETXATTR, &x) == 0) {
 		x.fsx_projid = project;
 		x.fsx_xflags |= FS_XFLAG_PROJINHERIT;
-		if (ioctl(dir, FS_IOC_FSSETXATTR, &x) == 0)
+		if (ioctl(dir, FS_IOC_FSSETXATTR, &x) == 0) {
+			copy_single_blocks_on_write(dir, x);
 			return 0;
+		}
 	}
 	err_sys(e, "give a directory its project quota");
 	quota_forget(dir, project);

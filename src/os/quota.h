@@ -19,6 +19,12 @@ int quota_limit_tree(int dir, int64_t bytes, int64_t files, struct err *e);
 /* The project that quota_limit_tree() gave it, 0 when it has none. */
 uint32_t quota_project(int dir);
 
+/* Whether a file or directory lies in such a tree. Anybody may ask; `fd` is no O_PATH.
+ *
+ * XFS writes a block that two files share to a new place, and charges the quota for both until that write has ended. So sharing
+ * blocks with such a file takes room for all of them a second time. */
+bool quota_holds(int fd);
+
 /* How many bytes its tree may hold. False: nothing limits it. */
 bool quota_limit_of(int dir, int64_t *bytes);
 

@@ -3,9 +3,11 @@
  * on the file. */
 #include "os/writers.h"
 
+#include "base/rand.h"
 #include "os/fd.h"
 #include "os/mount.h"
 #include "os/path.h"
+#include "os/quota.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -36,20 +38,36 @@ bool writers_none(int fd)
 	       fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
 }
 
-/* The temporary files go beside the tree if they can, where no container watches. */
+/* Beside the tree if it can, where no container watches, and outside its quota. */
+static int scratch_dir_open(int tree, dev_t device)
+{
+	auto_fd dir = openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct stat st, parent;
+
+	while (fstat(dir, &st) == 0 && fstatat(dir, "..", &parent, 0) == 0 &&
+	       parent.st_dev == device && parent.st_ino != st.st_ino) {
+		int above = openat(dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+		close(dir);
+		dir = above;
+		if (!quota_holds(dir))
+			break;
+	}
+	return fd_take(&dir);
+}
+
 int write_barrier_init(struct write_barrier *b, int tree, struct err *e)
 {
 	const unsigned flags = MOUNT_NODEV | MOUNT_NOSUID | MOUNT_NOEXEC | MOUNT_NOSYMFOLLOW;
 	int mount = mount_clone(tree, "", false, e);
-	struct stat root, parent;
+	struct stat root;
 
 	if (mount < 0 || mount_set(mount, flags, false, -1, e))
 		return -1;
-	if (fstat(tree, &root) || fstatat(tree, "..", &parent, 0))
+	if (fstat(tree, &root))
 		return err_sys(e, "stat");
-	*b = (struct write_barrier){ .device = root.st_dev, .events = -1 };
-	b->scratch_dir = openat(tree, parent.st_dev == root.st_dev ? ".." : ".",
-	                        O_PATH | O_DIRECTORY | O_CLOEXEC);
+	*b = (struct write_barrier){ .device = root.st_dev, .events = -1, .unequal = -1 };
+	b->scratch_dir = scratch_dir_open(tree, root.st_dev);
 	if (b->scratch_dir < 0)
 		return err_sys(e, "open a directory for temporary files");
 	b->mount = path_open(mount, ".", O_RDONLY | O_DIRECTORY, 0, e);
@@ -128,17 +146,52 @@ static bool wait_by_clone(int fd, const struct stat *st, int scratch)
 	return ioctl(scratch, (int)FICLONERANGE, &first_block) == 0;
 }
 
+static int scratch_open(const struct write_barrier *b)
+{
+	return openat(b->scratch_dir, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+}
+
+static int unequal_open(struct write_barrier *b, off_t size)
+{
+	const uint64_t noise[] = { rand_u64(), rand_u64() };
+	auto_fd fd = scratch_open(b);
+
+	if (fd < 0 || pwrite(fd, noise, sizeof noise, 0) != sizeof noise || ftruncate(fd, size))
+		return -1;
+	return fd_take(&fd);
+}
+
+/* The same function waits, and then finds that there is nothing to share. A clone of one block
+ * would fail a write to it in a full quota (os/quota.h). */
+static bool wait_by_comparison(struct write_barrier *b, int fd, const struct stat *st)
+{
+	union {
+		struct file_dedupe_range range;
+		char room[sizeof(struct file_dedupe_range) + sizeof(struct file_dedupe_range_info)];
+	} q = { 0 };
+
+	if (b->unequal < 0)
+		b->unequal = unequal_open(b, st->st_blksize);
+	q.range.src_length = (uint64_t)MIN(st->st_size, st->st_blksize);
+	q.range.dest_count = 1;
+	q.range.info->dest_fd = b->unequal;
+	return b->unequal >= 0 && ioctl(fd, (int)FIDEDUPERANGE, &q) == 0 &&
+	       q.range.info->status == FILE_DEDUPE_RANGE_DIFFERS;
+}
+
 bool write_barrier_wait(struct write_barrier *b, int fd)
 {
-	auto_fd scratch = openat(b->scratch_dir, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	auto_fd scratch = -1;
 	struct statfs fs;
 	struct stat st;
 
-	if (scratch < 0 || fstat(fd, &st) || fstatfs(fd, &fs) || !S_ISREG(st.st_mode) ||
-	    !st.st_size)
+	if (fstat(fd, &st) || fstatfs(fd, &fs) || !S_ISREG(st.st_mode) || !st.st_size)
+		return false;
+	if (fs.f_type == XFS_SUPER_MAGIC)
+		return wait_by_comparison(b, fd, &st);
+	if ((scratch = scratch_open(b)) < 0)
 		return false;
 	if (fs.f_type == EXT4_SUPER_MAGIC)
 		return st.st_dev == b->device && wait_by_exchange(b, fd, scratch);
-	return (fs.f_type == XFS_SUPER_MAGIC || fs.f_type == BTRFS_SUPER_MAGIC) &&
-	       wait_by_clone(fd, &st, scratch);
+	return fs.f_type == BTRFS_SUPER_MAGIC && wait_by_clone(fd, &st, scratch);
 }

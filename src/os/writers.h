@@ -26,6 +26,7 @@ struct write_barrier {
 	int scratch_dir; /* for a temporary file on that file system */
 	int mount;       /* a directory on a private, writable mount of the tree */
 	int events;      /* a fanotify group, from the first use on ext4 */
+	int unequal;     /* a temporary file of random bytes, from the first use on XFS */
 };
 
 /* For the files below the directory `tree`. Its descriptors last as long as the process. */

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/pattern.h"
 #include "os/path.h"
+#include "os/quota.h"
 #include "os/xattr.h"
 
 #include <errno.h>
@@ -30,12 +31,13 @@ static int copy_xattrs(int from, int to, struct err *e)
 	return rc;
 }
 
-/* Shares the blocks where the file system can. Holes stay holes: a lastlog may span terabytes. */
+/* Shares the blocks where the file system can, but not under a quota, which may have no room for the writes to them.
+ * Holes stay holes: a lastlog may span terabytes. */
 static int copy_data(int from, int to, const struct stat *st)
 {
 	bool sparse = st->st_blocks * 512 < st->st_size;
 
-	if (ioctl(to, FICLONE, from) == 0)
+	if (!quota_holds(from) && !quota_holds(to) && ioctl(to, FICLONE, from) == 0)
 		return 0;
 	for (off_t at = 0, end = INT64_MAX;;) {
 		ssize_t n;

@@ -160,37 +160,68 @@ static int blocks_keep(struct packer *p, int dir, const char *name, struct err *
 
 /* --- regular files --- */
 
+/* A file's place among the clones. */
+struct clone_slot {
+	uint64_t offset, room;
+	int64_t counted; /* its part of packer.cloned_bytes */
+};
+
+/* A write to a cloned block takes room in the file's quota beside the old block (os/quota.h). So
+ * the clones of a run may be half as large as the quota's free room: every block can be overwritten
+ * at once, and the files can still grow by as much. For a tree with a quota, statfs(2) tells that.
+ */
+static bool clone_fits(struct packer *p, struct clone_slot *slot, int64_t size)
+{
+	const int64_t more = MAX(size - slot->counted, 0);
+	struct statfs tree, disk;
+
+	if (fstatfs(p->copy->trees->read_fd, &tree) || fstatfs(p->files.clones, &disk))
+		return false;
+	if (tree.f_blocks >= disk.f_blocks)
+		return true;
+	if (more > (int64_t)(tree.f_bavail * tree.f_bsize / 2) - p->cloned_bytes)
+		return false;
+	slot->counted += more;
+	p->cloned_bytes += more;
+	return true;
+}
+
 /* Makes the file's slot among the clones equal to its first `size` bytes, and returns where that
  * is, or 0. The file's writers wait for each call, so a live pass goes in slices. */
 static int64_t clone_update(struct packer *p, int fd, const struct stat *st, int64_t size)
 {
 	const uint64_t id[] = { st->st_dev, st->st_ino };
 	struct str inode = str_make(id, sizeof id);
-	struct file_clone_range *slot = map_get(&p->slots, inode);
+	struct clone_slot *slot = map_get(&p->slots, inode);
 	uint64_t whole = (uint64_t)(size - size % st->st_blksize), tail = (uint64_t)size - whole;
 	uint64_t slice =
 		p->order == PACK_LIVE ? (whole / CLONE_SLICE / 4096 + 1) * CLONE_SLICE : whole;
 
-	if (!slot || slot->src_length < (uint64_t)size) {
-		slot = arena_new(&p->arena, struct file_clone_range);
-		slot->dest_offset = p->slots_end + COPY_BLOCK;
-		slot->src_length = ((uint64_t)st->st_size / COPY_BLOCK + 1) * COPY_BLOCK * 2;
-		if (MAX(slot->dest_offset, slot->src_length) >> 61)
-			return 0;
-		p->slots_end = slot->dest_offset + slot->src_length;
+	if (!slot) {
+		slot = arena_new(&p->arena, struct clone_slot);
 		map_put(&p->slots, inode, slot);
+	}
+	if (!clone_fits(p, slot, st->st_size))
+		return 0;
+	if (slot->room < (uint64_t)size) {
+		const uint64_t room = ((uint64_t)st->st_size / COPY_BLOCK + 1) * COPY_BLOCK * 2;
+
+		if (MAX(p->slots_end + COPY_BLOCK, room) >> 61)
+			return 0;
+		slot->offset = p->slots_end + COPY_BLOCK;
+		slot->room = room;
+		p->slots_end = slot->offset + room;
 	}
 	for (uint64_t at = 0; at < whole; at += slice)
 		if (ioctl(p->files.clones, (int)FICLONERANGE,
 		          &(struct file_clone_range){ fd, at, MIN(slice, whole - at),
-		                                      slot->dest_offset + at }))
+		                                      slot->offset + at }))
 			return 0;
 	if (!whole || tail > COPY_BLOCK ||
 	    pread(fd, p->block, tail, (off_t)whole) != (ssize_t)tail ||
-	    pwrite(p->files.clones, p->block, tail, (off_t)(slot->dest_offset + whole)) !=
-	            (ssize_t)tail)
+	    pwrite(p->files.clones, p->block, tail, (off_t)(slot->offset + whole)) != (ssize_t)tail)
 		return 0;
-	return (int64_t)slot->dest_offset;
+	return (int64_t)slot->offset;
 }
 
 /* Once in a run, and only while the file does not change: that is cheaper than reading it twice. */

@@ -34,6 +34,7 @@ struct packer {
 	struct statfs fs;
 	struct map slots; /* device and inode -> its place and room among the clones */
 	uint64_t slots_end;
+	int64_t cloned_bytes; /* of the files that have been cloned under a quota */
 
 	struct shelf shelf;
 	struct shelf_reader shelved; /* the blocks of the old entry, if it has a run */
