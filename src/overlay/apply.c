@@ -210,8 +210,8 @@ static int mtu_over(struct ip vtep, struct err *e)
 			index = addrs.v[i].index;
 	for (size_t i = 0; i < links.n; i++)
 		if (links.v[i].index == index && strcmp(links.v[i].name, "lo") != 0)
-			return plan_mtu(links.v[i].mtu - (vtep.family == 6 ? IPV6_HEADER_EXTRA : 0));
-	return plan_mtu(ETHERNET_MTU);
+			return links.v[i].mtu - (vtep.family == 6 ? IPV6_HEADER_EXTRA : 0);
+	return ETHERNET_MTU;
 }
 
 int overlay_mtu(const struct overlay *o)
@@ -238,9 +238,15 @@ static int configure(struct overlay *o, const struct overlay_config *c, struct e
 	o->store = c->store;
 	o->cache_node = c->cache_node;
 	o->vxlan_port = c->vxlan_port ? c->vxlan_port : VXLAN_PORT;
-	o->mtu = c->mtu ? c->mtu : c->vtep.family ? mtu_over(c->vtep, e) : ETHERNET_MTU;
-	if (o->mtu < 0)
-		return -1;
+	o->mtu = c->mtu ? c->mtu : ETHERNET_MTU;
+	if (!c->mtu && c->vtep.family) {
+		int link = mtu_over(c->vtep, e);
+
+		if (link < 0)
+			return -1;
+		o->mtu = plan_mtu(link);
+		o->vxlan_room = link - VXLAN_BYTES < o->mtu ? link - VXLAN_BYTES : 0;
+	}
 	o->ndeny = c->ndeny;
 	o->deny = calloc(c->ndeny + 1, sizeof *o->deny);
 	if (!o->deny)
@@ -265,7 +271,6 @@ static int begin(struct overlay *o, const struct overlay_config *c, struct err *
 	o->netns = netns_self(e);
 	if (o->netns < 0 || find_networks(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e) || transit_take_over(o, e))
 		return -1;
-	fast_path_take_over(o);
 	for (size_t i = 0; i < o->nnet; i++)
 		if (o->net[i].v6 && node_begin6(o, e))
 			return -1;
@@ -321,7 +326,7 @@ static bool same(const struct overlay_network *a, const struct overlay_network *
 	return ip_eq(a->subnet.ip, b->subnet.ip) && a->subnet.bits == b->subnet.bits && ip_eq(a->gateway, b->gateway) &&
 	       a->vni == b->vni && a->internal == b->internal && a->offline == b->offline && a->isolated == b->isolated && a->mtu == b->mtu && ip_eq(a->self, b->self) &&
 	       ip_eq(a->subnet6.ip, b->subnet6.ip) && a->subnet6.bits == b->subnet6.bits && ip_eq(a->gateway6, b->gateway6) &&
-	       ip_eq(a->self6, b->self6) && a->masks_clients == b->masks_clients;
+	       ip_eq(a->self6, b->self6);
 }
 
 static int check(const struct overlay_network *n, struct err *e)
@@ -372,6 +377,7 @@ int overlay_network_ensure(struct overlay *o, const struct overlay_network *want
 	n->want.id = str_of(n->id);
 	n->ensured = false;
 	n->remotes_seen = 0;
+	n->vxlan_room = o->vxlan_room;
 	n->v6 = want->subnet6.ip.family;
 	if ((n->v6 && node_begin6(o, e)) || net_tables(n, e) || net_build(o, n, e))       /* closed before it is connected */
 		return err_wrap(e, "network %.12s", n->id);

@@ -5,6 +5,7 @@
 #include "api/object/blobs.h"
 #include "api/volume/volume_archive.h"
 #include "api/volume/volume_snapshots.h"
+#include "store/volume/snapshot_list.h"
 #include "store/volume/volume_copy.h"
 
 #include <errno.h>
@@ -50,7 +51,8 @@ static int source_choose(struct req *r, const struct volume *v, struct volume_co
 	struct volume_snapshots all;
 	auto_view t = { 0 };
 
-	if (api_volume_snapshots(r, v->name, &all, e) || api_view(r, &t, e))
+	if (api_view(r, &t, e) ||
+	    snapshots_list_own(object_tree_of(&t, &r->arena), v->account, v->name, &all, e))
 		return -1;
 	if (!lost)
 		return all.n ? 0 : volume_backup_copy(object_tree_of(&t, &r->arena), v, q, out, e);

@@ -8,6 +8,7 @@
 #include "model/volume/binds.h"
 #include "store/backup/restored.h"
 #include "store/billing/ledger.h"
+#include "store/gate/gate.h"
 #include "store/volume/migration.h"
 #include "store/volume/node_volume.h"
 #include "store/volume/places.h"
@@ -213,6 +214,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	inner.roles = tags.roles;
 	if (standbys_spare(c, r, t, &placement, e) ||
 	    prepare(c, r->service, t, &placement, &create, e) ||
+	    author_check_task(c, &create.c, r->service->created.ns, &tags.roles, e) ||
 	    task_pins_lift(c, r, t, &create.c, e) ||
 	    (woken && dormant_volumes_inherit(c, woken, &create.c, e)) ||
 	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,
