@@ -175,16 +175,9 @@ static int account_command(struct req *r, int cmd, struct err *e)
 	view_end(&t);
 	if (cmd != CMD_ACCOUNT_ENABLE && cmd != CMD_ACCOUNT_PROMOTE && admin_lockout_check(r, account.login, STR_NONE, e))
 		return -1;
-	if (cmd == CMD_ACCOUNT_RM && req_query_bool(r, "force") && admin_account_empty(r, account.login, e))
-		return -1;
 	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
 		return -1;
 	return reply_empty(r, 204, e);
-}
-
-int admin_account_rm(struct req *r, struct err *e)
-{
-	return account_command(r, CMD_ACCOUNT_RM, e);
 }
 
 int admin_account_disable(struct req *r, struct err *e)

@@ -147,3 +147,13 @@ int background_start(struct api *api, background_scan_fn *const *scanners, struc
 	all_scanners = scanners;
 	return proc_thread(scan_main, api) ? err_sys(e, "start a thread") : 0;
 }
+
+bool background_drives(const struct api *api, const struct nodes *all, struct str node)
+{
+	struct str first = STR("");
+
+	for (const struct node *n = all->v; n < all->v + all->n; n++)
+		if (node_is_manager(n) && !node_is_lost(n) && (!first.n || str_eq(n->id, node)))
+			first = n->id;
+	return str_eq(first, api->node_id);
+}

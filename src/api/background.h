@@ -27,4 +27,7 @@ bool background_is_running(background_fn *fn, struct str account, struct str id)
 /* Is that node this one, or a worker that is up and whose deputy this one is? */
 bool background_node_is_ours(const struct api *api, struct view_txn *t, struct str node);
 
+/* Is that node this one, or is it no manager that is up, while this is the first one that is? */
+bool background_drives(const struct api *api, const struct nodes *all, struct str node);
+
 #endif

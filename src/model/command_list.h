@@ -18,6 +18,7 @@
 #include "model/container/container.h"
 #include "model/backup/disk_restore.h"
 #include "model/door/door.h"
+#include "model/intent.h"
 #include "model/network/fabric.h"
 #include "model/node/failover.h"
 #include "model/network/firewall.h"
@@ -61,12 +62,16 @@ DECLARE(CMD_ACCOUNT_RM, 2, "account.rm", by_name, cmd_account_rm, 0)
 DECLARE(CMD_ACCOUNT_DISABLE, 3, "account.disable", by_name, cmd_account_disable, 0)
 /* by_name */
 DECLARE(CMD_ACCOUNT_ENABLE, 4, "account.enable", by_name, cmd_account_enable, 0)
-/* by_name -> suspension_progress. Operators. Never "operator" */
-DECLARE(CMD_ACCOUNT_SUSPEND, 52, "account.suspend", by_name, cmd_account_suspend, 0)
+/* account_suspend -> suspension_progress. Operators. Never "operator" */
+DECLARE(CMD_ACCOUNT_SUSPEND, 52, "account.suspend", account_suspend, cmd_account_suspend, 0)
 /* account_resume -> suspension_progress. Operators */
 DECLARE(CMD_ACCOUNT_RESUME, 53, "account.resume", account_resume, cmd_account_resume, 0)
 /* by_name -> removal: removes the services and containers of a suspended account. Operators. `more` until they are all gone */
 DECLARE(CMD_ACCOUNT_EMPTY, 59, "account.empty", by_name, cmd_account_empty, 0)
+/* intent -> intent. It replaces the one of the same subject */
+DECLARE(CMD_INTENT_BEGIN, 246, "intent.begin", intent, cmd_intent_begin, 0)
+/* intent: it is done, or with `error` has failed */
+DECLARE(CMD_INTENT_END, 247, "intent.end", intent, cmd_intent_end, 0)
 /* account_limit -> account. Operators. EPERM while a node's build would not heed limits */
 DECLARE(CMD_ACCOUNT_LIMIT, 7, "account.limit", account_limit, cmd_account_limit, 0)
 /* by_name: it becomes an operator */

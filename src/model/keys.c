@@ -2,6 +2,7 @@
 
 #include "model/account/accesskey.h"
 #include "model/account/account.h"
+#include "model/intent.h"
 #include "model/network/address_use.h"
 #include "model/alert.h"
 #include "model/node/authority.h"
@@ -92,6 +93,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_TASK_RELEASE "/", "task-release", task_release_fields, sizeof(struct task_release), KIND_NOT_RESTORED },
 	{ KEY_PROJECT "/", "project", project_record_fields, sizeof(struct project_record), KIND_OF_ACCOUNT },
 	{ KEY_RELEASE "/", "release", release_record_fields, sizeof(struct release_record), KIND_OF_ACCOUNT },
+	{ KEY_INTENT "/", "intent", intent_fields, sizeof(struct intent), KIND_OF_ACCOUNT | KIND_NOT_RESTORED },
 	{ KEY_DEPLOYING "/", "deploying", deploy_begin_fields, sizeof(struct deploy_begin), KIND_OF_ACCOUNT },
 	{ KEY_OPERATION "/", "operation", operation_fields, sizeof(struct operation), KIND_OF_ACCOUNT },
 	{ KEY_OPERATION_REQUEST "/", "operation-request", operation_request_fields, sizeof(struct operation_request), KIND_OF_ACCOUNT },

@@ -3,19 +3,41 @@
 #include "sim/year.h"
 
 #include "model/account/suspension.h"
+#include "model/intent.h"
 
 #define STOP_TICKS (SUSPENSION_GRACE_S + 10)
 
+/* The driver of the intent that it replaces may wake at any time. */
+static struct intent intent_replace(enum intent_kind kind)
+{
+	struct intent earlier = { 0 }, it = { 0 };
+
+	if (!AS_OPERATOR(NULL, CMD_INTENT_BEGIN, intent, { INTENT_RESUME, .name = STR(OWNER) }))
+		year_fail("an intent is refused: %s", year.e.msg);
+	RESULT(intent, earlier);
+	AS_OPERATOR(NULL, CMD_INTENT_BEGIN, intent, { kind, .name = STR(OWNER) });
+	RESULT(intent, it);
+	year_send(NULL, OPERATOR_ACCOUNT, CMD_INTENT_END, intent_fields, &earlier);
+	if (year_scan(STR(KEY_INTENT "/")).n != 1)
+		year_fail("the end of an earlier intent has ended a later one");
+	return it;
+}
+
 static void suspend(void)
 {
+	const struct intent it = intent_replace(INTENT_SUSPEND);
 	struct suspension_progress progress;
 
 	do {
 		progress.more = false;
-		if (!AS_OPERATOR(NULL, CMD_ACCOUNT_SUSPEND, by_name, { STR(OWNER) }))
+		if (!AS_OPERATOR(NULL, CMD_ACCOUNT_SUSPEND, account_suspend,
+		                 { .login = STR(OWNER) }))
 			return year_fail("the suspension is refused: %s", year.e.msg);
 		RESULT(suspension_progress, progress);
 	} while (progress.more);
+	year_send(NULL, OPERATOR_ACCOUNT, CMD_INTENT_END, intent_fields, &it);
+	if (year_scan(STR(KEY_INTENT "/")).n)
+		year_fail("an intent outlives its end");
 }
 
 static void expect_stillness(int ticks)

@@ -10,8 +10,6 @@ int admin_account_of(struct req *r, struct view_txn *t, struct account *out, str
 /* --- suspension.c --- */
 
 endpoint_fn admin_account_suspend, admin_account_resume;
-/* Suspends the account, and removes its services and containers. Blocks until they are gone. */
-int admin_account_empty(struct req *r, struct str login, struct err *e);
 
 /* --- address_uses.c --- */
 

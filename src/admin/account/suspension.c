@@ -1,8 +1,9 @@
-/* Drives the commands of a suspension (model/account/suspension.h), and waits for the nodes. It
- * goes on if the client has gone. */
+/* Drives the commands of a suspension (model/account/suspension.h), and of an account's removal,
+ * and waits for the nodes. */
 #include "admin/account/accounts.h"
 
 #include "admin/admin.h"
+#include "admin/intents.h"
 #include "api/handler.h"
 #include "base/clock.h"
 #include "base/map.h"
@@ -20,21 +21,32 @@
 /* Which containers a request waits for, and what it says of those that disappoint it. */
 struct watch {
 	struct req *r;
-	struct str login;
+	const struct intent *intent;
 	struct map resumed; /* ids */
 	/* Returns why the container is not as it should be, or nothing. */
 	struct str (*check)(const struct watch *w, const struct container *c, bool *may_change);
 };
 
-static int login_of(struct req *r, struct str *login, struct err *e)
+static int intent_of(struct req *r, enum intent_kind kind, struct intent *out, struct err *e)
 {
 	auto_view t = { 0 };
 	struct account account = { 0 };
 
 	if (api_view(r, &t, e) || admin_account_of(r, &t, &account, e))
 		return -1;
-	*login = account.login;
-	return 0;
+	view_end(&t);
+	*out = (struct intent){ kind, account.login, .id = account.id };
+	return kind == INTENT_RESUME ? 0 : admin_lockout_check(r, account.login, STR_NONE, e);
+}
+
+/* Returns 1, 0 if it has been removed and its login may be another's, or -1. */
+static int account_remains(struct req *r, const struct intent *it, struct err *e)
+{
+	struct account now = { 0 };
+
+	if (api_get(r, key_make(&r->arena, KEY_ACCOUNT, it->name), account_fields, &now, e) < 0)
+		return -1;
+	return now.login.n && str_eq(now.id, it->id);
 }
 
 static struct view_records containers_of(struct view_txn *t, struct arena *a, struct str login,
@@ -54,7 +66,7 @@ static int look(const struct watch *w, struct pairs *failed, struct err *e)
 
 	if (api_view(w->r, &t, e))
 		return -1;
-	auto_records all = containers_of(&t, &a, w->login, e);
+	auto_records all = containers_of(&t, &a, w->intent->name, e);
 
 	while (RECORDS_NEXT(&all, &c)) {
 		bool may_change = true;
@@ -81,7 +93,8 @@ static int await(const struct watch *w, int64_t until_ms, struct pairs *failed, 
 {
 	int waits;
 
-	while ((waits = look(w, NULL, e)) > 0 && clock_mono_ms() < until_ms)
+	while ((waits = intent_check(w->r, w->intent, e) ?: look(w, NULL, e)) > 0 &&
+	       clock_mono_ms() < until_ms)
 		clock_sleep_ms(POLL_MS);
 	return waits < 0 || look(w, failed, e) < 0 ? -1 : 0;
 }
@@ -109,27 +122,38 @@ static struct str check_stopped(const struct watch *w, const struct container *c
 	                                                          : STR_NONE;
 }
 
-static int suspend(struct req *r, struct str login, struct suspension_progress *sum, struct err *e)
+static int suspend(struct req *r, const struct intent *it, struct suspension_progress *sum,
+                   struct err *e)
 {
-	if (admin_lockout_check(r, login, STR_NONE, e))
-		return -1;
+	struct account_suspend in = { .login = it->name };
+
 	do {
-		if (step(r, CMD_ACCOUNT_SUSPEND, by_name_fields, &(struct by_name){ login }, sum,
-		         e))
+		if (intent_check(r, it, e) ||
+		    step(r, CMD_ACCOUNT_SUSPEND, account_suspend_fields, &in, sum, e))
 			return -1;
+		in.goes_on = true;
 	} while (sum->more);
 	return 0;
 }
 
+int suspension_finish(struct req *r, const struct intent *it, void *progress, struct err *e)
+{
+	const struct watch w = { r, it, .check = check_stopped };
+	struct suspension_progress unseen = { 0 }, *sum = progress ?: &unseen;
+	int remains = account_remains(r, it, e);
+
+	if (remains <= 0)
+		return remains;
+	return suspend(r, it, sum, e) ?: await(&w, clock_mono_ms() + STOP_MS, &sum->failed, e);
+}
+
 int admin_account_suspend(struct req *r, struct err *e)
 {
-	struct watch w = { .r = r, .check = check_stopped };
 	struct suspension_progress out = { 0 };
+	struct intent it;
 
-	if (login_of(r, &w.login, e) || suspend(r, w.login, &out, e) ||
-	    await(&w, clock_mono_ms() + STOP_MS, &out.failed, e))
-		return -1;
-	return reply(r, 200, suspension_progress_fields, &out, e);
+	return intent_of(r, INTENT_SUSPEND, &it, e) ?: intent_pursue(r, it, suspension_finish, &out, e)
+	               ?: reply(r, 200, suspension_progress_fields, &out, e);
 }
 
 /* --- resume --- */
@@ -151,7 +175,7 @@ static int resumed_read(struct watch *w, struct err *e)
 
 	if (api_view(w->r, &t, e))
 		return -1;
-	auto_records all = containers_of(&t, &w->r->arena, w->login, e);
+	auto_records all = containers_of(&t, &w->r->arena, w->intent->name, e);
 
 	while (RECORDS_NEXT(&all, &c))
 		if (c.suspended)
@@ -161,43 +185,57 @@ static int resumed_read(struct watch *w, struct err *e)
 
 static int resume(struct watch *w, struct suspension_progress *sum, struct err *e)
 {
-	struct account_resume in = { .login = w->login };
+	struct account_resume in = { .login = w->intent->name };
 	int64_t began_ms = clock_mono_ms();
 
 	if (resumed_read(w, e))
 		return -1;
 	do {
 		in.impatient = clock_mono_ms() - began_ms > ORDER_MS;
-		if (step(w->r, CMD_ACCOUNT_RESUME, account_resume_fields, &in, sum, e))
+		if (intent_check(w->r, w->intent, e) ||
+		    step(w->r, CMD_ACCOUNT_RESUME, account_resume_fields, &in, sum, e))
 			return -1;
+		in.goes_on = true;
 		clock_sleep_ms(sum->more ? POLL_MS : 0);
 	} while (sum->more);
 	return await(w, began_ms + START_MS, &sum->failed, e);
 }
 
-int admin_account_resume(struct req *r, struct err *e)
+int resumption_finish(struct req *r, const struct intent *it, void *progress, struct err *e)
 {
-	struct watch w = { .r = r, .check = check_started };
-	struct suspension_progress out = { 0 };
-	int rc = login_of(r, &w.login, e) ?: resume(&w, &out, e);
+	struct watch w = { r, it, .check = check_started };
+	struct suspension_progress unseen = { 0 }, *sum = progress ?: &unseen;
+	int rc = account_remains(r, it, e);
 
-	out.containers = (int64_t)w.resumed.n - (int64_t)out.failed.n;
+	if (rc > 0)
+		rc = resume(&w, sum, e);
+	sum->containers = (int64_t)w.resumed.n - (int64_t)sum->failed.n;
 	map_release(&w.resumed);
-	return rc ?: reply(r, 200, suspension_progress_fields, &out, e);
+	return rc;
 }
 
-/* --- empty --- */
+int admin_account_resume(struct req *r, struct err *e)
+{
+	struct suspension_progress out = { 0 };
+	struct intent it;
 
-int admin_account_empty(struct req *r, struct str login, struct err *e)
+	return intent_of(r, INTENT_RESUME, &it, e) ?: intent_pursue(r, it, resumption_finish, &out, e)
+	               ?: reply(r, 200, suspension_progress_fields, &out, e);
+}
+
+/* --- remove --- */
+
+static int empty(struct req *r, const struct intent *it, struct err *e)
 {
 	int64_t until_ms = clock_mono_ms() + EMPTY_MS;
 	struct removal left;
 
-	if (suspend(r, login, &(struct suspension_progress){ 0 }, e))
+	if (suspend(r, it, &(struct suspension_progress){ 0 }, e))
 		return -1;
 	while (clock_mono_ms() < until_ms) {
 		left.more = false;
-		if (api_command(r, CMD_ACCOUNT_EMPTY, by_name_fields, &(struct by_name){ login },
+		if (intent_check(r, it, e) ||
+		    api_command(r, CMD_ACCOUNT_EMPTY, by_name_fields, &(struct by_name){ it->name },
 		                removal_fields, &left, e))
 			return -1;
 		if (!left.more)
@@ -207,5 +245,27 @@ int admin_account_empty(struct req *r, struct str login, struct err *e)
 	return err_set(e, EBUSY,
 	               "account %.*s is suspended, but its nodes have not removed all its "
 	               "containers yet; see `triton status`, and try again",
-	               STR_ARG(login));
+	               STR_ARG(it->name));
+}
+
+int account_removal_finish(struct req *r, const struct intent *it, void *ctx, struct err *e)
+{
+	int remains = account_remains(r, it, e);
+
+	(void)ctx;
+	if (remains <= 0)
+		return remains;
+	return (it->force ? empty(r, it, e) : 0)
+	               ?: api_command_steps(r, CMD_ACCOUNT_RM, by_name_fields,
+	                                    &(struct by_name){ it->name }, e);
+}
+
+int admin_account_rm(struct req *r, struct err *e)
+{
+	struct intent it;
+
+	if (intent_of(r, INTENT_REMOVE_ACCOUNT, &it, e))
+		return -1;
+	it.force = req_query_bool(r, "force");
+	return intent_pursue(r, it, account_removal_finish, NULL, e) ?: reply_empty(r, 204, e);
 }

@@ -3,6 +3,7 @@
  * loses no write. The answer says what has become of each. */
 #include "admin/node/node_removal_plan.h"
 
+#include "admin/intents.h"
 #include "admin/node/node_retirement.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
@@ -24,6 +25,7 @@
 
 struct progress {
 	struct req *r;
+	const struct intent *intent; /* once the plan is accepted */
 	bool wanted;
 	struct str shown; /* the last line; empty until the answer has begun */
 	int64_t shown_ms;
@@ -53,6 +55,8 @@ static int line_send(struct progress *p, const struct node_removed *line, struct
 
 static int progress_send(struct progress *p, struct str text, struct err *e)
 {
+	if (p->intent && intent_check(p->r, p->intent, e))
+		return -1;
 	if (!p->wanted || (str_eq(text, p->shown) && clock_mono_ms() - p->shown_ms < REMIND_MS))
 		return 0;
 	if (!p->shown.n && reply_begin(p->r, 200, "application/json", e))
@@ -258,6 +262,15 @@ static int verdict_await(struct removal_plan *p, struct progress *progress, stru
 	return 0;
 }
 
+static void deletions_limit(struct removal_plan *p, const struct strs *named)
+{
+	for (struct resident *it = p->residents.v; it < p->residents.v + p->residents.n; it++)
+		if (p->force && it->lasting)
+			it->to_delete &=
+				strs_has(named, qualified_name(&p->r->arena, it->volume.account,
+			                                       it->volume.name));
+}
+
 /* A machine that has only just died gets the plan of a lost node, which saves more. What only
  * that plan would delete, no refusal has named yet. */
 static int plan_settle(struct removal_plan *p, struct progress *progress, struct err *e)
@@ -274,14 +287,7 @@ static int plan_settle(struct removal_plan *p, struct progress *progress, struct
 	named = removal_plan_command(p).given_up;
 	if (verdict_await(p, progress, e) || removal_plan_read(p, e))
 		return -1;
-	for (size_t i = 0; i < p->residents.n; i++) {
-		struct resident *it = &p->residents.v[i];
-
-		if (p->force && it->lasting)
-			it->to_delete &=
-				strs_has(&named, qualified_name(&p->r->arena, it->volume.account,
-			                                        it->volume.name));
-	}
+	deletions_limit(p, &named);
 	return 0;
 }
 
@@ -453,35 +459,80 @@ static int fates_read(struct removal_plan *p, struct node_removed *out, struct e
 	return 0;
 }
 
-static int remove_node(struct removal_plan *p, struct progress *progress, struct node_removed *out,
-                       struct err *e)
-{
-	struct node_update q;
+struct node_removal {
+	struct removal_plan plan;
+	struct progress progress;
+};
 
-	if (plan_settle(p, progress, e) || removal_plan_check(p, e) || containers_rescue(p, e) ||
-	    volumes_save(p, progress, e) || objects_await(p, progress, e) ||
-	    removal_plan_check(p, e))
+static int carry_out(struct req *r, const struct intent *it, void *removal, struct err *e)
+{
+	struct removal_plan *p = &((struct node_removal *)removal)->plan;
+	struct progress *progress = &((struct node_removal *)removal)->progress;
+	struct node_update q;
+	int rc;
+
+	progress->intent = it;
+	rc = containers_rescue(p, e) ?: volumes_save(p, progress, e)
+	             ?: objects_await(p, progress, e) ?: removal_plan_check(p, e)
+	             ?: intent_check(r, it, e);
+	progress->intent = NULL;
+	if (rc)
 		return -1;
 	q = removal_plan_command(p);
-	if (api_command_steps(p->r, CMD_NODE_REMOVE, node_update_fields, &q, e) ||
-	    leave_wait(p->r, p->node.id, &out->votes, e))
+	return api_command_steps(r, CMD_NODE_REMOVE, node_update_fields, &q, e);
+}
+
+/* It makes its plan anew, but deletes no volume that the operator's plan has not named. */
+int node_removal_finish(struct req *r, const struct intent *it, void *ctx, struct err *e)
+{
+	struct node_removal x = {
+		{ r, it->id, it->force, .gives_up_objects = it->gives_up_objects }, { .r = r }
+	};
+	int found = api_get(r, key_make(&r->arena, KEY_NODE, it->id), node_fields, &x.plan.node, e);
+
+	(void)ctx;
+	if (found <= 0)
+		return found;
+	if (it->node_was_lost && !node_is_lost(&x.plan.node))
+		return err_set(e, EBUSY, "node %.*s is back, so it was not removed",
+		               STR_ARG(it->name));
+	if (plan_settle(&x.plan, &x.progress, e))
 		return -1;
-	return fates_read(p, out, e);
+	deletions_limit(&x.plan, &it->given_up);
+	return removal_plan_check(&x.plan, e) ?: carry_out(r, it, &x, e);
+}
+
+static int remove_node(struct node_removal *x, struct node_removed *out, struct err *e)
+{
+	struct removal_plan *p = &x->plan;
+	struct intent it;
+
+	if (plan_settle(p, &x->progress, e) || removal_plan_check(p, e))
+		return -1;
+	it = (struct intent){ INTENT_REMOVE_NODE,
+		              p->node.name,
+		              p->node.id,
+		              p->force,
+		              p->gives_up_objects,
+		              node_is_lost(&p->node),
+		              .given_up = removal_plan_command(p).given_up };
+	return intent_pursue(p->r, it, carry_out, x, e)
+	               ?: leave_wait(p->r, p->node.id, &out->votes, e) ?: fates_read(p, out, e);
 }
 
 int admin_node_remove(struct req *r, struct err *e)
 {
-	struct removal_plan p = { .r = r };
-	struct progress progress = { .r = r, .wanted = req_query_bool(r, "progress") };
+	struct node_removal x = { removal_plan_asked(r),
+		                  { .r = r, .wanted = req_query_bool(r, "progress") } };
 	struct node_removed out = { 0 };
-	int rc = remove_node(&p, &progress, &out, e);
+	int rc = remove_node(&x, &out, e);
 
-	if (!progress.shown.n)
+	if (!x.progress.shown.n)
 		return rc ?: reply(r, 200, node_removed_fields, &out, e);
 	if (rc) {
-		line_send(&progress, &(struct node_removed){ .error = str_of(e->msg) },
+		line_send(&x.progress, &(struct node_removed){ .error = str_of(e->msg) },
 		          &(struct err){ 0 });
 		return -1;
 	}
-	return line_send(&progress, &out, e) ?: reply_end(r, e);
+	return line_send(&x.progress, &out, e) ?: reply_end(r, e);
 }

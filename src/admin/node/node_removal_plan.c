@@ -172,15 +172,19 @@ static int plain_containers_read(struct removal_plan *p, struct view_txn *t, str
 	return all.failed ? -1 : 0;
 }
 
+struct removal_plan removal_plan_asked(struct req *r)
+{
+	return (struct removal_plan){ r, req_var(r, "node"), req_query_bool(r, "force"),
+		                      .gives_up_objects = req_query_bool(r, "give_up_objects") };
+}
+
 int removal_plan_read(struct removal_plan *p, struct err *e)
 {
 	struct req *r = p->r;
 	auto_view t = { 0 };
 
-	*p = (struct removal_plan){ .r = r,
-		                    .force = req_query_bool(r, "force"),
-		                    .gives_up_objects = req_query_bool(r, "give_up_objects") };
-	if (api_view(r, &t, e) || admin_node_find(r, &t, req_var(r, "node"), &p->node, e) ||
+	*p = (struct removal_plan){ r, p->ref, p->force, .gives_up_objects = p->gives_up_objects };
+	if (api_view(r, &t, e) || admin_node_find(r, &t, p->ref, &p->node, e) ||
 	    residents_read(p, &t, e) || plain_containers_read(p, &t, e))
 		return -1;
 	p->removed_volumes = removed_count_on(&t, p->node.id);
@@ -403,7 +407,7 @@ static bool passes_without_objects(struct removal_plan p)
 
 int admin_node_removal_plan(struct req *r, struct err *e)
 {
-	struct removal_plan p = { .r = r };
+	struct removal_plan p = removal_plan_asked(r);
 	struct node_removed out = { 0 };
 	struct arena *a = &r->arena;
 	struct err why;

@@ -23,6 +23,7 @@ struct resident {
 
 struct removal_plan {
 	struct req *r;
+	struct str ref; /* names the node */
 	bool force, gives_up_objects;
 	struct node node;
 	LIST_OF(struct resident) residents;
@@ -30,7 +31,9 @@ struct removal_plan {
 	int64_t removed_volumes;
 };
 
-/* For the request's node and flags. Of `p`, only `r` needs to be set. */
+/* Has only the node's name and the flags of the request. */
+struct removal_plan removal_plan_asked(struct req *r);
+/* Fills in the rest. */
 int removal_plan_read(struct removal_plan *p, struct err *e);
 
 /* EBUSY if the removal has to be refused. The message names the volumes that --force deletes. */

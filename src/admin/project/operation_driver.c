@@ -13,7 +13,6 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "deploy/run.h"
-#include "model/node/node_kind.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "store/project/read.h"
@@ -285,16 +284,6 @@ void operation_drive(const struct operation *op)
 		driver_start(op, false);
 }
 
-static bool is_ours(const struct api *api, const struct nodes *all, struct str node)
-{
-	struct str first = STR("");
-
-	for (const struct node *n = all->v; n < all->v + all->n; n++)
-		if (node_is_manager(n) && !node_is_lost(n) && (!first.n || str_eq(n->id, node)))
-			first = n->id;
-	return str_eq(first, api->node_id);
-}
-
 void operations_scan(struct api *api, struct view_txn *t)
 {
 	auto_records running = view_keys(t, STR(KEY_OPERATION_REQUEST "/"), NULL);
@@ -310,7 +299,7 @@ void operations_scan(struct api *api, struct view_txn *t)
 		str_cut(running.name, '/', &account, &project);
 		if (operation_get(object_tree_of(t, &running.a), account, project, 0,
 		                  operation_head_fields, &op, &damaged) > 0 &&
-		    !operation_has_ended(&op) && is_ours(api, &all, op.node) &&
+		    !operation_has_ended(&op) && background_drives(api, &all, op.node) &&
 		    !account_is_suspended_in(t, account))
 			driver_start(&op, true);
 	}

@@ -1,15 +1,13 @@
-/* The routes that keep a project's volumes on one node (store/project/places.h). */
+/* The route that plans how to keep a project's volumes on one node (store/project/places.h). */
 #include "admin/project/projects.h"
 
 #include "admin/door/routes.h"
 #include "api/container/create_steps.h"
 #include "api/handler.h"
 #include "api/service/services.h"
-#include "api/volume/migrations.h"
 #include "base/agreed_time.h"
 #include "codec/json.h"
 #include "model/network/cns.h"
-#include "store/project/gather.h"
 #include "store/project/layout.h"
 
 #include <errno.h>
@@ -117,51 +115,4 @@ int admin_project_layout(struct req *r, struct err *e)
 	    api_command(r, CMD_PROJECT_LAYOUT, project_layout_set_fields, &set, NULL, NULL, e))
 		return -1;
 	return reply(r, 200, layout_forecast_fields, &out, e);
-}
-
-/* --- gathering --- */
-
-static int gathering_try(struct req *r, struct str project, struct str node, struct gathering *out,
-                         struct err *e)
-{
-	auto_view t = { 0 };
-	auto_trial *trial = api_view(r, &t, e) ? NULL : trial_new(&t, agreed_now_ns(), e);
-	struct command_env c;
-
-	if (!trial)
-		return -1;
-	c = trial_env(trial, &r->arena, who(r)->login);
-	return gathering_plan(&c, project, node, out, e);
-}
-
-static int move_begin(struct req *r, const struct gathering *g, struct migration *m, struct err *e)
-{
-	const struct migration_begin q = { g->volume, .node = g->target, .automatic = true };
-
-	if (!g->is_moving)
-		return api_migration_begin(r, &q, m, e);
-	if (api_migration_find(r, g->volume, m, e) == 0 && migration_is_pending(m))
-		return 0;
-	return err_set(e, EBUSY, "volume %.*s is being moved or restored; try again after that",
-	               STR_ARG(g->volume));
-}
-
-/* Two moves cannot share a container, so each request begins one, or returns the one that is under
- * way. The client repeats it until the answer is 204. */
-int admin_project_gather(struct req *r, struct err *e)
-{
-	struct str project = req_var(r, "project"), ref = req_query(r, "node");
-	struct node target = { 0 };
-	struct gathering g;
-	struct migration m;
-
-	if (admin_choose_account(r, e) || (ref.n && admin_move_target(r, ref, &target, e)))
-		return -1;
-	if (gathering_try(r, project, target.id, &g, e) ||
-	    (g.target.n && move_begin(r, &g, &m, e))) {
-		if (e->code == ENOSPC) /* a conflict, not a fault of the server */
-			e->code = EBUSY;
-		return e->code == ENOENT ? -1 : err_wrap(e, "cannot gather %.*s", STR_ARG(project));
-	}
-	return g.target.n ? reply(r, 202, migration_fields, &m, e) : reply_empty(r, 204, e);
 }

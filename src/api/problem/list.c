@@ -6,6 +6,7 @@
 #include "base/agreed_time.h"
 #include "codec/rec.h"
 #include "model/alert.h"
+#include "model/intent.h"
 #include "model/project/project.h"
 #include "model/remedy.h"
 #include "model/service/service.h"
@@ -65,6 +66,7 @@ static const struct problem_type {
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
 	{ "site", .find = find_failing_sites, .for_accounts = true },
 	{ "operation", .check_record = check_operation, RECORDS_OF(KEY_PROJECT, project_record) },
+	{ "command", .check_record = check_intent, RECORDS_OF(KEY_INTENT, intent) },
 	{ "restore", .check_record = check_project_restore,
 	  RECORDS_OF(KEY_PROJECT, project_record) },
 	{ "divided", .find = find_divided_projects, .for_accounts = true },

@@ -13,9 +13,17 @@
 #define SUSPENSION_GRACE_S 20 /* the longest stop timeout, whatever a container asks for */
 #define SUSPENSION_ORDER_S 22 /* the longest that a project's service waits for its dependents */
 
+/* With `goes_on`, these two are refused if the other has come between their steps. */
+struct account_suspend {
+	struct str login;
+	bool goes_on;
+};
+extern const struct field account_suspend_fields[];
+
 struct account_resume {
 	struct str login;
 	bool impatient; /* containers no longer wait for those that they may depend on */
+	bool goes_on;
 };
 extern const struct field account_resume_fields[];
 

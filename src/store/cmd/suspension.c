@@ -53,6 +53,12 @@ static bool step_is_full(struct step *s)
 	return txn_set(s->c.t).n > s->until;
 }
 
+static int refuse_overtaken(const struct account *a, struct err *e)
+{
+	return err_set(e, EBUSY, "account %.*s has been %s meanwhile", STR_ARG(a->login),
+	               a->suspended ? "suspended" : "resumed");
+}
+
 static int account_mark(struct step *s, struct account *a, bool suspended, struct err *e)
 {
 	a->suspended = suspended;
@@ -119,7 +125,8 @@ static int container_suspend(struct step *s, struct str id, struct err *e)
 		return -1;
 	s->progress.containers += ct.want == WANT_RUNNING;
 	if (is_resumable(&ct)) {
-		ct.suspended = true;
+		ct.suspended =
+			!ct.want_paused || ct.commit_pause; /* its owner did not let it run */
 		ct.suspended_auto_remove = ct.host.auto_remove;
 		ct.host.auto_remove = false;
 	}
@@ -128,12 +135,15 @@ static int container_suspend(struct step *s, struct str id, struct err *e)
 
 COMMAND(cmd_account_suspend)
 {
+	const struct account_suspend *q = in;
 	struct account a = { 0 };
 	struct strs ids = { 0 };
 	struct step s;
 
-	if (step_begin(&s, c, ((struct by_name *)in)->name, &a, e))
+	if (step_begin(&s, c, q->login, &a, e))
 		return -1;
+	if (q->goes_on && !a.suspended)
+		return refuse_overtaken(&a, e);
 	if (str_is(a.login, OPERATOR_ACCOUNT))
 		return err_set(e, EPERM,
 		               "the account \"" OPERATOR_ACCOUNT "\" cannot be suspended");
@@ -218,8 +228,12 @@ COMMAND(cmd_account_resume)
 	struct strs ids = { 0 };
 	struct step s;
 
-	if (step_begin(&s, c, q->login, &a, e) || (a.suspended && services_replan(&s, false, e)) ||
-	    account_mark(&s, &a, false, e) || next_to_start(&s, q->impatient, &ids, e))
+	if (step_begin(&s, c, q->login, &a, e))
+		return -1;
+	if (q->goes_on && a.suspended)
+		return refuse_overtaken(&a, e);
+	if ((a.suspended && services_replan(&s, false, e)) || account_mark(&s, &a, false, e) ||
+	    next_to_start(&s, q->impatient, &ids, e))
 		return -1;
 	for (size_t i = 0; i < ids.n && !step_is_full(&s); i++)
 		if (container_resume(&s, ids.v[i], e))
@@ -280,8 +294,7 @@ COMMAND(cmd_account_empty)
 	if (step_begin(&s, c, ((struct by_name *)in)->name, &a, e))
 		return -1;
 	if (!a.suspended)
-		return err_set(e, EBUSY, "account %.*s has been resumed meanwhile",
-		               STR_ARG(a.login));
+		return refuse_overtaken(&a, e);
 	if (services_remove(&s, e) || containers_find(&s, is_any, &ids, e))
 		return -1;
 	for (size_t i = 0; i < ids.n && !step_is_full(&s); i++)

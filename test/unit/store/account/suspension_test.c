@@ -33,7 +33,8 @@ static struct suspension_progress send(int cmd, const struct field *fields, cons
 
 static struct suspension_progress suspend(void)
 {
-	return send(CMD_ACCOUNT_SUSPEND, by_name_fields, &(struct by_name){ STR("alice") });
+	return send(CMD_ACCOUNT_SUSPEND, account_suspend_fields,
+	            &(struct account_suspend){ .login = STR("alice") });
 }
 
 static struct suspension_progress resume(void)
@@ -67,7 +68,8 @@ TEST(a_suspension_is_for_operators_and_outlasts_what_a_container_asks_for)
 	CHECK_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop,
 	             { .id = stopping, .timeout_s = -1, .has_timeout = true }),
 	         f.e);
-	CHECK_ERR(RUN(&f, CMD_ACCOUNT_SUSPEND, by_name, { STR("alice") }), f.e, "only an operator");
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = STR("alice") }), f.e,
+	          "only an operator");
 	CHECK_INT(suspend().containers, 2);
 	CHECK_INT(suspend().containers, 0);
 	CHECK(fixture_container(&f, stopping).stop_timeout_s > 0);
@@ -145,5 +147,40 @@ TEST(churn_pushes_nobody_out_of_the_history_of_an_address)
 	f.now_ns += (ADDRESS_USE_DAYS + 1) * NS_PER_DAY;
 	hold_and_free("service:alice/later");
 	CHECK_STR(use_until(first_ns).name, "");
+	fixture_close(&f);
+}
+
+TEST(a_resumption_that_goes_on_does_not_undo_a_later_suspension)
+{
+	const struct account_resume next_step = { STR("alice"), .goes_on = true };
+
+	open_node();
+	suspend();
+	resume();
+	suspend();
+	f.operator_ = true;
+	CHECK_ERR(
+		fixture_run(&f, CMD_ACCOUNT_RESUME, account_resume_fields, &next_step, NULL, NULL),
+		f.e, "has been suspended meanwhile");
+	resume();
+	f.operator_ = true;
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { STR("alice"), .goes_on = true }),
+	          f.e, "has been resumed meanwhile");
+	fixture_close(&f);
+}
+
+TEST(a_paused_container_stays_stopped_and_is_not_removed)
+{
+	struct container c;
+	struct str id;
+
+	open_node();
+	id = run((struct container){ .host.auto_remove = true });
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_PAUSE, container_pause, { .id = id }), f.e);
+	suspend();
+	fixture_exited(&f, id, 137);
+	resume();
+	c = fixture_container(&f, id);
+	CHECK(c.want == WANT_STOPPED && !c.suspended);
 	fixture_close(&f);
 }

@@ -1,5 +1,6 @@
 /* Which commands leave a loss record, and what an account reads of them. */
 #include "model/account/loss.h"
+#include "model/account/suspension.h"
 
 #include "base/clock.h"
 #include "model/node/node_removal.h"
@@ -216,7 +217,8 @@ TEST(a_suspension_is_one_loss_however_much_it_stops)
 	f.operator_ = true;
 	f.from_node = false;
 	for (int step = 0; step < 2; step++)
-		REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, by_name, { STR("alice") }), f.e);
+		REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = STR("alice") }),
+		           f.e);
 	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 1);
 	CHECK(str_contains(losses(), "account alice stopped: an operator suspended it"));
 	close_datacenter();

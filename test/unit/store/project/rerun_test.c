@@ -514,7 +514,7 @@ TEST(rerun_waits_out_a_suspension)
 {
 	open_shop();
 	restore("rows@old", 1);
-	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, by_name, { f.account }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = f.account }), f.e);
 	rounds(10, NS_PER_HOUR);
 	CHECK_STR(started(), "");
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_RESUME, account_resume, { f.account, .impatient = true }),

@@ -126,7 +126,7 @@ static void remove_service(int n)
 
 static void suspend(void)
 {
-	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, by_name, { f.account }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = f.account }), f.e);
 }
 
 static void exits(int n)
