@@ -56,7 +56,7 @@ int failover_gather(struct run *r, struct err *e)
 	return shown ? 0 : -1;
 }
 
-int failover_set(struct run *r, bool on, struct err *e)
+static int failover_set(struct run *r, bool on, struct err *e)
 {
 	return run_post(r, "/failover", json_make(r->dc.a, "{'on':%s}", JSON_BOOL_ARG(on)), e) ? 0
 	                                                                                       : -1;
@@ -105,4 +105,11 @@ int failover_replicate(struct run *r, struct err *e)
 
 	r->op.progress.has_begun |= json_has(r->dc.history, "record/failover") != on;
 	return run_report(r, e) ?: failover_set(r, on, e) ?: on ? standbys_await(r, e) : 0;
+}
+
+int failover_go_back(struct run *r, struct err *e)
+{
+	if (r->op.progress.has_begun && failover_set(r, !r->request.failover, e))
+		return -1;
+	return PHASE_GONE_BACK;
 }

@@ -121,7 +121,7 @@ int deploy_record_begin(struct run *r, struct err *e)
 	struct deploy_begin q = r->request.deploy;
 
 	q.snapshot = p->snapshot;
-	q.stops = r->op.kind == OPERATION_RESTORE;
+	q.stops = run_kind(r)->exchanges_data;
 	if (!change_has_begun(r) &&
 	    !run_post(r, "/begin", json_of(r->dc.a, deploy_begin_fields, &q), e))
 		return -1;
@@ -129,8 +129,9 @@ int deploy_record_begin(struct run *r, struct err *e)
 	return 0;
 }
 
-static int project_snapshot_take(struct run *r, const char *label, struct err *e)
+int snapshot_save(struct run *r, struct err *e)
 {
+	const char *label = arena_cstr(r->dc.a, r->request.deploy.snapshot);
 	bool is_listed = r->is_resumed &&
 	                 json_find(json_at(r->dc.history, "record/snapshots"), "label", label);
 
@@ -143,12 +144,17 @@ static int project_snapshot_take(struct run *r, const char *label, struct err *e
 	return 0;
 }
 
+int snapshot_go_back(struct run *r, struct err *e)
+{
+	(void)e;
+	snapshots_discard(r, arena_cstr(r->dc.a, r->request.deploy.snapshot));
+	return 0;
+}
+
 int phase_save(struct run *r, struct err *e)
 {
 	const char *label = arena_cstr(r->dc.a, r->request.deploy.snapshot);
 
-	if (r->op.kind == OPERATION_SNAPSHOT)
-		return project_snapshot_take(r, label, e);
 	if (!r->request.copy.of.project.n && snapshots_take(r, r->request.volumes, label, e))
 		return err_wrap(e, "no service has changed%s",
 		                e->code == ECANCELED ? "" : " (--no-snapshot deploys without)");
@@ -159,14 +165,14 @@ int phase_save(struct run *r, struct err *e)
 
 static int restore_blame(const struct run *r, struct err *e)
 {
-	return r->op.kind == OPERATION_RESTORE
+	return run_kind(r)->exchanges_data
 	               ? err_wrap(e, "the data is restored, but its release does not run")
 	               : -1;
 }
 
 int phase_roll_out(struct run *r, struct err *e)
 {
-	if (!r->op.progress.steps.n && r->op.kind != OPERATION_RESTORE)
+	if (!r->op.progress.steps.n && !run_kind(r)->exchanges_data)
 		sites_note_answering(r);
 	return steps_run(r, r->request.deploy.release, false, e) ? restore_blame(r, e) : 0;
 }
@@ -343,7 +349,7 @@ static void success_blame(struct run *r)
 		run_blame(r, arena_printf(r->dc.a, "%s has no services now", name).p);
 		return;
 	}
-	run_blame(r, r->op.kind == OPERATION_RESTORE
+	run_blame(r, run_kind(r)->exchanges_data
 	                     ? arena_printf(r->dc.a, "Nothing was restored, and %s is as it was%s",
 	                                    name, trouble)
 	                               .p
@@ -359,13 +365,8 @@ int phase_go_back(struct run *r, struct err *e)
 	struct err why;
 	int rc;
 
-	if (r->op.kind == OPERATION_FAILOVER)
-		return (p->has_begun ? failover_set(r, !r->request.failover, e) : 0)
-		               ?: PHASE_GONE_BACK;
-	if (r->op.kind == OPERATION_SNAPSHOT)
-		snapshots_discard(r, arena_cstr(dc->a, r->request.deploy.snapshot));
-	if (r->op.kind == OPERATION_RESTORE)
-		restore_tidy(r);
+	if (run_kind(r)->go_back && (rc = run_kind(r)->go_back(r, e)))
+		return rc;
 	if (!p->has_begun && !change_has_begun(r))
 		return copy_remove(r, e) ?: PHASE_GONE_BACK;
 	if (!json_has(dc->history, "record/current") && !json_first(dc->stack.containers) &&

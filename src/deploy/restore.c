@@ -13,9 +13,11 @@ static const char *rehearsal_label(struct run *r)
 	return snapshot_label(r->dc.a, RESTORE_SNAPSHOT, r->op.began.ns + NS_PER_MS);
 }
 
-void restore_tidy(struct run *r)
+int restore_go_back(struct run *r, struct err *e)
 {
+	(void)e;
 	snapshots_discard(r, rehearsal_label(r));
+	return 0;
 }
 
 static const struct json *order_send(struct run *r, const char *below, struct err *e)
@@ -131,7 +133,7 @@ int restore_save(struct run *r, struct err *e)
 			return err_set(e, cause.code, "%s", cause.msg);
 		return err_wrap(e, "there would be no way back (--no-snapshot does without)");
 	}
-	restore_tidy(r);
+	snapshots_discard(r, rehearsal_label(r));
 	return 0;
 }
 

@@ -16,6 +16,20 @@
 #define TERMS_FORWARD 30
 #define TERMS_MAX     40
 
+static const struct run_kind kinds[OPERATION_KINDS] = {
+	[OPERATION_DEPLOY] = { .save = phase_save },
+	[OPERATION_ROLLBACK] = { .save = phase_save, .returns = true },
+	[OPERATION_RESTORE] = { restore_save, restore_go_back, .returns = true,
+	                        .exchanges_data = true },
+	[OPERATION_SNAPSHOT] = { .save = snapshot_save, .go_back = snapshot_go_back },
+	[OPERATION_FAILOVER] = { .go_back = failover_go_back },
+};
+
+const struct run_kind *run_kind(const struct run *r)
+{
+	return &kinds[r->op.kind];
+}
+
 /* --- the log --- */
 
 struct str run_keep(struct run *r, struct str text)
@@ -147,7 +161,7 @@ static bool may_fall_back(const struct run *r)
 
 	return r->is_denied && !p->as_account &&
 	       (p->phase == PHASE_GOING_BACK ||
-	        (r->op.kind == OPERATION_RESTORE && p->phase >= PHASE_INSTALLING));
+	        (run_kind(r)->exchanges_data && p->phase >= PHASE_INSTALLING));
 }
 
 bool run_is_interrupted(const struct run *r, const struct err *e)
@@ -170,7 +184,7 @@ static int remote_pause(struct remote *dc, int ms, struct err *e)
 
 static int save_any(struct run *r, struct err *e)
 {
-	return (r->op.kind == OPERATION_RESTORE ? restore_save : phase_save)(r, e);
+	return run_kind(r)->save(r, e);
 }
 
 static phase_fn *const phases[PHASE_DONE] = {
@@ -212,7 +226,7 @@ static int64_t phase_after_failure(const struct run *r)
 
 	if (operation_may_go_back(r->op.kind, phase))
 		return PHASE_GOING_BACK;
-	if (r->op.kind == OPERATION_RESTORE && phase < PHASE_FINISHING)
+	if (run_kind(r)->exchanges_data && phase < PHASE_FINISHING)
 		return phase == PHASE_INSTALLING ? PHASE_ROLLING_OUT : PHASE_FINISHING;
 	return PHASE_FAILED;
 }

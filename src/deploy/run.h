@@ -50,6 +50,17 @@ int sites_verify(struct run *r, struct err *e);
 /* A phase returns the one to pass to, 0 for the next of its kind, or -1. */
 typedef int phase_fn(struct run *r, struct err *e);
 
+/* How the kinds of operation differ, besides in their phases (model/project/operation.h). */
+struct run_kind {
+	phase_fn *save;
+	/* Undoes what is its own, before the services go back. Unless it returns 0, that is all. */
+	phase_fn *go_back;
+	bool returns; /* to the specs of a release */
+	/* It stops all services and exchanges their data. From then on, it must get to its end. */
+	bool exchanges_data;
+};
+const struct run_kind *run_kind(const struct run *r);
+
 struct str run_keep(struct run *r, struct str text); /* in r->lasting */
 void run_log(struct run *r, enum line_kind kind, const char *task, struct str text);
 #define run_say(r, ...)    run_log(r, LINE_NEWS, "", arena_printf((r)->dc.a, __VA_ARGS__))
@@ -75,17 +86,17 @@ struct json *run_post(struct run *r, const char *below, struct json *body, struc
 
 phase_fn phase_verify, phase_copy, phase_save, phase_roll_out, phase_check, phase_finish,
 	phase_remove, phase_go_back;
+phase_fn snapshot_save, snapshot_go_back;
 int deploy_record_begin(struct run *r, struct err *e);
 
 /* --- restore.c --- */
 
-phase_fn restore_stage, restore_stop, restore_save, restore_switch_over, restore_install;
-void restore_tidy(struct run *r);
+phase_fn restore_stage, restore_stop, restore_save, restore_switch_over, restore_install,
+	restore_go_back;
 
 /* --- failover.c --- */
 
-phase_fn failover_gather, failover_replicate;
-int failover_set(struct run *r, bool on, struct err *e);
+phase_fn failover_gather, failover_replicate, failover_go_back;
 
 /* --- steps.c --- */
 

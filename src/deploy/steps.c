@@ -169,7 +169,7 @@ static int step_begin(struct steps *x, struct operation_step *s, const struct js
 	int refreshed;
 
 	if (s->existed && !service && s->action != ACTION_REMOVE && !s->in_the_way &&
-	    x->run->op.kind != OPERATION_RESTORE)
+	    !run_kind(x->run)->exchanges_data)
 		return err_set(e, EIO, "somebody has removed it");
 	if (must_spare(x, s) || (!is_resumed && rollout_skips(&x->rollout, s, service))) {
 		s->state = STEP_DONE;
@@ -372,21 +372,21 @@ static void steps_plan(struct steps *x)
 {
 	struct run *r = x->run;
 	const struct operation_checkouts *files = &r->request.checkouts;
-	bool is_undo = x->rollout.is_undo, returns = is_undo || r->op.kind != OPERATION_DEPLOY;
+	bool is_undo = x->rollout.is_undo, returns = is_undo || run_kind(r)->returns;
 	struct arena *a = x->dc->a;
 	struct plan plan = release_plan(a, &x->dc->stack, x->rollout.specs, returns);
 
 	for (size_t i = 0; i < files->n && !is_undo; i++)
 		if (files->v[i].changes)
 			plan_add_files(a, &x->dc->stack, arena_cstr(a, files->v[i].live), &plan);
-	if (is_undo && r->op.kind != OPERATION_RESTORE)
+	if (is_undo && !run_kind(r)->exchanges_data)
 		plan_spare_removed(r, &plan);
 	for (const struct step *it = plan.steps.v; it < plan.steps.v + plan.steps.n; it++)
 		if (!it->present && !spec_is_job(it->spec) &&
 		    (returns || json_member(x->dc->stack.released, it->name.p)))
 			new_address_warn(x, &plan, it);
 	r->op.progress.steps =
-		steps_make(&r->lasting, &plan, !is_undo && r->op.kind != OPERATION_RESTORE);
+		steps_make(&r->lasting, &plan, !is_undo && !run_kind(r)->exchanges_data);
 }
 
 /* Begins what can begin, and looks at what runs. Returns whether there is more to do, or -1. */
@@ -446,7 +446,7 @@ int steps_run(struct run *r, int64_t release, bool is_undo, struct err *e)
 	x.rollout = (struct rollout){
 		.specs = specs,
 		.is_undo = is_undo,
-		.goes_on = is_undo || r->op.kind == OPERATION_RESTORE,
+		.goes_on = is_undo || run_kind(r)->exchanges_data,
 		.watches_all = !is_undo && json_has(r->dc.history, "record/first_has_failed"),
 		.timeout_ms = r->request.timeout_ms,
 	};

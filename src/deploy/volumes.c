@@ -190,9 +190,8 @@ int snapshots_take(struct run *r, struct strs volumes, const char *label, struct
 		strs_add(a, &used, volumes.v[i]);
 		strs_add(a, &order, volumes.v[i]);
 	}
-	if (used.n < 2 || r->op.kind == OPERATION_RESTORE
-	            ? snapshots_take_together(r, order, label, e)
-	            : !(label = rounds_take(r, order, label, e)))
+	if (used.n < 2 || run_kind(r)->exchanges_data ? snapshots_take_together(r, order, label, e)
+	                                              : !(label = rounds_take(r, order, label, e)))
 		return -1;
 	p->snapshots = (struct strs){ 0 };
 	for (size_t i = 0; i < used.n; i++)

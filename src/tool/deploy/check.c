@@ -17,7 +17,8 @@ struct json *spec_checkable(struct deploy *d, const struct json *spec)
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
 		if (json_is(mount, "Type", "bind") ||
 		                    json_is(mount, "ImageOptions/Subpath", VERSION_TOP)
-		            ? (d->rollback && !d->restores_files && !mount_holds_data(mount)) ||
+		            ? (d->without_folder && !d->restores_files &&
+		               !mount_holds_data(mount)) ||
 		                      json_has(mount, "BindOptions/CreateMountpoint")
 		            : !strchr(json_text(mount, "Source"), '{'))
 			json_append(d->a, copy, CONTAINER "Mounts", mount);

@@ -341,6 +341,7 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 	if (d->to && (!d->rollback || !str_to_i64(str_of(d->to), &d->release) || d->release < 1))
 		return err_set(e, EINVAL,
 		               "--to goes with --rollback, and takes the number of a release");
+	d->without_folder = d->rollback;
 	return deploy_timeout_read(d, e);
 }
 

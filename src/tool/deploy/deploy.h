@@ -45,6 +45,7 @@ struct deploy {
 
 	int64_t release;     /* to which it returns, or 0 */
 	bool restores;       /* it takes the data back too */
+	bool without_folder; /* it reads only the name there: a rollback, and `triton project` */
 	bool restores_files; /* the bound data among it, so no version is checked out */
 	struct {
 		const char *from, *label; /* as given to --from; its part after '@', or NULL */

@@ -34,7 +34,7 @@ void stale_checkout_note(struct deploy *d)
 
 	str_cut(str_of(json_text(live, "commit")), '-', &commit, &dirty);
 	commit = arena_str(d->a, commit);
-	if (d->rollback || !commit.n || !str_is_hex(commit, commit.n) ||
+	if (d->without_folder || !commit.n || !str_is_hex(commit, commit.n) ||
 	    git_read(d->a,
 	             ARGV("git", "-C", d->directory, "merge-base", "--is-ancestor", commit.p,
 	                  "HEAD"),

@@ -288,7 +288,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 
 	deploy_say(d, "Plan for %s in account %s, from %s:", d->project.name,
 	           admin_account(&d->admin),
-	           d->rollback ? release_describe(d) : words_join(d->a, d->files_read));
+	           d->without_folder ? release_describe(d) : words_join(d->a, d->files_read));
 	for (size_t i = 0; i < plan->steps.n; i++)
 		width = MAX(width, (int)strlen(spec_key(plan->steps.v[i].spec)));
 	for (size_t i = 0; i < plan->steps.n; i++) {

@@ -93,7 +93,7 @@ static int folder_read(struct deploy *d, struct err *e)
 		d->project.name = compose_default_name(d);
 	if (deploy_project_read(d, unread ? &unknown : e))
 		return -1;
-	if (d->rollback)
+	if (d->without_folder)
 		return unread && !json_has(d->dc.history, "inputs/file") &&
 		                       !json_has(d->dc.history, "inputs/env-file")
 		               ? err_wrap(e, "name the project with -p")
@@ -112,12 +112,12 @@ int deploy_survey(struct deploy *d, struct err *e)
 	int rc;
 
 	d->project.name = d->name;
-	if (d->rollback && d->name)
+	if (d->without_folder && d->name)
 		return deploy_project_read(d, e);
 	rc = folder_read(d, e);
-	if (!d->rollback) /* wrong line ends may be why Compose has failed */
+	if (!d->without_folder) /* wrong line ends may be why Compose has failed */
 		rc = inputs_check_line_ends(d, e) ?: rc ?: inputs_check(d, e);
-	if (rc || (!d->rollback && !d->turn.attempts))
+	if (rc || (!d->without_folder && !d->turn.attempts))
 		fputs(lines_clean(d->a, d->compose_said).p, stderr);
 	return rc;
 }

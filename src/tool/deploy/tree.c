@@ -151,7 +151,7 @@ int tree_open(struct deploy *d, struct err *e)
 	if (d->tree.is_known || !tree_exists(d))
 		return 0;
 	if (tree_list(&d->dc, list, own_entry_note, d, e) ||
-	    (!d->dc.origin && !d->rollback && !d->project.is_copy && origin_find(d, e)))
+	    (!d->dc.origin && !d->without_folder && !d->project.is_copy && origin_find(d, e)))
 		return -1;
 	origin = str_of(d->dc.origin);
 	if (origin.p &&

@@ -217,7 +217,7 @@ static int origin_write(struct deploy *d, struct err *e)
 int files_upload(struct deploy *d, const struct json *release, struct operation_request *q,
                  struct err *e)
 {
-	bool has_origin = d->dc.origin && !d->rollback;
+	bool has_origin = d->dc.origin && !d->without_folder;
 	bool has_moved = json_has(d->dc.history, "record/folder");
 
 	if (project_wants_volume(d) && d->copy.source)

@@ -227,11 +227,11 @@ static void operation_report(struct project_call *c)
 		RESULT_SET(c, "addresses", "%s", json_strings(d->a, d->addresses).p);
 }
 
-/* Like a rollback, these read nothing of the folder but the project's name. */
+/* These read nothing of the folder but the project's name. */
 int tool_project(int argc, char **argv)
 {
 	struct project_call c = { .deploy = { .a = &c.deploy.admin.arena,
-		                              .rollback = true,
+		                              .without_folder = true,
 		                              .findings.a = &c.deploy.admin.arena } };
 	struct deploy *d = &c.deploy;
 	const struct verb *verb;
