@@ -282,6 +282,7 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 	struct admin c = ADMIN_INIT;
 	struct err e = { 0 };
 	int words = options_parse(options, command, argc, argv, &c, &e), most;
+	const struct option *stray;
 	const struct admin_verb *v;
 
 	if (words < 0) {
@@ -302,50 +303,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 	most = v->words + (v->flags & ADMIN_OPTIONAL_WORD ? 1 : 0);
 	if (words - 1 > most && !(v->flags & ADMIN_MORE_WORDS))
 		return usage(command, "%s is one word too many", argv[2 + most]);
-	if ((c.key && !(v->flags & ADMIN_TAKES_KEY)) || (c.operator_ && !(v->flags & ADMIN_TAKES_OPERATOR)))
-		return usage(command, "%s takes neither --key nor --operator", v->name);
-	if ((c.size.swap || c.size.cpus || c.size.disk || c.size.pids || c.size.io_weight) && !(v->flags & ADMIN_TAKES_SIZE))
-		return usage(command, "%s takes no size", v->name);
-	if ((c.price.stopped || c.price.from) && !(v->flags & ADMIN_TAKES_PRICE))
-		return usage(command, "%s takes neither --stopped nor --from", v->name);
-	if ((c.limits.containers || c.limits.memory || c.limits.disk || c.limits.addresses || c.limits.storage || c.limits.objects) && !(v->flags & ADMIN_TAKES_LIMITS))
-		return usage(command, "%s takes no limits", v->name);
-	if ((c.door.domain || c.door.address || c.door.email || c.door.acme || c.door.acme_ca || c.door.acme_eab || c.door.connections || c.door.proxies || c.door.dns) && !(v->flags & ADMIN_TAKES_DOOR))
-		return usage(command, "%s takes no settings", v->name);
-	if ((c.alert.name || c.alert.after || c.alert.every || c.alert.heartbeat) && !(v->flags & ADMIN_TAKES_RECEIVER))
-		return usage(command, "%s takes no settings of a receiver", v->name);
-	if ((c.tail || c.follow) && !(v->flags & ADMIN_TAKES_FOLLOW))
-		return usage(command, "%s takes neither --follow nor --tail", v->name);
-	if (c.move_data && !(v->flags & ADMIN_TAKES_MOVE_DATA))
-		return usage(command, "%s takes no --move-data", v->name);
-	if ((c.worker || c.manager) && !(v->flags & ADMIN_TAKES_ROLE))
-		return usage(command, "%s takes neither --worker nor --manager", v->name);
-	if (c.log && !(v->flags & ADMIN_TAKES_LOG))
-		return usage(command, "%s takes no --log", v->name);
-	if (c.if_down && !(v->flags & ADMIN_TAKES_IF_DOWN))
-		return usage(command, "%s takes no --if-down", v->name);
-	if (c.alone && !(v->flags & ADMIN_TAKES_ALONE))
-		return usage(command, "%s takes no --alone", v->name);
-	if (c.keep_old && !(v->flags & ADMIN_TAKES_KEEP_OLD))
-		return usage(command, "%s takes no --keep-old", v->name);
-	if (c.removed.listed && !(v->flags & ADMIN_TAKES_REMOVED))
-		return usage(command, "%s takes no --removed", v->name);
-	if ((c.removed.to || c.removed.replace) && !(v->flags & ADMIN_TAKES_TO))
-		return usage(command, "%s takes neither --to nor --replace", v->name);
-	if (c.dry_run && !(v->flags & ADMIN_TAKES_DRY_RUN))
-		return usage(command, "%s takes no --dry-run", v->name);
-	if (c.give_up_objects && !(v->flags & ADMIN_TAKES_GIVE_UP_OBJECTS))
-		return usage(command, "%s takes no --give-up-objects", v->name);
-	if (c.defaults && !(v->flags & ADMIN_TAKES_DEFAULT))
-		return usage(command, "%s takes no --default", v->name);
-	if (c.yes && !(v->flags & ADMIN_TAKES_YES))
-		return usage(command, "%s takes no --yes", v->name);
-	if (c.at && !(v->flags & ADMIN_TAKES_AT))
-		return usage(command, "%s takes no --at", v->name);
-	if (c.all && !(v->flags & ADMIN_TAKES_ALL))
-		return usage(command, "%s takes no --all", v->name);
-	if (c.force && !(v->flags & ADMIN_TAKES_FORCE))
-		return usage(command, "%s takes no --force", v->name);
+	if ((stray = options_stray(options, &c, v->name)))
+		return usage(command, "%s takes no --%s", v->name, stray->name);
 	if (words + 1 < argc)
 		argv[words + 1] = NULL;                 /* flags were moved out of the way; what they left is no word */
 	return admin_finish(&c, command, v->run(&c, argv + 2, &e), &e);

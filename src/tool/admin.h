@@ -63,29 +63,11 @@ struct admin_verb {
 	const char *name;
 	int         words;                            /* that must follow it */
 	int       (*run)(struct admin *c, char **word, struct err *e);
-	unsigned    flags;                            /* enum admin_flag: which flags mean something here */
+	unsigned    flags;                            /* enum admin_flag */
 };
 enum admin_flag {
-	ADMIN_TAKES_KEY = 1, ADMIN_TAKES_OPERATOR = 2,
-	ADMIN_OPTIONAL_WORD = 4,                      /* one word more may follow; NULL when absent */
-	ADMIN_MORE_WORDS = 1 << 8,                    /* any number may follow; NULL ends them */
-	ADMIN_TAKES_ALL = 64,
-	ADMIN_TAKES_DRY_RUN = 1 << 29,
-	ADMIN_TAKES_GIVE_UP_OBJECTS = 1 << 28,
-	ADMIN_TAKES_MOVE_DATA = 1 << 19,
-	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,
-	ADMIN_TAKES_PRICE = 128,
-	ADMIN_TAKES_DEFAULT = 1 << 11,
-	ADMIN_TAKES_LOG = 1 << 15,
-	ADMIN_TAKES_DOOR = 1 << 23,
-	ADMIN_TAKES_ALONE = 1 << 17,
-	ADMIN_TAKES_IF_DOWN = 1 << 25,
-	ADMIN_TAKES_FOLLOW = 1 << 24,
-	ADMIN_TAKES_RECEIVER = 1 << 27,
-	ADMIN_TAKES_KEEP_OLD = 1 << 14,
-	ADMIN_TAKES_ROLE = 1 << 12,
-	ADMIN_TAKES_YES = 1 << 9, ADMIN_TAKES_AT = 1 << 10,
-	ADMIN_TAKES_REMOVED = 1 << 20, ADMIN_TAKES_TO = 1 << 21,
+	ADMIN_OPTIONAL_WORD = 1,                      /* one word more may follow; NULL when absent */
+	ADMIN_MORE_WORDS = 2,                         /* any number may follow; NULL ends them */
 };
 
 /* Read flags and words of argv, run the verb, print a failure. Returns the exit status: 0, 1, or 2 (wrong usage). The table

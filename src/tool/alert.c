@@ -26,14 +26,14 @@ const char alert_usage[] =
 	"and a time such as 2h, or off.\n";
 
 const struct option alert_options[] = {
-	OPTION_VALUE(admin, alert.name, "name", 0, "NAME",
-	             "add: the receiver's name (default: the URL's host)"),
-	OPTION_VALUE(admin, alert.after, "after", 0, "TIME",
-	             "add: how long a problem must last (default 1m)"),
-	OPTION_SWITCH(admin, alert.heartbeat, "heartbeat", 0,
-	              "add: call the URL while the data center has a quorum"),
-	OPTION_VALUE(admin, alert.every, "every", 0, "TIME",
-	             "add: the time between heartbeats (default 1m)"),
+	OPTION_VALUE_OF("add", admin, alert.name, "name", 0, "NAME",
+	                "add: the receiver's name (default: the URL's host)"),
+	OPTION_VALUE_OF("add", admin, alert.after, "after", 0, "TIME",
+	                "add: how long a problem must last (default 1m)"),
+	OPTION_SWITCH_OF("add", admin, alert.heartbeat, "heartbeat", 0,
+	                 "add: call the URL while the data center has a quorum"),
+	OPTION_VALUE_OF("add", admin, alert.every, "every", 0, "TIME",
+	                "add: the time between heartbeats (default 1m)"),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	ADMIN_OPTIONS,
 	ACT_AS_OPTION(admin, act_as),
@@ -161,7 +161,7 @@ static int silence(struct admin *c, char **word, struct err *e)
 int tool_alert(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "add", 1, add, ADMIN_TAKES_RECEIVER },
+		{ "add", 1, add, 0 },
 		{ "list", 0, list, 0 },
 		{ "remove", 1, remove_receiver, 0 },
 		{ "test", 1, test, 0 },

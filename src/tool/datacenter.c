@@ -115,11 +115,11 @@ const char datacenter_usage[] =
 	"A node that is unreachable applies a change when it is back.\n";
 
 const struct option datacenter_options[] = {
-	OPTION_SWITCH(
-		admin, keep_old, "keep-old", 0,
+	OPTION_SWITCH_OF(
+		"rotate", admin, keep_old, "keep-old", 0,
 		"rotate: stop before the last step, so that clients with the former CA still work"),
-	OPTION_SWITCH(admin, force, "force", 0,
-	              "rotate: go on without nodes that are up but do not follow"),
+	OPTION_SWITCH_OF("rotate", admin, force, "force", 0,
+	                 "rotate: go on without nodes that are up but do not follow"),
 	ADMIN_OPTIONS,
 	OPTION_END,
 };
@@ -353,7 +353,7 @@ int tool_datacenter(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "show", 0, datacenter_show, 0 },
 		{ "set", 2, datacenter_set, 0 },
-		{ "rotate", 0, datacenter_rotate, ADMIN_TAKES_KEEP_OLD | ADMIN_TAKES_FORCE },
+		{ "rotate", 0, datacenter_rotate, 0 },
 		{ 0 },
 	};
 

@@ -1,5 +1,6 @@
 #include "tool/options.h"
 
+#include "base/find.h"
 #include "model/messages.h"
 
 #include <errno.h>
@@ -135,4 +136,16 @@ struct strs options_take_repeated(struct arena *a, const char *flag, int *argc, 
 struct str verb_long_form(struct str verb)
 {
 	return str_is(verb, "ls") ? STR("list") : str_is(verb, "rm") ? STR("remove") : verb;
+}
+
+const struct option *options_stray(const struct option *table, const void *out, const char *verb)
+{
+	for (const struct option *o = table; o->name; o++) {
+		const void *member = (const char *)out + o->off;
+		bool is_set = o->value ? *(const char *const *)member != NULL : *(const bool *)member;
+
+		if (is_set && o->verbs && !str_lists(str_of(o->verbs), ' ', str_of(verb)))
+			return o;
+	}
+	return NULL;
 }

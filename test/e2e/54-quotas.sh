@@ -42,7 +42,7 @@ test_packages_are_what_an_operator_makes_them() {
 	docker run -d --name kept --label com.joyent.package=tiny busybox sleep 1000 >/dev/null
 	refused "package tiny exists" package add tiny 1g
 	refused "invalid size: 'much'" package add other much
-	refused "takes no size" package remove tiny --cpus 1
+	refused "takes no --cpus" package remove tiny --cpus 1
 	refused "stays" package remove t4-standard-1G
 	has "$(package remove tiny)" "Package tiny is gone."
 	refused "package=tiny" docker run --rm --label com.joyent.package=tiny busybox true
@@ -207,7 +207,7 @@ test_an_account_has_no_more_containers_and_memory_than_its_limits() {
 	refused "memory: '0' is neither a size" account limit small --memory 0
 	refused "containers: 'many' is neither a number" account limit small --containers many
 	refused "say --containers, --memory or --disk" account limit small
-	refused "show takes no limits" account show small --disk 1g
+	refused "show takes no --disk" account show small --disk 1g
 	refused "no account nobody" account limit nobody --disk 1g
 	is "$(curl_as small -o /dev/null -w '%{http_code}' -d '{"memory":"none"}' "https://$DOCKER_ADDR/triton/v1/accounts/small/limits")" 403
 	is "$(account show small --json | jq .account.limits.memory)" $((128 << 20))

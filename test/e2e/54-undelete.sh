@@ -37,7 +37,7 @@ test_a_removed_volume_comes_back_as_it_was() {
 	refused "no files of a volume nosuch" volume undelete nosuch
 	refused "invalid characters" volume undelete data --to a/b
 	refused "is empty" volume undelete data --to ""
-	refused "takes neither --to" volume purge data --to x
+	refused "takes no --to" volume purge data --to x
 	is "$(volume undelete data --to copy --json | jq -r '.[] | "\(.volume) \(.state)"')" "copy successful"
 	is "$(file_of copy)" rows
 	docker volume rm copy

@@ -46,17 +46,17 @@ const char account_usage[] =
 	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
 
 const struct option account_options[] = {
-	OPTION_VALUE(admin, key, "key", 0, "FILE", "add: its SSH public keys (a .pub or authorized_keys file; - reads it from stdin)"),
-	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (devices, host mounts)"),
-	OPTION_VALUE(admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
-	OPTION_VALUE(admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
-	OPTION_VALUE(admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),
-	OPTION_VALUE(admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
-	OPTION_VALUE(admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
-	OPTION_VALUE(admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),
-	OPTION_SWITCH(admin, defaults, "default", 0, "limit: for accounts that are added from now on"),
-	OPTION_SWITCH(admin, force, "force", 0, "rm: also remove its containers and services"),
-	OPTION_SWITCH(admin, yes, "yes", 'y', "rm: do not ask"),
+	OPTION_VALUE_OF("add", admin, key, "key", 0, "FILE", "add: its SSH public keys (a .pub or authorized_keys file; - reads it from stdin)"),
+	OPTION_SWITCH_OF("add", admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (devices, host mounts)"),
+	OPTION_VALUE_OF("add limit", admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
+	OPTION_VALUE_OF("add limit", admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
+	OPTION_VALUE_OF("add limit", admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),
+	OPTION_VALUE_OF("add limit", admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
+	OPTION_VALUE_OF("add limit", admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
+	OPTION_VALUE_OF("add limit", admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),
+	OPTION_SWITCH_OF("limit", admin, defaults, "default", 0, "limit: for accounts that are added from now on"),
+	OPTION_SWITCH_OF("rm", admin, force, "force", 0, "rm: also remove its containers and services"),
+	OPTION_SWITCH_OF("rm", admin, yes, "yes", 'y', "rm: do not ask"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -497,10 +497,10 @@ static int account_rm(struct admin *c, char **word, struct err *e)
 int tool_account(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "add",     1, account_add,     ADMIN_TAKES_KEY | ADMIN_TAKES_OPERATOR | ADMIN_TAKES_LIMITS },
+		{ "add",     1, account_add, 0 },
 		{ "list",    0, account_list,    0 },
 		{ "show",    1, account_show,    0 },
-		{ "limit",   0, account_limit,   ADMIN_TAKES_LIMITS | ADMIN_TAKES_DEFAULT | ADMIN_OPTIONAL_WORD },
+		{ "limit",   0, account_limit,   ADMIN_OPTIONAL_WORD },
 		{ "disable", 1, account_disable, 0 },
 		{ "enable",  1, account_enable,  0 },
 		{ "operator", 2, account_operator, 0 },
@@ -508,7 +508,7 @@ int tool_account(int argc, char **argv)
 		{ "deny",    2, account_deny,    0 },
 		{ "suspend", 1, account_suspend, 0 },
 		{ "resume",  1, account_resume,  0 },
-		{ "rm",      1, account_rm,      ADMIN_TAKES_FORCE | ADMIN_TAKES_YES },
+		{ "rm",      1, account_rm, 0 },
 		{ 0 }
 	};
 

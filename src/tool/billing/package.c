@@ -24,13 +24,13 @@ const char package_usage[] =
 	"Sizes are written as 512m, 96g or 2t.\n";
 
 const struct option package_options[] = {
-	OPTION_VALUE(admin, size.cpus, "cpus", 0, "N", "add: CPUs on a full node, such as 1.5; on an idle one eight times as many may be used"),
-	OPTION_VALUE(admin, size.swap, "swap", 0, "SIZE", "add: on top of the memory"),
-	OPTION_VALUE(admin, size.disk, "disk", 0, "SIZE", "add: what a container may write, where there are disk quotas"),
-	OPTION_VALUE(admin, size.pids, "pids", 0, "N", "add: processes and threads"),
-	OPTION_VALUE(admin, size.io_weight, "io-weight", 0, "N", "add: 10 to 1000, its part of a busy disk"),
-	OPTION_VALUE(admin, price.stopped, "stopped", 0, "PRICE", "price: per hour of a container that does not run (default 0)"),
-	OPTION_VALUE(admin, price.from, "from", 0, "DAY", "price: today, or a day (UTC) such as 2026-11-01 (default tomorrow)"),
+	OPTION_VALUE_OF("add", admin, size.cpus, "cpus", 0, "N", "add: CPUs on a full node, such as 1.5; on an idle one eight times as many may be used"),
+	OPTION_VALUE_OF("add", admin, size.swap, "swap", 0, "SIZE", "add: on top of the memory"),
+	OPTION_VALUE_OF("add", admin, size.disk, "disk", 0, "SIZE", "add: what a container may write, where there are disk quotas"),
+	OPTION_VALUE_OF("add", admin, size.pids, "pids", 0, "N", "add: processes and threads"),
+	OPTION_VALUE_OF("add", admin, size.io_weight, "io-weight", 0, "N", "add: 10 to 1000, its part of a busy disk"),
+	OPTION_VALUE_OF("price", admin, price.stopped, "stopped", 0, "PRICE", "price: per hour of a container that does not run (default 0)"),
+	OPTION_VALUE_OF("price", admin, price.from, "from", 0, "DAY", "price: today, or a day (UTC) such as 2026-11-01 (default tomorrow)"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -140,9 +140,9 @@ int tool_package(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "list",   0, package_list,   0 },
-		{ "add",    2, package_add,    ADMIN_TAKES_SIZE },
+		{ "add",    2, package_add, 0 },
 		{ "remove", 1, package_remove, 0 },
-		{ "price",  2, package_price,  ADMIN_TAKES_PRICE },
+		{ "price",  2, package_price, 0 },
 		{ 0 }
 	};
 

@@ -45,26 +45,29 @@ const char door_usage[] =
 	"Let's Encrypt unless you give --acme; by enabling the door you accept the CA's terms.\n";
 
 const struct option door_options[] = {
-	OPTION_VALUE(admin, door.domain, "domain", 0, "DOMAIN",
-	             "enable: each account may use the names below LOGIN.DOMAIN"),
-	OPTION_VALUE(admin, door.address, "address", 0, "IP",
-	             "enable: serve on this address of a pool, which moves when a node fails"),
-	OPTION_VALUE(admin, door.email, "email", 0, "ADDRESS", "enable: the contact for the CA"),
-	OPTION_VALUE(admin, door.acme, "acme", 0, "URL",
-	             "enable: the CA's ACME directory; none: certificates come only from secrets"),
-	OPTION_VALUE(admin, door.acme_ca, "acme-ca", 0, "FILE",
-	             "enable: the root certificate of a private ACME server, in PEM"),
-	OPTION_VALUE(admin, door.acme_eab, "acme-eab", 0, "FILE",
-	             "enable: the CA's external account binding, as KEYID:KEY"),
-	OPTION_VALUE(admin, door.connections, "connections", 0, "N",
-	             "enable: the most that each door takes (default 20000)"),
-	OPTION_VALUE(
-		admin, door.proxies, "trusted-proxy", 0, "CIDR,...",
+	OPTION_VALUE_OF("enable", admin, door.domain, "domain", 0, "DOMAIN",
+	                "enable: each account may use the names below LOGIN.DOMAIN"),
+	OPTION_VALUE_OF("enable", admin, door.address, "address", 0, "IP",
+	                "enable: serve on this address of a pool, which moves when a node fails"),
+	OPTION_VALUE_OF("enable", admin, door.email, "email", 0, "ADDRESS",
+	                "enable: the contact for the CA"),
+	OPTION_VALUE_OF(
+		"enable", admin, door.acme, "acme", 0, "URL",
+		"enable: the CA's ACME directory; none: certificates come only from secrets"),
+	OPTION_VALUE_OF("enable", admin, door.acme_ca, "acme-ca", 0, "FILE",
+	                "enable: the root certificate of a private ACME server, in PEM"),
+	OPTION_VALUE_OF("enable", admin, door.acme_eab, "acme-eab", 0, "FILE",
+	                "enable: the CA's external account binding, as KEYID:KEY"),
+	OPTION_VALUE_OF("enable", admin, door.connections, "connections", 0, "N",
+	                "enable: the most that each door takes (default 20000)"),
+	OPTION_VALUE_OF(
+		"enable", admin, door.proxies, "trusted-proxy", 0, "CIDR,...",
 		"enable: believe the X-Forwarded-For of a CDN or load balancer at these addresses"),
-	OPTION_VALUE(admin, door.dns, "dns", 0, "NAME",
-	             "enable: the managers answer for this name with the doors that are up"),
-	OPTION_SWITCH(admin, follow, "follow", 'f', "log: wait for new requests"),
-	OPTION_VALUE(admin, tail, "tail", 'n', "N", "log: the last N requests (default 100)"),
+	OPTION_VALUE_OF("enable", admin, door.dns, "dns", 0, "NAME",
+	                "enable: the managers answer for this name with the doors that are up"),
+	OPTION_SWITCH_OF("log", admin, follow, "follow", 'f', "log: wait for new requests"),
+	OPTION_VALUE_OF("log", admin, tail, "tail", 'n', "N",
+	                "log: the last N requests (default 100)"),
 	ADMIN_OPTIONS,
 	ACT_AS_OPTION(admin, act_as),
 	OPTION_END,
@@ -378,12 +381,9 @@ static int door_log(struct admin *c, char **word, struct err *e)
 int tool_door(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "status", 0, door_status, 0 },
-		{ "log", 0, door_log, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_FOLLOW },
-		{ "enable", 0, door_enable, ADMIN_TAKES_DOOR },
-		{ "renew", 1, door_renew, 0 },
-		{ "disable", 0, door_disable, 0 },
-		{ 0 },
+		{ "status", 0, door_status, 0 },   { "log", 0, door_log, ADMIN_OPTIONAL_WORD },
+		{ "enable", 0, door_enable, 0 },   { "renew", 1, door_renew, 0 },
+		{ "disable", 0, door_disable, 0 }, { 0 },
 	};
 
 	return admin_verbs("door", door_options, verbs, argc, argv);

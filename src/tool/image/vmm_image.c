@@ -28,8 +28,9 @@ const char system_usage[] =
 	"do that by themselves.\n";
 
 const struct option system_options[] = {
-	OPTION_SWITCH(admin, dry_run, "dry-run", 0, "update: only print what is due"),
-	OPTION_SWITCH(admin, force, "force", 0, "update: also from another build of this version"),
+	OPTION_SWITCH_OF("update", admin, dry_run, "dry-run", 0, "update: only print what is due"),
+	OPTION_SWITCH_OF("update", admin, force, "force", 0,
+	                 "update: also from another build of this version"),
 	ADMIN_OPTIONS,
 	OPTION_END,
 };
@@ -114,7 +115,7 @@ int tool_system(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "add", 1, add, 0 },
-		{ "update", 0, system_update, ADMIN_TAKES_FORCE | ADMIN_TAKES_DRY_RUN },
+		{ "update", 0, system_update, 0 },
 		{ 0 },
 	};
 

@@ -36,7 +36,8 @@ const struct option fwrule_options[] = {
 	ADMIN_TARGET_AT(admin, run_dir, as),
 	ACT_AS_OPTION(admin, act_as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
-	OPTION_SWITCH(admin, log, "log", 0, "add: log the connections that the rule decides"),
+	OPTION_SWITCH_OF("add", admin, log, "log", 0,
+	                 "add: log the connections that the rule decides"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_END,
 };
@@ -205,7 +206,7 @@ static int unguard(struct admin *c, char **word, struct err *e)
 int tool_fwrule(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "add", 1, add, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_LOG },
+		{ "add", 1, add, ADMIN_OPTIONAL_WORD },
 		{ "list", 0, list, 0 },
 		{ "remove", 1, remove_rule, 0 },
 		{ "enable", 1, enable, 0 },

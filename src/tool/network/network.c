@@ -35,9 +35,9 @@ const char network_usage[] =
 #define ADD_VALUE(member, value, help) \
 	OPTION_VALUE(network_flags, add.member, #member, 0, value, "add: " help)
 
-#define AT_OPTION(type, at)                     \
-	OPTION_VALUE(type, at, "at", 0, "TIME", \
-	             "who: at 2027-01-05T09:30:00Z, or 2h for two hours ago")
+#define AT_OPTION(type, at)                               \
+	OPTION_VALUE_OF("who", type, at, "at", 0, "TIME", \
+	                "who: at 2027-01-05T09:30:00Z, or 2h for two hours ago")
 
 const struct option network_options[] = {
 	ADD_VALUE(subnet, "CIDR", "the LAN, such as 192.0.2.0/24"),
@@ -278,7 +278,7 @@ int tool_network(int argc, char **argv)
 		{ "list", 0, network_list, 0 },
 		{ "show", 1, network_show, 0 },
 		{ "remove", 1, network_remove, 0 },
-		{ "who", 1, network_who, ADMIN_TAKES_AT },
+		{ "who", 1, network_who, 0 },
 		{ 0 },
 	};
 	auto_arena a = ARENA_INIT;

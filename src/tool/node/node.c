@@ -43,13 +43,13 @@ const char node_usage[] =
 	"here, or have their disks managed.\n";
 
 const struct option node_options[] = {
-	OPTION_SWITCH(admin, force, "force", 0, "remove: delete what the refusal has named; disk replace: erase what is on DISK"),
-	OPTION_SWITCH(admin, give_up_objects, "give-up-objects", 0, "remove: lose the objects that only this node has, but force nothing else"),
-	OPTION_SWITCH(admin, dry_run, "dry-run", 0, "remove: only print what would be saved and what would be lost"),
-	OPTION_SWITCH(admin, all, "all", 0, "upgrade: one node after the other, the leader last"),
-	OPTION_SWITCH(admin, move_data, "move-data", 0, "drain: move volumes and containers with their files, and wait"),
-	OPTION_SWITCH(admin, worker, "worker", 0, "accept: as a worker (the default once there are three managers)"),
-	OPTION_SWITCH(admin, manager, "manager", 0, "accept: as a manager"),
+	OPTION_SWITCH_OF("disk remove", admin, force, "force", 0, "remove: delete what the refusal has named; disk replace: erase what is on DISK"),
+	OPTION_SWITCH_OF("remove", admin, give_up_objects, "give-up-objects", 0, "remove: lose the objects that only this node has, but force nothing else"),
+	OPTION_SWITCH_OF("remove", admin, dry_run, "dry-run", 0, "remove: only print what would be saved and what would be lost"),
+	OPTION_SWITCH_OF("upgrade", admin, all, "all", 0, "upgrade: one node after the other, the leader last"),
+	OPTION_SWITCH_OF("drain", admin, move_data, "move-data", 0, "drain: move volumes and containers with their files, and wait"),
+	OPTION_SWITCH_OF("accept", admin, worker, "worker", 0, "accept: as a worker (the default once there are three managers)"),
+	OPTION_SWITCH_OF("accept", admin, manager, "manager", 0, "accept: as a manager"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -287,17 +287,17 @@ int tool_node(int argc, char **argv)
 		{ "show",     1, node_show,     0 },
 		{ "df",       1, node_df,       0 },
 		{ "report",   1, node_report_write, ADMIN_OPTIONAL_WORD },
-		{ "accept",   0, node_accept,   ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ROLE },
+		{ "accept",   0, node_accept,   ADMIN_OPTIONAL_WORD },
 		{ "promote",  1, node_promote,  0 },
 		{ "demote",   1, node_demote,   0 },
-		{ "drain",    1, node_drain,    ADMIN_TAKES_MOVE_DATA },
+		{ "drain",    1, node_drain, 0 },
 		{ "activate", 1, node_activate, 0 },
 		{ "label",    2, node_label,    0 },
 		{ "reboot",   1, node_reboot,   0 },
 		{ "poweroff", 1, node_poweroff, 0 },
-		{ "upgrade",  1, node_upgrade,  ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALL },
-		{ "disk",     2, node_disk,     ADMIN_OPTIONAL_WORD | ADMIN_TAKES_FORCE },
-		{ "remove",   1, node_remove,   ADMIN_TAKES_FORCE | ADMIN_TAKES_GIVE_UP_OBJECTS | ADMIN_TAKES_DRY_RUN },
+		{ "upgrade",  1, node_upgrade,  ADMIN_OPTIONAL_WORD },
+		{ "disk",     2, node_disk,     ADMIN_OPTIONAL_WORD },
+		{ "remove",   1, node_remove, 0 },
 		{ 0 }
 	};
 

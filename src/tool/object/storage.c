@@ -36,9 +36,10 @@ const char storage_usage[] =
 	"                      AWS_DEFAULT_REGION, and AWS_CA_BUNDLE\n";
 
 const struct option storage_options[] = {
-	OPTION_SWITCH(admin, all, "all", 0, "check: also those that are short of copies"),
-	OPTION_VALUE(admin, price.from, "from", 0, "DAY",
-	             "price: its first day (default tomorrow)"),
+	OPTION_SWITCH_OF("check", admin, all, "all", 0,
+	                 "check: also those that are short of copies"),
+	OPTION_VALUE_OF("price", admin, price.from, "from", 0, "DAY",
+	                "price: its first day (default tomorrow)"),
 	ADMIN_OPTIONS,
 	OPTION_END,
 };
@@ -251,10 +252,10 @@ int tool_storage(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "status", 0, storage_status, 0 },
 		{ "prune", 0, storage_prune, 0 },
-		{ "check", 0, storage_check, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALL },
+		{ "check", 0, storage_check, ADMIN_OPTIONAL_WORD },
 		{ "scrub", 0, storage_scrub, 0 },
 		{ "adopt", 1, storage_adopt, 0 },
-		{ "price", 1, storage_price, ADMIN_TAKES_PRICE },
+		{ "price", 1, storage_price, 0 },
 		{ "set", 2, storage_set, 0 },
 		{ 0 },
 	};

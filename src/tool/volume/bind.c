@@ -17,7 +17,8 @@ const char bind_usage[] =
 	"`remove` deletes PATH and all below it in the data center; local files stay.\n";
 
 const struct option bind_options[] = {
-	OPTION_SWITCH(admin, force, "force", 0, "remove: remove it even if a container binds it"),
+	OPTION_SWITCH_OF("remove", admin, force, "force", 0,
+	                 "remove: remove it even if a container binds it"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	AS_OPTION(admin, as),
 	ACT_AS_OPTION(admin, act_as),
@@ -163,7 +164,7 @@ int tool_bind(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "list", 0, list, ADMIN_OPTIONAL_WORD },
-		{ "remove", 1, remove_path, ADMIN_TAKES_FORCE },
+		{ "remove", 1, remove_path, 0 },
 		{ 0 },
 	};
 

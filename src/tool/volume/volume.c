@@ -79,16 +79,20 @@ const struct option volume_options[] = {
 	ADMIN_TARGET_AT(admin, run_dir, as),
 	ACT_AS_OPTION(admin, act_as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
-	OPTION_SWITCH(admin, all, "all", 0,
-	              "@list, moves\n"
-	              "for operators: list those of all accounts"),
-	OPTION_SWITCH(admin, removed.listed, "removed", 0, "list: show the removed volumes"),
-	OPTION_VALUE(admin, removed.to, "to", 0, "NEW", "undelete: give it this name"),
-	OPTION_SWITCH(
-		admin, removed.replace, "replace", 0,
+	OPTION_SWITCH_OF("list moves", admin, all, "all", 0,
+	                 "@list, moves\n"
+	                 "for operators: list those of all accounts"),
+	OPTION_SWITCH_OF("list", admin, removed.listed, "removed", 0,
+	                 "list: show the removed volumes"),
+	OPTION_VALUE_OF("undelete", admin, removed.to, "to", 0, "NEW",
+	                "undelete: give it this name"),
+	OPTION_SWITCH_OF(
+		"undelete", admin, removed.replace, "replace", 0,
 		"undelete: if the volume exists, exchange its files and restart its containers"),
-	OPTION_SWITCH(admin, alone, "alone", 0, "move: leave the other volumes of its project"),
-	OPTION_SWITCH(admin, if_down, "if-down", 0, "restore: refuse if the volume's node is up"),
+	OPTION_SWITCH_OF("move", admin, alone, "alone", 0,
+	                 "move: leave the other volumes of its project"),
+	OPTION_SWITCH_OF("restore", admin, if_down, "if-down", 0,
+	                 "restore: refuse if the volume's node is up"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_END,
 };
@@ -518,18 +522,18 @@ static int restore(struct admin *c, char **word, struct err *e)
 int tool_volume(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "list", 0, list, ADMIN_TAKES_ALL | ADMIN_TAKES_REMOVED },
-		{ "undelete", 1, volume_undelete, ADMIN_TAKES_TO },
+		{ "list", 0, list, 0 },
+		{ "undelete", 1, volume_undelete, 0 },
 		{ "purge", 1, volume_purge, 0 },
-		{ "move", 1, volume_move_verb, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALONE },
+		{ "move", 1, volume_move_verb, ADMIN_OPTIONAL_WORD },
 		{ "gather", 1, volume_gather, ADMIN_OPTIONAL_WORD },
-		{ "moves", 0, volume_list_moves, ADMIN_TAKES_ALL },
+		{ "moves", 0, volume_list_moves, 0 },
 		{ "abort", 1, volume_abort_move, 0 },
 		{ "finalize", 1, volume_finalize_move, 0 },
 		{ "snapshot", 1, snapshot, ADMIN_OPTIONAL_WORD },
 		{ "set", 2, set, ADMIN_MORE_WORDS },
 		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },
-		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_IF_DOWN },
+		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD },
 		{ "get", 2, get, 0 },
 		{ "remove-snapshot", 1, remove_snapshot, 0 },
 		{ 0 },
