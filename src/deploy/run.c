@@ -276,7 +276,7 @@ static int phase_attempt(struct run *r, struct err *e)
 		return -1;
 	if (next < 0 && may_fall_back(r)) {
 		p->as_account = r->is_resumed = true;
-		run_say(r, "%.*s may not go on, so it goes on with the rights of the account: %s",
+		run_say(r, "%.*s lacks the right to finish, so the account's rights are used: %s",
 		        STR_ARG(r->op.author.login), e->msg);
 		return run_report(r, e);
 	}

@@ -58,7 +58,8 @@ static int filter_check(struct ip ip, struct str host, int port, bool udp, struc
 		return err_set(
 			e, EACCES,
 			"%.*s is at an address where registries are not allowed; an operator "
-			"can open a private range with except: in block-outgoing",
+			"can open a private range by adding except:SUBNET to the list in "
+		        "block-outgoing",
 			STR_ARG(host));
 	if (outgoing_filter_refuses(&self.filter, ip, (uint16_t)port, udp))
 		return err_set(e, EACCES,

@@ -9,6 +9,7 @@
 #include "tool/options.h"
 
 #define ADMIN_RUN_DIR "/run/triton"
+#define ADMIN_GOES_ON "\ntriton: interrupted; the data center finishes what it has begun\n"
 
 struct admin {                                        /* zeroed */
 	const char *run_dir, *as;                     /* after admin_choose(), exactly one is set */

@@ -105,3 +105,18 @@ int tty_confirm_file(const char *name, const char *what, struct err *e)
 		return 0;
 	return err_set(e, ECANCELED, "nothing was written; to write that file without this question, give ./%s", name);
 }
+
+static struct str interruption_advice;
+
+static void interrupted(int sig)
+{
+	(void)!write(STDERR_FILENO, interruption_advice.p, interruption_advice.n);
+	_exit(128 + sig);
+}
+
+void tty_on_interruption(const char *advice)
+{
+	interruption_advice = str_of(advice);
+	signal(SIGINT, advice ? interrupted : SIG_DFL);
+	signal(SIGTERM, advice ? interrupted : SIG_DFL);
+}

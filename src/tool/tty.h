@@ -15,4 +15,7 @@ int tty_confirm(const char *question, struct err *e);
  * It asks only if both stdin and stdout are a terminal, so a program may use any name. Errors: ECANCELED. */
 int tty_confirm_file(const char *name, const char *what, struct err *e);
 
+/* From now on, SIGINT and SIGTERM print `advice`, which must stay valid, and end the process. NULL: they end it silently again. */
+void tty_on_interruption(const char *advice);
+
 #endif

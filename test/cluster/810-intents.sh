@@ -68,11 +68,12 @@ test_a_node_is_removed_after_its_client_was_killed() {
 	volume_on n3 books -o snapshot=1h -o failover=snapshot
 	laptop volume snapshot books first
 	ann run -d --name reader --restart always --stop-timeout 5 -v books:/d bb:1 sh -c 'trap "" TERM; sleep 1000'
-	"$TRITON" node remove n3 --force --run-dir "$RUN/1" &
+	"$TRITON" node remove n3 --force --run-dir "$RUN/1" 2>"$C/said" &
 	client=$!
 	until_is 20 n3 intents
-	kill -9 $client
+	kill $client
 	until_is 60 "" intents
+	grep "the data center finishes" "$C/said"
 	is "$(operator node list --json | jq -r 'map(.node.name) | sort | join(" ")')" "n1 n2"
 	is "$(ann run --rm -v books:/d bb:1 cat /d/file)" books
 }

@@ -41,8 +41,10 @@ int s3_owner_check(struct s3 *s, const char *header, struct err *e)
 
 	if (!expected.p || str_eq(expected, s->owner) || str_eq(expected, s3_owner_id(s)))
 		return 0;
-	return err_set(e, EPERM, "bucket %.*s does not belong to the account in %s",
-	               STR_ARG(s->bucket), header);
+	return err_set(
+		e, EPERM,
+		"bucket %.*s does not belong to the account in %s, or is not shared with you",
+		STR_ARG(s->bucket), header);
 }
 
 static struct pairs facts_of(struct s3 *s, struct arena *a)

@@ -117,6 +117,12 @@ int outgoing_parse(struct arena *a, struct str text, struct outgoing_block *out,
 				"as private,servers,tcp/25,udp/6660-6669,except:192.168.7.0/24",
 				STR_ARG(str_head(item, 60)));
 	}
+	if (out->exceptions.n && !closed.n && !out->private_ranges && !out->servers)
+		return err_set(
+			e, EINVAL,
+			"block-outgoing has an exception but closes no address; the new list "
+			"replaces the old one, so give all of it, such as " OUTGOING_DEFAULT
+			"," OUTGOING_EXCEPT "192.168.7.0/24");
 	for (size_t i = 0; i < closed.n; i++)
 		outgoing_close(a, out, closed.v[i]);
 	if (out->private_ranges)

@@ -431,6 +431,7 @@ static int suspension_change(struct admin *c, const char *login, bool suspend, s
 	struct suspension_progress done = { 0 };
 
 	c->http.stall_ms = -1;
+	tty_on_interruption(ADMIN_GOES_ON);
 	if (!c->json && isatty(STDERR_FILENO))
 		fprintf(stderr, "%s the containers of %s...\n", suspend ? "Stopping" : "Starting", login);
 	if (admin_ask(c, "POST", admin_path(c, "/triton/v1/accounts/", login, suspend ? "/suspend" : "/resume"), suspension_progress_fields, &done, e))
@@ -491,6 +492,7 @@ static int account_rm(struct admin *c, char **word, struct err *e)
 			return err_set(e, ECANCELED, "account %s was not removed", word[0]);
 	}
 	c->http.stall_ms = -1;                        /* a million objects take minutes */
+	tty_on_interruption(ADMIN_GOES_ON);
 	return account_change(c, "DELETE", word[0], c->force ? "?force=1" : "", "gone", e);
 }
 

@@ -8,6 +8,7 @@
 #include "tool/deploy/folder.h"
 #include "tool/deploy/model.h"
 #include "tool/profile.h"
+#include "tool/tty.h"
 #include "tool/volume/sync.h"
 
 #include <errno.h>
@@ -265,7 +266,7 @@ static int attempt(void *result, struct err *e)
 	const struct json *release = NULL;
 
 	r->plan = (struct plan){ 0 };
-	deploy_on_interruption("\ntriton deploy: interrupted before it has changed any service\n");
+	tty_on_interruption("\ntriton deploy: interrupted before it has changed any service\n");
 	if (deploy_survey(d, e) || deploy_queue(d, e))
 		return -1;
 	if (d->rollback)

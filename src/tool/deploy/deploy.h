@@ -99,8 +99,7 @@ int64_t deploy_repeats(const struct deploy *d);
 int deploy_turn_await(struct deploy *d, struct err *e); /* ESTALE if it has had to wait */
 /* Asks unless `question` is NULL, and takes the lock. ESTALE if the plan no longer holds. */
 int deploy_lock_confirmed(struct deploy *d, const char *question, struct err *e);
-void deploy_on_interruption(const char *advice); /* NULL: it ends silently again */
-void deploy_release(struct deploy *d);           /* its lock and its session with the tree */
+void deploy_release(struct deploy *d); /* its lock and its session with the tree */
 
 /* --- handover.c --- */
 

@@ -2,6 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
+#include "tool/tty.h"
 
 #include <errno.h>
 
@@ -98,7 +99,7 @@ static int end_show(struct deploy *d, struct err *e)
 	const struct json *op = d->operation;
 	bool is_done = json_is(op, "phase", "done");
 
-	deploy_on_interruption(NULL);
+	tty_on_interruption(NULL);
 	JSON_EACH (warning, json_at(op, "warnings"))
 		note(&d->findings, "%s", warning->text);
 	if (json_is(op, "kind", "failover"))
@@ -125,7 +126,7 @@ static int follow(struct deploy *d, int64_t number, struct err *e)
 
 static void interruption_expect(struct deploy *d, int64_t number)
 {
-	deploy_on_interruption(
+	tty_on_interruption(
 		arena_printf(d->a,
 	                     "\nOperation %lld goes on. `triton project wait %s` follows it, and "
 	                     "`triton project cancel %s` makes it go back.\n",
@@ -175,7 +176,7 @@ int deploy_hand_over(struct deploy *d, enum operation_kind kind, struct operatio
 		                               .request = *q };
 	const struct json *answer;
 
-	deploy_on_interruption(
+	tty_on_interruption(
 		"\nInterrupted during the hand-over; `triton project show` says whether "
 		"an operation has begun.\n");
 	if (!(answer = begin_send(d, &begin, e)))

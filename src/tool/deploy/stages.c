@@ -248,18 +248,3 @@ void deploy_release(struct deploy *d)
 	lock_release(d);
 	sync_disconnect(&d->dc.tree);
 }
-
-static struct str interruption_advice;
-
-static void interrupted(int sig)
-{
-	(void)!write(STDERR_FILENO, interruption_advice.p, interruption_advice.n);
-	_exit(128 + sig);
-}
-
-void deploy_on_interruption(const char *advice)
-{
-	interruption_advice = str_of(advice);
-	signal(SIGINT, advice ? interrupted : SIG_DFL);
-	signal(SIGTERM, advice ? interrupted : SIG_DFL);
-}

@@ -240,6 +240,7 @@ int node_remove(struct admin *c, char **word, struct err *e)
 	if (confirm(c, word[0], e))
 		return -1;
 	c->http.answer_ms = ANSWER_MS;
+	tty_on_interruption(ADMIN_GOES_ON);
 	if (admin_open(c, "DELETE", admin_path(c, "/triton/v1/nodes/", word[0], query), STR_NONE,
 	               e) ||
 	    answer_read(c, &out, e))

@@ -121,3 +121,10 @@ TEST(an_exception_opens_its_addresses_but_no_port_and_no_smaller_subnet)
 	CHECK(!refuses("fd00::7", 80, false) && refuses("fd00::6", 80, false));
 	CHECK_ERR(parse("except:lan"), e, "\"except:lan\"");
 }
+
+TEST(an_exception_alone_is_refused_since_it_would_open_everything)
+{
+	CHECK_ERR(parse("except:10.1.0.0/16"), e, "replaces the old one");
+	CHECK_ERR(parse("tcp/25,except:10.1.0.0/16"), e, "closes no address");
+	CHECK_OK(parse("10.0.0.0/8,except:10.1.0.0/16"), e);
+}
