@@ -19,10 +19,9 @@
 
 /* The manual cites this one. */
 #define MSG_CLIENT_TOO_OLD "this triton is too old for the data center"
-#define MSG_NODE_TOO_OLD                                                                       \
-	"runs a release before 0.8.0, which cannot run beside this one; upgrade all nodes at " \
-	"once "                                                                                \
-	"with `triton install`"
+#define MSG_NODE_TOO_OLD                                                  \
+	"runs a release before 0.8.0, which cannot run beside this one; " \
+	"upgrade all nodes at once with `triton install`"
 /* Its argument is the URL of CloudAPI. */
 #define MSG_CLIENT_DOWNLOAD                                                                  \
 	"eval \"$(triton env)\"; curl -fsS --cacert \"$DOCKER_CERT_PATH/ca.pem\" -o triton " \

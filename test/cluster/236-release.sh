@@ -264,6 +264,28 @@ test_the_data_of_156f5c1_are_whole() {
 test_the_releases_snapshot_and_copy_of_156f5c1_work() { releases_work 156f5c1; }
 test_the_backup_with_data_of_156f5c1_opens_whole() { backup_with_projects_opens 156f5c1; }
 
+# A mock and curl play the worker, which has not been upgraded.
+test_a_node_of_156f5c1_is_refused_until_it_is_upgraded() {
+	local peer=$C/1/worker/peer advice="runs a release before 0.8.0.*upgrade all nodes at once"
+	unpack 156f5c1
+	nsenter --net="/run/netns/$NS-2" timeout 100 python3 test/cluster/lib/old-peer.py "$peer" &
+	mock=$!
+	trap 'kill $mock' EXIT
+	until_ok 10 eval 'on 2 ss -ltn | grep :2377'
+	fixture_serve
+	until_ok 20 grep "cannot be reached.*$advice" "$C/1/serve.err"
+	admin status | grep "$advice"
+	on 2 curl -sk --noproxy '*' --cert "$peer/cert.pem" --key "$peer/key.pem" -X POST \
+		https://10.77.0.1:2377/link | grep "$advice"
+	is "$(admin status --json | jq .records)" 14
+
+	trap - EXIT
+	kill $mock && { wait $mock || :; }
+	mv "$C/1/worker" "$C/2/data"
+	worker_serve
+	until_ok 30 eval 'admin status --json | jq -e ".records > 14"'
+}
+
 test_the_data_and_interface_of_8c67e3e_are_whole() {
 	data_directory_opens 8c67e3e
 	interface_is_there

@@ -1,6 +1,8 @@
 /* Problems of nodes and their machines. */
 #include "api/problem/list.h"
 
+#include "base/version.h"
+#include "model/messages.h"
 #include "model/node/check.h"
 #include "model/node/node_address.h"
 #include "model/node/node_kind.h"
@@ -84,18 +86,33 @@ static struct str loss_remedy(const struct problem_search *s, struct str name,
 	                    removal_command(s->a, name, survivors));
 }
 
+/* By its record, since nobody asks a lost node why it is silent. */
+static bool node_is_too_old(const struct problem_search *s, const struct node_status *n)
+{
+	struct node record = { 0 };
+	struct err unknown;
+
+	return view_get(s->t, s->a, key_make(s->a, KEY_NODE, n->id), node_fields, &record,
+	                &unknown) > 0 &&
+	       record.records < RECORDS_0_8;
+}
+
 static void node_down_report(struct problem_search *s, const struct node_status *n,
                              const struct nodes *survivors)
 {
 	struct problem p = { .kind = STR("node"), .name = n->name };
 	struct str said = n->problem, why;
+	bool is_too_old = node_is_too_old(s, n);
 
 	if (str_starts(said, n->id)) /* "ID: connect to ..." */
 		said = str_drop(said, n->id.n + 2);
 	why = said.n ? arena_printf(s->a, "%.*s; ", STR_ARG(said)) : STR("");
+	if (is_too_old)
+		why = STR("it " MSG_NODE_TOO_OLD "; ");
 	if (n->planned.n) {
 		p.wait = WAIT_LONG;
-		problem_reportf(s, p, "it is %.*s; start it, or run `%s`", STR_ARG(n->planned),
+		problem_reportf(s, p, "%sit is %.*s; start it, or run `%s`",
+		                is_too_old ? why.p : "", STR_ARG(n->planned),
 		                removal_command(s->a, n->name, survivors));
 	} else if (!n->server && str_is(n->state, "lost")) {
 		p.wait = WAIT_LONG;

@@ -6,6 +6,7 @@
 #include "base/fd.h"
 #include "base/ip.h"
 #include "base/log.h"
+#include "base/version.h"
 #include "codec/hex.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/json.h"
@@ -253,6 +254,7 @@ static void response_headers(struct req *r, struct buf *b)
 	const struct peer *p = r->listener->ctx;
 	const struct member *m = r->principal;
 
+	buf_printf(b, RECORDS_HEADER ": %d\r\n", triton_records);
 	if (m && m->leaving)
 		buf_puts(b, REMOVED_HEADER ": 1\r\n");
 	if (p->lineage.n)
@@ -270,6 +272,8 @@ static int authorize(struct req *r, struct err *e)
 		e->code = EACCES;
 		return -1;
 	}
+	if (peer_check_release(r->listener->ctx, &r->arena, m->id, req_header(r, RECORDS_HEADER), e))
+		return -1;
 	if (m->leaving && !(r->endpoint && r->endpoint->flags & LEAVING_TOO))
 		return err_set(e, EACCES, "node %.*s was removed from this data center", STR_ARG(m->id));
 	if (!(r->endpoint && r->endpoint->flags & WORKERS_TOO) && peer_asker_is_worker(r))
@@ -409,8 +413,8 @@ bool peer_has_key(struct arena *a, const struct conn *c, const struct member *m)
 
 int peer_request(struct peer *p, struct arena *a, const struct member *m, const char *path, struct http_client *c, struct http_head *head, struct err *e)
 {
-	struct str port, headers = arena_printf(a, "Connection: Upgrade\r\nUpgrade: tcp\r\nTriton-Server: %lld\r\nTriton-Address: %.*s\r\n" LINEAGE_HEADER ": %.*s\r\n%s",
-	                                        (long long)peer_own_server(p, a), STR_ARG(p->address), STR_ARG(p->lineage), peer_authority_header().p);
+	struct str port, headers = arena_printf(a, "Connection: Upgrade\r\nUpgrade: tcp\r\nTriton-Server: %lld\r\nTriton-Address: %.*s\r\n" LINEAGE_HEADER ": %.*s\r\n" RECORDS_HEADER ": %d\r\n%s",
+	                                        (long long)peer_own_server(p, a), STR_ARG(p->address), STR_ARG(p->lineage), triton_records, peer_authority_header().p);
 	int64_t number;
 
 	*c = (struct http_client){ .host = m->id, .tls = true, .trust = peer_trust(p, m), .identity = p->tls, .connect_ms = 3000, .stall_ms = 10000 };
@@ -425,7 +429,7 @@ int peer_request(struct peer *p, struct arena *a, const struct member *m, const 
 		return err_set(e, EACCES, "who answers at %.*s has not the key of node %.*s", STR_ARG(m->address), STR_ARG(m->id));
 	if (http_header(head, REMOVED_HEADER).n && peer_is_manager(p, m, c->conn))
 		peer_told_removed(p);
-	return 0;
+	return peer_check_release(p, a, m->id, http_header(head, RECORDS_HEADER), e);
 }
 
 struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, const char *path, struct str *ahead, struct err *e)

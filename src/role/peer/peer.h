@@ -21,6 +21,7 @@
 
 #define LINEAGE_HEADER "Triton-Lineage"              /* on every request and response; absent: empty */
 #define REMOVED_HEADER "Triton-Removed"              /* on a rejection: the caller has no record */
+#define RECORDS_HEADER "Triton-Records"              /* on every request and response since 0.9.0: base/version.h */
 #define MET_MAX        1024
 
 struct member {                                       /* a node as we know it, or as it showed itself */
@@ -84,6 +85,9 @@ bool peer_has_worker_certificate(const struct member *m, const struct conn *c);
 bool peer_asker_is_worker(const struct req *r);       /* by its record or by its certificate */
 /* Is it believed about the log and its lineage? While our state is behind, only its certificate counts. */
 bool peer_is_manager(const struct peer *p, const struct member *m, const struct conn *c);
+
+/* role/peer/release.c. Fails for a node before 0.8.0. `said`: its RECORDS_HEADER, or empty */
+int peer_check_release(struct peer *p, struct arena *a, struct str id, struct str said, struct err *e);
 
 /* role/peer/authority.c */
 int  peer_authority_init(const struct peer *p, struct str cert_pem, struct err *e);
