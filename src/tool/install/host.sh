@@ -215,6 +215,9 @@ put_program() {
 	fi
 }
 
+# For a node that is stopped. The images come first, since a repeat looks only at the program.
+replace_program() { replace_images && put_program; }
+
 # --- the service ---
 
 last_words() {

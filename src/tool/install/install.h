@@ -259,6 +259,13 @@ int profiles_mend(struct install *i, const struct step *step, struct err *e);
 void profiles_learn_managers(struct install *i);
 const char *context_name(struct install *i); /* NULL if there is no such Docker context */
 
+/* --- upgrade_at_once.c --- */
+
+bool hosts_are_too_old(const struct install *i); /* one has a node before 0.8.0 */
+bool hosts_are_torn(
+	const struct install *i); /* and another this release, so neither may have a quorum */
+void plan_upgrade_at_once(struct install *i);
+
 /* --- recovery.c, removal.c, restore.c --- */
 
 bool leavers_were_majority(const struct install *i);

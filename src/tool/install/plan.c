@@ -59,6 +59,10 @@ static int plan_changes(struct install *i, struct err *e)
 
 static int plan_choose(struct install *i, struct err *e)
 {
+	if (hosts_are_torn(i) || (hosts_are_too_old(i) && i->dc.status.quorum)) {
+		plan_upgrade_at_once(i);
+		return 0;
+	}
 	if (survey_count(i, HOST_STOPPED)) {
 		plan_starts(i);
 		i->plan_is_partial = true;

@@ -274,8 +274,9 @@ int survey_all(struct install *i, struct err *e)
 		if (!i->manager && h->state == HOST_RUNNING && !h->worker && !h->has_left)
 			i->manager = h;
 	}
-	/* Without the nodes that are to be started, there may be no quorum. */
-	if (!i->manager || survey_count(i, HOST_STOPPED) || data_disks_are_unmounted(i))
+	/* Without the nodes that are to be started or upgraded, there may be no quorum. */
+	if (!i->manager || survey_count(i, HOST_STOPPED) || hosts_are_torn(i) ||
+	    data_disks_are_unmounted(i))
 		return 0;
 	if (members_read(i, e) || (i->dc.status.quorum && settings_read(i, e)))
 		return -1;
