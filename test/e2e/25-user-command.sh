@@ -334,3 +334,22 @@ test_a_key_that_a_user_has_added_to_the_account_goes_with_the_user() {
 	has "$(user remove boss)" "$added, which it had added to the account, is removed too"
 	has_not "$("$TRITON" key list me --json --run-dir "$RUN")" "$added"
 }
+
+# curl makes the first change of a deploy by the clients of 0.7.0 and of 0.6.0.
+test_an_old_client_is_told_how_to_fetch_the_right_one() {
+	local request said
+	users_begin
+	key_make al
+	exits 0 user add al --role deploy --key "$TMP/al/key.pub"
+	typed_by al "triton setup -k key -a me '$(grep -oP "'\Khttps://[^']*" <<<"$out")'"
+	for request in '/triton/v1/projects/old/lock {"holder":"laptop","version":0}' \
+		'/configs/create {"Name":"old.deploy-lock","Data":"Cg=="}'; do
+		said=$(typed_by al 'eval "$(triton env)"; cd "$DOCKER_CERT_PATH"; curl -sS --cacert ca.pem '"\
+			--cert cert.pem --key key.pem --json '${request#* }' https://\${DOCKER_HOST#tcp://}${request% *}")
+		has "$said" "too old"
+		rm -f "$TMP/al/triton"
+		typed_by al "$(jq -r .message <<<"${said}" | sed 's/.*fetch the right one: //')"
+		is "$("$TMP/al/triton" version)" "$("$TRITON" version)"
+	done
+	is "$(typed_by al 'triton project list --json; docker config ls -q -f name=old')" "[]"
+}
