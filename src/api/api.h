@@ -127,7 +127,7 @@ int container_of(struct req *r, struct container *c, struct err *e);
 int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *i, struct err *e);
 /* Before an operation of this node on the image's layers: they are here when it returns 0. Blocks while they come from another node. */
 int image_here(struct req *r, struct str id, struct err *e);
-/* Records an event that changes nothing. A failure, such as an older leader, is no error of the request. */
+/* Records an event that changes nothing. A failure is no error of the request. */
 void image_happened(struct req *r, struct str id, const char *action);
 /* CMD_IMAGE_REMOVE or CMD_IMAGE_PRUNE, as often as it takes; what went is added to `out`. Blocks. */
 int images_remove(struct req *r, int cmd, const struct field *f, const void *in, struct image_removed *out, struct err *e);

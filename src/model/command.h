@@ -96,7 +96,7 @@ struct image_removed {
 	bool    more;                                 /* it was too much for one command: send it again */
 };
 extern const struct field image_removed_fields[];
-struct removal { bool more; };                        /* the same of an account, which is disabled meanwhile, or a node. Older leaders answer nothing */
+struct removal { bool more; };                        /* the same of an account, which is disabled meanwhile, or a node */
 extern const struct field removal_fields[];
 
 struct node_join { struct str token; struct node node; bool named, system_image; }; /* the secret; id, name, key, address of the one that joins; as in join_request */

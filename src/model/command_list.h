@@ -300,7 +300,7 @@ DECLARE(CMD_IMAGE_PRUNE, 43, "image.prune", image_prune, cmd_image_prune, 0)
 /* container_event with an image's id: it was built ("create") or saved */
 DECLARE(CMD_IMAGE_EVENT, 46, "image.event", container_event, cmd_image_event, 0)
 /* image_step: a build found an image that came from elsewhere to be what `step` makes of `parent`. One that has a parent
- * keeps it. No event. Leaders of older builds do not know it */
+ * keeps it. No event */
 DECLARE(CMD_IMAGE_PARENT, 44, "image.parent", image_step, cmd_image_parent, 0)
 /* image_holdings, from a node: its keys H/ */
 DECLARE(CMD_IMAGE_HOLDINGS, 48, "image.holdings", image_holdings, cmd_image_holdings, FROM_NODE | WORKER_MAY)
@@ -449,9 +449,9 @@ DECLARE(CMD_STORAGE_EXPIRE, 170, "storage.expire", removal, cmd_storage_expire, 
 
 /* cluster_init: once, by serve's first start: cluster, packages, operator account */
 DECLARE(CMD_CLUSTER_INIT, 70, "cluster.init", cluster_init, cmd_cluster_init, FROM_NODE | MANAGERS_ONLY)
-/* datacenter_settings. Operators. EPERM while a node runs an older release */
+/* datacenter_settings. Operators */
 DECLARE(CMD_DATACENTER_SET, 75, "datacenter.set", datacenter_settings, cmd_datacenter_set, 0)
-/* by_name with the server's URL, or none. Operators. EPERM while a node runs an older release */
+/* by_name with the server's URL, or none. Operators */
 DECLARE(CMD_AUDIT_SYSLOG, 146, "audit.syslog", by_name, cmd_audit_syslog, 0)
 /* package -> package, what is 0 filled in. Operators. EEXIST "package X exists" */
 DECLARE(CMD_PACKAGE_ADD, 71, "package.add", package, cmd_package_add, 0)

@@ -329,17 +329,10 @@ static int datacenter_set(struct admin *c, char **word, struct err *e)
 		return audit_syslog_set(c, word[1], e) ? -1 : datacenter_show(c, word, e);
 	if (strcmp(word[0], "certificate") == 0)
 		return door_certificate_set(c, word[1], e);
-	if (parse_setting(word, &in, e) ||
-	    (settings_are_for_tenants(&in) && fetch(c, NULL, &now, e)))
-		return -1;
-	if (settings_are_for_tenants(&in) && !now.tenants.n)
-		return err_set(e, ENOTSUP, "that node runs an older release of triton; upgrade it");
-	if (fetch(c, &in, &now, e))
+	if (parse_setting(word, &in, e) || fetch(c, &in, &now, e))
 		return -1;
 	if (in.cloudapi_port)
 		await_move(c, &now);
-	if (in.encryption.n && !now.encryption.n)
-		return err_set(e, ENOTSUP, "that node runs an older release of triton; upgrade it");
 	if (in.encryption.n)
 		rc = await_switch(c, in.encryption, &now, e);
 	print(c, &now);

@@ -6,8 +6,7 @@
 #include "tool/admin.h"
 #include "tool/profile.h"
 
-/* Asks the node that `http` is set up for. False leaves `out` as it is: an older release does not
- * say. */
+/* Asks the node that `http` is set up for. False leaves `out` as it is. */
 bool managers_fetch(struct http_client *http, struct arena *a, struct strs *out);
 
 /* Connects c->http before a request, to another manager if its own does not answer. A request is

@@ -65,7 +65,7 @@ static void roles_print(struct admin *c, const struct role_lines *roles)
 
 static struct str used(struct arena *a, const struct node_status *n, int64_t all, int64_t free)
 {
-	if (n->stale || !n->cgroup.n)                 /* an older serve asks no other node */
+	if (n->stale || !n->cgroup.n)
 		return arena_printf(a, "? of %.*s", STR_ARG(table_size(a, all)));
 	return arena_printf(a, "%.*s of %.*s", STR_ARG(table_size(a, all - free)), STR_ARG(table_size(a, all)));
 }
@@ -241,11 +241,8 @@ static int status_show(struct admin *c, const char *node, struct err *e)
 
 	if (rc && !have_roles)
 		return here ? err_set(e, ESRCH, "%s", no_roles.msg) : -1;
-	s.quorum = !c->old;                           /* an older serve says it in a header only */
 	if (rc == 0)
 		rc = json_decode(&c->arena, answer, status_fields, &s, e);
-	if (rc == 0 && !c->json && !str_contains(answer, "\"problems\":"))
-		fputs("triton: warning: this node runs an older release, whose problems show only with --json\n", stderr);
 	if (!here)
 		have_roles = roles_fetch(c, node, &roles, &no_roles) == 0;
 	if (c->json) {

@@ -214,8 +214,8 @@ static int check_on(struct req *r, struct setup *s, const struct node *n, const 
 	if (rc)
 		return err_wrap(e, "node %.*s", STR_ARG(n->name));
 	said = str_drop(said, strlen(BACKUP_CHECK_FOUND));
-	if (json_decode(&r->arena, said, backup_finding_fields, &found, &(struct err){ 0 }))
-		found.repository = said; /* the node has a release up to 0.6.0 */
+	if (json_decode(&r->arena, said, backup_finding_fields, &found, e))
+		return err_wrap(e, "node %.*s", STR_ARG(n->name));
 	if (s->ids.n && !str_eq(s->found.repository, found.repository))
 		return 0;
 	s->found = found;

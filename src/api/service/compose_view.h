@@ -1,5 +1,5 @@
 /* The tasks of deployed projects, as the containers that Compose would have made. Their records do
- * not have Compose's labels and names: with those, the client of 0.6.0 would take them for what
+ * not have Compose's labels and names: with those, a deploy would take them for what
  * `docker compose up` has left, and remove them. */
 #ifndef API_SERVICE_COMPOSE_VIEW_H
 #define API_SERVICE_COMPOSE_VIEW_H

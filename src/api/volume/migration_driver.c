@@ -223,8 +223,7 @@ static bool is_shutting_down(struct driver *d)
 	return self.shutdown;
 }
 
-/* Fails only if the new copy is wrong. An older leader refuses the step, and then counts the check
- * as a part of the pause. */
+/* Fails only if the new copy is wrong. */
 static int check_patched(struct driver *d, struct err *e)
 {
 	struct err why;

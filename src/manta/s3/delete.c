@@ -44,10 +44,7 @@ static int key_delete(struct s3 *s, struct str etag, struct object *out, struct 
 		return -1;
 	c.parents = c.set_meta = true;
 	c.bypass = s3_bypasses(s);
-	if (object_command(s->o, CMD_OBJECT_REMOVE, &c, out, e) == 0 || e->code == ENOENT)
-		return 0;
-	/* A leader of an older release leaves it to us to take the mark off a folder. */
-	return e->code == ENOTEMPTY ? object_command(s->o, CMD_OBJECT_UPDATE, &c, NULL, e) : -1;
+	return object_command(s->o, CMD_OBJECT_REMOVE, &c, out, e) && e->code != ENOENT ? -1 : 0;
 }
 
 int s3_delete(struct s3 *s, struct err *e)

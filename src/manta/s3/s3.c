@@ -90,9 +90,6 @@ int s3_path_set(struct s3 *s, struct err *e)
 	if (key_path_split(s->o.a, text, &p, &key, e))
 		return -1;
 	s->path = key.n ? text : p.text;
-	if (key_path_is_ordinary(s->path))
-		return 0;
-	/* An older leader would take a//b for a/b. */
 	return 0;
 }
 

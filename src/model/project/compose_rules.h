@@ -1,5 +1,5 @@
 /* The labels by which `triton deploy` asks that a service behave as Compose's container does. The
- * rules themselves are in sched/compose.h. An older data center ignores these labels. */
+ * rules themselves are in sched/compose.h. */
 #ifndef MODEL_COMPOSE_RULES_H
 #define MODEL_COMPOSE_RULES_H
 

@@ -144,8 +144,7 @@ struct transfer_call {
 };
 extern const struct field transfer_call_fields[];
 
-/* On the socket of OP_VOLUME_FREEZE. FREEZE_READY asks whether no start is under way; older nodes
- * take it for a check. */
+/* On the socket of OP_VOLUME_FREEZE. FREEZE_READY asks whether no start is under way. */
 enum { FREEZE_READY = 'r', FREEZE_APPLY = 'a', FREEZE_CHECK = 'c' };
 #define FREEZE_MAX_MS 30000
 /* As FREEZE_READY, and the node thaws them FREEZE_BRIEF_MS after the first FREEZE_APPLY. */

@@ -106,7 +106,7 @@ static const struct route_book *book_open(struct txn *t, struct err *e)
 
 /* --- the limits --- */
 
-int routes_refuse(struct err *e)
+static int routes_refuse(struct err *e)
 {
 	return err_set(e, EPERM,
 	               "the door serves at most %d routes of an account, and %d in all; see "
@@ -114,7 +114,7 @@ int routes_refuse(struct err *e)
 	               DOOR_NAMES_PER_ACCOUNT, DOOR_NAMES_MAX);
 }
 
-int backends_refuse(struct str account, struct err *e)
+static int backends_refuse(struct str account, struct err *e)
 {
 	return err_set(e, EPERM,
 	               "account %.*s has %d containers behind the door, which is the limit; remove "

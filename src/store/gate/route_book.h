@@ -10,10 +10,6 @@
  * an account or to all; or if they create a container which could not start for that reason. */
 int routes_check_limits(struct txn *t, struct txn_mark mark, struct err *e);
 
-/* The two refusals, for an API that has to count for an older leader. */
-int routes_refuse(struct err *e);
-int backends_refuse(struct str account, struct err *e);
-
 /* For books.c. `was` and `is` are STR_NONE when the record is absent. */
 bool route_book_covers(const struct db *db, struct str key);
 void route_book_change(struct db *db, struct str was, struct str is);

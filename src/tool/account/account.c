@@ -177,22 +177,17 @@ static int account_list(struct admin *c, char **word, struct err *e)
 	struct accounts all = { 0 };
 	LIST_OF(struct account_use) uses = { 0 };
 	struct table t = table_make(a, "LOGIN|STATE|>CONTAINERS|>RUNNING|>MEMORY|>CPUS|>DISK|>ADDRESSES|CREATED|ID");
-	bool told;
 
 	(void)word;
 	if (admin_get_list(c, STR("/triton/v1/accounts"), account_fields, &all, e) || admin_decode_list(c, account_use_fields, &uses, e))
 		return -1;
-	told = str_contains(c->answer, "\"cpu_percent\":"); /* an older node says nothing of use */
-	if (!told)
-		t = table_make(a, "LOGIN|STATE|CREATED|ID");
 	for (size_t i = 0; i < all.n; i++) {
 		const struct limits *limit = &all.v[i].limits, *held = &uses.v[i].held;
 
 		table_row(&t, all.v[i].login, str_of(state_of(&all.v[i])));
-		if (told)
-			table_row(&t, use_text(a, held->containers, limit->containers, count_text), count_text(a, uses.v[i].running),
-				  use_text(a, held->memory, limit->memory, table_size), arena_printf(a, "%g", (double)uses.v[i].cpu_percent / 100),
-				  use_text(a, held->disk, limit->disk, table_size), use_text(a, held->addresses, limit->addresses, count_text));
+		table_row(&t, use_text(a, held->containers, limit->containers, count_text), count_text(a, uses.v[i].running),
+			  use_text(a, held->memory, limit->memory, table_size), arena_printf(a, "%g", (double)uses.v[i].cpu_percent / 100),
+			  use_text(a, held->disk, limit->disk, table_size), use_text(a, held->addresses, limit->addresses, count_text));
 		table_row(&t, when(c, all.v[i].created.ns), all.v[i].id);
 	}
 	admin_report_table(c, &t);

@@ -31,7 +31,6 @@ static struct invitation invitation_of(struct admin *c, const struct invitee *wh
 	return invitation_make(&c->arena, own.cloudapi, own.managers, who->ca_fingerprint);
 }
 
-/* An older node names no platform, and hands out no program. */
 static const char *download_text(struct arena *a, const struct invitation *in, struct str platform)
 {
 	if (!platform.n)

@@ -151,7 +151,7 @@ void mount_changes_note(struct deploy *d, const struct plan *plan)
 	}
 }
 
-/* A client of 0.7.0 may have left it, or the data center runs it again for older data. */
+/* The data center may be running it again for older data. */
 void running_migrations_note(struct deploy *d, const struct plan *plan)
 {
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n; step++)

@@ -58,7 +58,6 @@ struct import {
 	struct daemons sources; /* further ones are other nodes of the first one's Swarm */
 	struct items items;
 	struct texts nodes;                   /* documents of the data center's */
-	struct texts ports;                   /* that are published here, as "80/tcp" */
 	struct texts only, renamed, programs; /* --only, --node and --helper */
 	const char *key;                      /* the value of LABEL_HELPER */
 	bool privileged;

@@ -271,7 +271,6 @@ static void fold_bind(struct import *im, struct item *inner)
 	}
 }
 
-/* A data center of release 0.4.0 cannot be asked, and then only the account's own ports show. */
 static void check_port(struct import *im, struct item *it, const char *address, const char *port,
                        const char *protocol)
 {
@@ -282,10 +281,7 @@ static void check_port(struct import *im, struct item *it, const char *address, 
 	    daemon_get(&im->here, &e, "/triton/v1/ports/%s/%s?address=%s", url_escaped(protocol),
 	               port, url_escaped(address)))
 		return;
-	if (e.code != ENOENT)
-		PROBLEM(it, "%s", e.msg);
-	else if (texts_have(im->ports, TEXT("%s/%s", port, protocol)))
-		PROBLEM(it, "the port %s/%s is taken here", port, protocol);
+	PROBLEM(it, "%s", e.msg);
 }
 
 /* The label says "ID STARTED running" of the container at the source. */
@@ -499,14 +495,6 @@ int plan_make(struct import *im, struct err *e)
 
 	if (!nodes)
 		return -1;
-	EACH_IN (c, doc_items(daemon_get(&im->here, e, "/containers/json"), ""))
-		EACH_IN (p, doc_items(c, "Ports"))
-			APPEND(&im->ports,
-			       TEXT("%s/%s", doc_get(p, "PublicPort"), doc_text(p, "Type")));
-	EACH_IN (s, doc_items(daemon_get(&im->here, e, "/services"), ""))
-		EACH_IN (p, doc_items(s, "Endpoint/Ports"))
-			APPEND(&im->ports,
-			       TEXT("%s/%s", doc_get(p, "PublishedPort"), doc_text(p, "Protocol")));
 	im->nodes = doc_items(nodes, "");
 	EACH_IN (it, im->items)
 		if (it->kind == BIND)

@@ -159,7 +159,7 @@ static int dry_run(struct admin *c, const char *node, struct err *e)
 }
 
 /* A machine that only reboots may count as lost, so a person is asked before writes are given up.
- * An older node has no plan to show. */
+ */
 static int confirm(struct admin *c, const char *node, struct err *e)
 {
 	struct node_removed plan;

@@ -54,10 +54,6 @@ static int make(struct token_command *c, struct err *e)
 		return -1;
 	if (json_decode(&c->admin.arena, body, token_answer_fields, &t, e))
 		return -1;
-	if (t.uses != uses)
-		return err_set(e, ENOTSUP, "--uses: the node runs an older release of triton; upgrade it");
-	if (c->worker && !t.role.n)
-		return err_set(e, ENOTSUP, "--worker: the node runs an older release of triton; upgrade it");
 	if (c->admin.json) {
 		admin_puts(body);
 		return 0;

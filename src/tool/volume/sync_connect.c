@@ -77,14 +77,12 @@ int sync_absolute(struct arena *a, const char *typed, struct str *path, struct e
 	return 0;
 }
 
-/* An older data center has none, and a user may sync without the right to list them. */
+/* A user may sync without the right to list them. */
 int sync_project_folders(struct admin *c, struct pairs *out, struct err *e)
 {
 	*out = (struct pairs){ 0 };
 	c->refusal = 0;
-	if (admin_do(c, "GET", STR("/triton/binds/folders"), e) &&
-	    (c->refusal / 100 != 4 || /* release 0.7.0 has only the list, which needs more rights */
-	     admin_do(c, "GET", STR("/triton/v1/projects"), e)))
+	if (admin_do(c, "GET", STR("/triton/binds/folders"), e))
 		return c->refusal / 100 == 4 ? 0 : -1;
 	JSON_EACH (project, json_parse(&c->arena, c->answer, NULL))
 		if (json_has(project, "folder"))
