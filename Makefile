@@ -266,7 +266,7 @@ HARNESS := build/harness/link build/harness/clients build/harness/check build/ha
 
 .SECONDARY: $(HARNESS:build/harness/%=build/obj/test/cluster/lib/%.o)
 
-harness: $(HARNESS) build/harness/judge build/triton-records-1 build/triton-clock
+harness: $(HARNESS) build/harness/judge build/triton-records-14 build/triton-clock
 
 # The program with a wall clock that a test sets.
 build/triton-clock: build/obj/test/cluster/lib/clock.o build/triton.debug

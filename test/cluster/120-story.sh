@@ -110,7 +110,7 @@ former_release_start() { # I PROGRAM: as its manual says
 former_release_serves() {
 	local i
 	for i in 1 2 3; do former_release_start $i "$(former_program)"; done
-	former_door_add
+	door_add $FORMER_RELEASE
 	server 1 sh -ec 'cat >/tmp/ca.crt; triton door enable --acme-ca /tmp/ca.crt
 		triton account add ann --key /etc/ssh/authorized_keys
 		triton account domain add ann example.test' <"$C/outside/ca.crt"
@@ -147,7 +147,6 @@ it_is_upgraded_grows_and_reboots() {
 	is "$(cat "$LAPTOP/failures")" ''
 }
 
-# The door of the last release cannot use a proxy, so it gets its certificate before the way closes.
 test_behind_a_proxy_and_ufw() {
 	local i former
 	world_create 1 2 3 4

@@ -277,12 +277,13 @@ test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
 	is "$(release_of triton-backup)" local
 }
 
-# The door of the last release gives up at a challenge without a token. The new one must get the
+# The door of release 0.4.0 gives up at a challenge without a token. The new one must get the
 # retry, and wait for a CA that takes longer than the pause between two orders.
 test_a_new_door_orders_at_once_and_waits_for_a_slow_ca() {
 	world_create 1
 	triton_install --yes $N1
-	former_door_add
+	touch "$C/outside/sorted" # that door gives up for two minutes if the CA lists dns-persist-01 first
+	door_add dc2e7c4
 	triton_install --domain example.test --yes $N1
 	echo 1 >"$C/outside/tokenless"
 	(PATIENCE=1 site_deploy 1) || :

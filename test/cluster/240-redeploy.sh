@@ -47,7 +47,7 @@ END
 
 test_a_stack_of_the_last_release_stays_as_it_is() {
 	local released before
-	released=$("$ROOT/test/compat/build-release" bca0cb5) || skip "it needs the git history"
+	released=$("$ROOT/test/compat/build-release" 8c67e3e) || skip "it needs the git history"
 	cp "$released/triton" "$TRITON-released"
 	NODES=1 TRITON=$TRITON-released cluster_create
 	accounts_begin

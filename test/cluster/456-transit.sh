@@ -41,7 +41,7 @@ with socket.create_connection(sys.argv[1].split(":"), 20) as s:
 test_open_connections_outlive_an_upgrade_a_restart_and_guarding() {
 	local -A at=([port]=10.77.0.1:8080 [pool]=10.77.0.100:80)
 	local released name netns
-	released=$("$ROOT/test/compat/build-release" 156f5c1) || skip "it needs the git history"
+	released=$("$ROOT/test/compat/build-release" 8c67e3e) || skip "it needs the git history"
 	cp "$released/triton" "$TRITON-released"
 	NODES=1 TRITON=$TRITON-released cluster_create
 	place_create 6
@@ -55,7 +55,7 @@ test_open_connections_outlive_an_upgrade_a_restart_and_guarding() {
 	node_stop 1
 	serve_start 1
 	for name in port pool; do
-		is "$(said "${at[$name]}" upgraded) $(is_untracked $name "${at[$name]}")" "upgraded no"
+		is "$(said "${at[$name]}" upgraded) $(is_untracked $name "${at[$name]}")" "upgraded yes"
 		docker_at 1 restart $name
 		hold "${at[$name]}"
 		is "$(is_untracked $name "${at[$name]}")" yes "$name after its restart"

@@ -1,19 +1,14 @@
 # shellcheck shell=bash
-# nodes 0
-# A deployed project through an upgrade, a power cut and a drain.
+# A deployed project through a power cut and a drain.
 # shellcheck disable=SC1091,SC2016,SC2154
 . test/cluster/lib/power.sh
 . test/cluster/lib/project.sh
 
 db() { as ann ps -qf name=^life_db; }
 page() { as ann exec life-web-1 wget -qO- db; }
-records() { "$TRITON" status --json --run-dir "$RUN/1" | jq '[.. | .records? | numbers] | min >= 13'; }
 
-test_a_project_of_the_last_release_gets_the_rules_and_keeps_its_container() {
-	local released id node
-	released=$("$ROOT/test/compat/build-release" b4716d2) || skip "it needs the git history"
-	cp "$released/triton" "$TRITON-released"
-	NODES=3 TRITON=$TRITON-released cluster_create
+test_a_project_keeps_its_container_and_runs_its_migration_once() {
+	local id node
 	accounts_begin && account ann
 	project_begin life
 	programs_tar | as ann import - box
@@ -30,11 +25,8 @@ test_a_project_of_the_last_release_gets_the_rules_and_keeps_its_container() {
 		  worker: {<<: *box, command: sleep 900, depends_on: {migrate: {condition: service_completed_successfully}}}
 		volumes: {data: }
 	END
-	TRITON=$TRITON-released V=1 project_deploy
+	V=1 project_deploy
 	id=$(db)
-	TRITON=$TRITON-released V=2 project_deploy
-	for node in 1 2 3; do node_stop $node && serve_start $node; done
-	until_is 30 true records
 	V=2 project_deploy
 	is "$(page)" "$id"
 	is "$(as ann service ps -q life_migrate | wc -l)" 1 "runs of the migration"
@@ -44,6 +36,6 @@ test_a_project_of_the_last_release_gets_the_rules_and_keeps_its_container() {
 	until_is 60 "$id"$'\n'"$id" page
 	"$TRITON" node drain "$node" --move-data --run-dir "$RUN/1"
 	until_ok 60 page
-	TRITON=$TRITON-released V=3 project_deploy
+	V=3 project_deploy
 	is "$(at_home "$TRITON" service exec web -- sh -c 'echo $V')" 3
 }

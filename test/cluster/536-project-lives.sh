@@ -11,8 +11,6 @@
 datacenter_begin() {
 	local i
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
-	older_need
-	FORMER=$("$ROOT/test/compat/build-release" 156f5c1)/triton
 	[ ! -e "$PEOPLE" ] || return 0
 	for i in 1 2 3; do small_disk $i 16384; done
 	NODES=3 cluster_create
@@ -53,7 +51,7 @@ orders_follow() { # prints the status of each command on the standard input
 life_run() { # SEED EVENTS
 	local log=$ROOT/build/test/project-life-$1.log
 	# shellcheck disable=SC2094
-	on 9 env CLUSTER="$C" RUN="$RUN" PEOPLE="$PEOPLE" TRITON="${CLIENT:-$TRITON}" OLDER="$OLDER" FORMER="$FORMER" \
+	on 9 env CLUSTER="$C" RUN="$RUN" PEOPLE="$PEOPLE" TRITON="${CLIENT:-$TRITON}" \
 		python3 -B test/projects/life.py "$1" "$2" <"$C/statuses" 2>"$log" | orders_follow >"$C/statuses"
 	[ "${PIPESTATUS[0]}" != 0 ] || return 0
 	sed -n '/^seed [0-9]* has/,$p' "$log" | grep . || tail -n 20 "$log"

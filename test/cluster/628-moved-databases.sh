@@ -98,10 +98,10 @@ test_nor_after_a_hundred_moves() {
 	is "$(checked_moves)" 200 "moves that went by pages and were checked"
 }
 
-# limit test_nor_to_and_from_release_0_7_0 3600
-test_nor_to_and_from_release_0_7_0() {
+# limit test_nor_to_and_from_release_0_8_0 3600
+test_nor_to_and_from_release_0_8_0() {
 	local former
-	former=$(test/compat/build-release 156f5c14) || skip "it needs the git history"
+	former=$(test/compat/build-release 8c67e3e) || skip "it needs the git history"
 	databases_start "$former/triton"
 	move_both "${MOVES:-40}"
 }

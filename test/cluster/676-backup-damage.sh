@@ -30,19 +30,6 @@ test_a_decayed_layer_is_in_no_backup() {
 	backup verify dest
 }
 
-test_a_decayed_layer_that_release_0_4_0_has_stored_is_found_and_replaced() {
-	local released=$ROOT/build/cache/release-dc2e7c4/triton
-	[ -x "$released" ] || skip "run test/compat/build-release dc2e7c4"
-	begin
-	decay
-	TRITON=$released refused "" backup --data dest
-	mend
-	TRITON=$released backup --data dest
-	refused "was stored with other bytes" backup verify dest
-	backup --data dest
-	backup verify dest
-}
-
 # --full gives each backup archives of its own, which look unused without its head.
 test_nothing_is_deleted_while_a_backup_cannot_be_listed() {
 	local first head

@@ -149,7 +149,7 @@ test_a_container_does_not_pass_for_its_node() {
 	done
 }
 
-test_a_door_of_the_last_release_serves_beside_this_one() {
+test_a_door_of_release_0_4_0_serves_beside_this_one() {
 	door_prepare
 	"$ROOT/packaging/door" "$(test/compat/build-release dc2e7c4)/triton" >"$C/old-door.tar"
 	operator system add "$C/old-door.tar"

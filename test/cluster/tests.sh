@@ -623,14 +623,14 @@ test_usage_is_counted_once_whoever_is_killed() {
 test_C15_two_builds_side_by_side_under_load_and_containers() {
 	new=$TRITON
 	old=$C/triton-old
-	cp "$ROOT/build/triton-records-1" "$old"
+	cp "$ROOT/build/triton-records-14" "$old"
 	for i in 7 8 9; do place_create $i; rm -rf "$C/$i"; done
 	TRITON=$old
 	serve_start 7
 	join 8 7
 	join 9 7
 	TRITON=$new
-	is "$(records_at 8)" 1
+	is "$(records_at 8)" 14
 	tar -C "$C/busybox" -c . | docker_at 7 import - bb:2 >/dev/null
 	for i in 7 8 9; do docker_at $i run -d --name "u$i" bb:2 sleep 1000 >/dev/null; done
 	before=$(for i in 7 8 9; do docker_at 7 inspect -f '{{.State.Pid}} {{.State.StartedAt}}' "u$i"; done)
@@ -638,9 +638,7 @@ test_C15_two_builds_side_by_side_under_load_and_containers() {
 	used=$(usage_records operator 7 8 9 | jq '.[0]')
 	writes_through_7_8_9 & load=$!
 	for i in 7 8 9; do
-		is "$(records_at 8)" 1 "while node $i is old"
-		[ $i = 7 ] || has "$(docker_at 7 create --mount type=image,src=bb:2,dst=/m bb:2 true 2>&1)" "before every node runs a newer build"
-		has "$("$TRITON" usage --run-dir "$RUN/7" 2>&1)" "before every node runs a newer build"
+		is "$(records_at 8)" 14 "while node $i is old"
 		for k in 7 8 9; do until_ok 20 write_at $k "before-$i-$k"; done
 		pid=$(serve_pid $i)
 		kill -TERM "$pid"
@@ -656,13 +654,12 @@ test_C15_two_builds_side_by_side_under_load_and_containers() {
 	touch "$C/load.stop"
 	wait $load || fail "$(cat "$C/load")"
 	for k in 7 8 9; do is "$(volumes_at $k | grep -c '^load-')" "$(cat "$C/load")" "acknowledged under load, on node $k"; done
-	is "$(docker_at 7 run --rm --mount type=image,src=bb:2,dst=/m bb:2 sh -c 'ls -d /m/bin')" /m/bin
 	until_ok 30 usage_counted 7 operator "$used"
 	is "$(for i in 7 8 9; do docker_at 7 inspect -f '{{.State.Pid}} {{.State.StartedAt}}' "u$i"; done)" "$before" "containers run through"
 	for k in 7 8 9; do is "$(volumes_at $k | grep -c '^before-\|^after-')" 18; done
 	t=$(token 7)
 	TRITON=$old
-	has "$(joining --join 10.77.0.7:2377 --token "$t")" "knows records up to version 1, but this data center uses version $now"
+	has "$(joining --join 10.77.0.7:2377 --token "$t")" "knows records up to version 14, but this data center uses version $now"
 	TRITON=$new
 	place_remove 4 2>/dev/null || ip netns del "$NS-4"
 	for i in 7 8 9; do kill -USR1 "$(serve_pid $i)"; done

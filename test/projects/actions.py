@@ -105,17 +105,6 @@ def deploy_anew(project):
     deploy(project)  # without the flags of the first deploy
 
 
-def older_deploy(project, person, *flags):
-    """0.6.0 brings deleted files back, and names none that it deletes, so less is asked of it."""
-    person.triton(*DEPLOY, "--env-file", project.env_file, *flags, cwd=project.folder.path)
-    now = project.look()
-    check_is(files_of(project.seen) - project.given_up - set(now), set(), "files that it has lost")
-    for path in project.written:
-        check_is(now.get(path), project.seen[path], f"a container's {path}")
-    check_is(now["page"], project.folder.page, "the version that runs after the deploy")
-    release_note(project, now, {}, breaks=project.folder.version()["trait"] == "breaks")
-
-
 def catch_up(project):
     """Afterwards the next deploy has no conflict, and no change but those that follow."""
     if not project.has_data_of_folder():

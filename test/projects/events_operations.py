@@ -13,7 +13,7 @@ from events import event
 from findings import check, check_has, check_is, eventually, log, part, require
 from invariants import await_end, await_site, check_whole, state_of
 from operations import HAND_OVER
-from people import ci, former, laptops, older, owner
+from people import ci, laptops, owner
 from world import files_of, shown
 
 WAITERS_MAX = 8
@@ -263,9 +263,6 @@ def deploys_meet(project):
     with deploy_held(project, "migrate") as operation:
         follower = owner.start(*DEPLOY, cwd=path)
         operation.await_follower(follower)
-        for client in [it.start(*DEPLOY, "--env-file", project.env_file, cwd=path, SECRET="stale")
-                       for it in (older, former)]:
-            client.check_refused()
         page, checkout = project.version_add(), project.checkout()
         dying = [owner.start(*DEPLOY, cwd=path, SECRET=f"of-waiter-{i}")
                  for i in range(WAITERS_MAX - 1)]

@@ -17,14 +17,14 @@ from itertools import groupby
 import findings
 import gates
 import operations
-from actions import deploy, deploy_attempt, older_deploy, require_outcome
+from actions import deploy, deploy_attempt, require_outcome
 from events import EVENTS
 from findings import Finding, check, check_is, log, record
 from invariants import await_site, check_starts, check_whole
-from people import ci, clients_end, older, owner
+from people import ci, clients_end, owner
 from world import SEED, Project, files_of, projects
 
-KINDS = ("failover", "data", "older_clients", "operations", "deploys", "rights", "copies")
+KINDS = ("failover", "data", "operations", "deploys", "rights", "copies")
 
 given_up = []  # the projects that not even a new deploy has mended
 
@@ -32,15 +32,14 @@ given_up = []  # the projects that not even a new deploy has mended
 def begin():
     projects.extend([Project(f"shop{SEED}", replicas=2), Project(f"blog{SEED}", "live.env"),
                      Project(f"wiki{SEED}")])
-    shop, blog, wiki = projects
+    _, blog, wiki = projects
     if SEED % 2 == 0:  # two have run under Compose, and one still does
         for it in blog, wiki:
             owner.triton("sync", it.folder.path)
         owner.docker("compose", "--project-directory", blog.folder.path, "up", "-d")
         require_outcome(deploy_attempt(ci, blog.folder), "refused")
-    for it in shop, blog:
+    for it in projects:
         deploy(it, *it.host_flag, "--env-file", it.env_file)
-    older_deploy(wiki, older, *wiki.host_flag)
 
 
 def steps_choose(wanted):

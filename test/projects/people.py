@@ -1,6 +1,6 @@
 """The people of a life, and the clients that they start.
 
-$PEOPLE has a home directory for each. $OLDER is the client of 0.6.0, and $FORMER that of 0.7.0.
+$PEOPLE has a home directory for each.
 """
 import json
 import os
@@ -106,9 +106,8 @@ def clients_end():
 class Person:
     """A home directory in which `triton setup` has run."""
 
-    def __init__(self, home, program="TRITON", login="ann", node=1):
-        self.name = home if program == "TRITON" else f"{home} with ${program}"
-        self.program, self.login, self.node = os.environ[program], login, node
+    def __init__(self, home, login="ann", node=1):
+        self.name, self.program, self.login, self.node = home, os.environ["TRITON"], login, node
         self.env = dict(os.environ, HOME=os.path.join(os.environ["PEOPLE"], home), SHELL="/bin/sh")
 
     def start(self, *words, cwd="/", popen=None, **variables):
@@ -140,5 +139,3 @@ owner = Person("owner")
 laptops = {1: owner, 2: Person("owner-2", node=2), 3: Person("owner-3", node=3)}  # by their nodes
 ci = Person("ci", login="ci")  # a deploy key
 guest = Person("guest", login="guest")  # one that is limited to another host name
-older = Person("ci", "OLDER", login="ci")
-former = Person("owner", "FORMER")

@@ -12,7 +12,7 @@ machine_disk() { # with project quotas, and room for what packages promise
 	local work=$VM/work path tool
 	mkdir -p "$work/build"
 	for path in Makefile README.md triton.c docs packaging src test vendor build/e2e/rsa-* \
-		build/{triton,triton-clock,triton-records-1,next/triton,client/triton-linux,harness} \
+		build/{triton,triton-clock,triton-records-14,next/triton,client/triton-linux,harness} \
 		build/{unit,apitable,uapi,notices.txt} build/cache/{debian-rootfs.tar,ci.tar,usb-*/base} \
 		build/cache/*/.installed; do
 		[ ! -e "$path" ] || cp -al --parents "${path%/.installed}" "$work" ||

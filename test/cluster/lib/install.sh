@@ -4,7 +4,7 @@
 . test/cluster/lib/servers.sh
 
 N1=root@198.51.100.1 N2=ann@198.51.100.2 N3=root@198.51.100.3 N4=bob@198.51.100.4
-FORMER_RELEASE=dc2e7c4
+FORMER_RELEASE=8c67e3e
 
 former_program() { echo "$("$ROOT/test/compat/build-release" $FORMER_RELEASE)/triton"; }
 triton_install() { laptop setsid -w "${RELEASE:-$C/release}/triton" install "$@"; }
@@ -54,11 +54,9 @@ site_deploy() { # [SECONDS]
 certificate() { on 9 openssl s_client -connect 198.51.100.1:443 -servername shop.example.test </dev/null | openssl x509; }
 is_renewed() { local now; now=$(certificate) && [ "$now" != "$1" ]; } # FORMER
 
-# That door gives up for two minutes if the CA lists dns-persist-01 first.
-former_door_add() {
-	touch "$C/outside/sorted"
-	git -C "$ROOT" archive $FORMER_RELEASE packaging | tar -x -C "$LAPTOP"
-	"$LAPTOP/packaging/door" "$(former_program)" |
+door_add() { # COMMIT
+	git -C "$ROOT" archive "$1" packaging | tar -x -C "$LAPTOP"
+	"$LAPTOP/packaging/door" "$("$ROOT/test/compat/build-release" "$1")/triton" |
 		server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'
 }
 

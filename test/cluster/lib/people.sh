@@ -36,8 +36,6 @@ people_begin() {
 	person_add guest --role deploy --host staging.example.test
 }
 
-older_need() { OLDER=$("$ROOT/test/compat/build-release" b4716d2)/triton || skip "it needs the git history"; }
-
 project_begin() { # NAME <SERVICES: enters a new folder
 	mkdir -p "$PEOPLE/owner/$1" && cd "$PEOPLE/owner/$1" && compose_file && sed -i 's/image: busybox/image: bb:1/' compose.yaml
 }

@@ -13,9 +13,9 @@ start_of() { d inspect -f '{{.State.StartedAt}}' "$1"; }
 upgrade() { node_stop "$1" && serve_start "$1"; }
 cluster_ready() { if [ -e "$C/1" ]; then cluster_heal; else cluster_create; fi; }
 
-test_a_mount_of_an_older_release_restarts() {
+test_a_mount_of_the_last_release_follows_a_move() {
 	local old new
-	old=$(test/compat/build-release bca0cb5) || skip "the release cannot be built"
+	old=$(test/compat/build-release 8c67e3e) || skip "the release cannot be built"
 	TRITON=$old/triton cluster_create
 	shared_on 1 aged
 	ticking old 2 aged
@@ -23,12 +23,11 @@ test_a_mount_of_an_older_release_restarts() {
 	ticking mixed 3 aged # a new client of an old server
 	upgrade 1
 	upgrade 2
-	until_ok 60 eval 't state dump --json | grep "key.:.m/cluster" | grep -q "\"records\":1[0-9]"'
+	until_ok 60 eval 't status --json | jq -e ".records > 14"'
 	ticking new 2 aged
 	old=$(start_of old) new=$(start_of new)
-	has "$(t volume move aged n3)" "1 of its users kept running"
-	[ "$(start_of old)" != "$old" ]
-	is "$(start_of new)" "$new"
+	has "$(t volume move aged n3)" "3 of its users kept running"
+	is "$(start_of old) $(start_of new)" "$old $new"
 	for new in old mixed new; do
 		ticks "$(files 3 aged)/$new"
 		is "$(d logs $new 2>&1)" ""
