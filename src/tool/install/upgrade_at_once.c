@@ -32,7 +32,7 @@ bool hosts_are_too_old(const struct install *i)
 bool hosts_are_torn(const struct install *i)
 {
 	EACH_HOST (h, i)
-		if (h->state != HOST_FRESH && h->has_this && !is_too_old(release_of(h)))
+		if (release_compare(release_of(h), i->release) >= 0)
 			return hosts_are_too_old(i);
 	return false;
 }
