@@ -110,7 +110,7 @@ former_release_start() { # I PROGRAM: as its manual says
 former_release_serves() {
 	local i
 	for i in 1 2 3; do former_release_start $i "$(former_program)"; done
-	door_add $FORMER_RELEASE
+	"$ROOT/packaging/door" "$(former_program)" | door_add
 	server 1 sh -ec 'cat >/tmp/ca.crt; triton door enable --acme-ca /tmp/ca.crt
 		triton account add ann --key /etc/ssh/authorized_keys
 		triton account domain add ann example.test' <"$C/outside/ca.crt"

@@ -283,7 +283,8 @@ test_a_new_door_orders_at_once_and_waits_for_a_slow_ca() {
 	world_create 1
 	triton_install --yes $N1
 	touch "$C/outside/sorted" # that door gives up for two minutes if the CA lists dns-persist-01 first
-	door_add dc2e7c4
+	git -C "$ROOT" archive dc2e7c4 packaging | tar -x -C "$LAPTOP"
+	"$LAPTOP/packaging/door" "$("$ROOT/test/compat/build-release" dc2e7c4)/triton" | door_add
 	triton_install --domain example.test --yes $N1
 	echo 1 >"$C/outside/tokenless"
 	(PATIENCE=1 site_deploy 1) || :

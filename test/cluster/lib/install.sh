@@ -54,11 +54,7 @@ site_deploy() { # [SECONDS]
 certificate() { on 9 openssl s_client -connect 198.51.100.1:443 -servername shop.example.test </dev/null | openssl x509; }
 is_renewed() { local now; now=$(certificate) && [ "$now" != "$1" ]; } # FORMER
 
-door_add() { # COMMIT
-	git -C "$ROOT" archive "$1" packaging | tar -x -C "$LAPTOP"
-	"$LAPTOP/packaging/door" "$("$ROOT/test/compat/build-release" "$1")/triton" |
-		server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'
-}
+door_add() { server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'; } # <IMAGE
 
 ufw_enable() { server "$1" sh -c 'ufw allow 22/tcp && ufw --force enable' >/dev/null; } # I
 
