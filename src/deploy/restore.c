@@ -60,7 +60,7 @@ static int service_stop(struct run *r, const struct json *service, struct err *e
 {
 	struct remote *dc = &r->dc;
 	const struct json *spec = json_at(service, "Spec");
-	const struct json *released = json_member(json_at(dc->history, "base"), service->name);
+	const struct json *released = json_member(json_at(dc->history, "current"), service->name);
 	const char *apply =
 		arena_printf(dc->a, "/releases/%s/apply", json_text(dc->history, "record/current"))
 			.p;

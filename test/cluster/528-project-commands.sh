@@ -39,7 +39,7 @@ all_names() { # a service's random id may spell a word
 }
 
 test_a_restore_takes_code_and_data_back_and_can_be_undone() {
-	local label undo
+	local label undo service
 	app_begin shop
 	has "$(by ci project snapshot shop first)" "triton project restore shop first"
 	refused "is taken" by owner project snapshot shop first
@@ -60,7 +60,9 @@ test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 	is "$(outcome by owner project restore first --dry-run)" planned
 	is "$(state_of shop)" "v2 1 2 / 2 c c c c c"
 
+	service=$(ann service inspect -f '{{.ID}}' shop_web)
 	undo=$(by owner project restore "$label" --yes --json | jq -r .undo)
+	is "$(ann service inspect -f '{{.ID}}' shop_web)" "$service"
 	is "$(state_of shop)" "v1 1 / 1 b b b b b"
 	is "$(shown shop '[.health, .release, [.services[].running]]')" '["running",1,[3,0,0,1]]'
 	ann create --name other -v shop-external:/v bb:1 true
