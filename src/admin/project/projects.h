@@ -28,7 +28,7 @@ int admin_project_failover(struct req *r, struct err *e);
 /* --- project_deploy.c: for `triton deploy` --- */
 
 /* Answers with the "record", empty for a new project, and with the deploy that has not ended.
- * "supported" is false until every node knows projects. */
+ * "supported" is always true, for the client of 0.8.0. */
 int admin_deploy_state(struct req *r, struct err *e);
 int admin_release_show(struct req *r, struct err *e);
 int admin_project_lock(struct req *r, struct err *e);
