@@ -59,7 +59,7 @@ static int filter_check(struct ip ip, struct str host, int port, bool udp, struc
 			e, EACCES,
 			"%.*s is at an address where registries are not allowed; an operator "
 			"can open a private range by adding except:SUBNET to the list in "
-		        "block-outgoing",
+			"block-outgoing",
 			STR_ARG(host));
 	if (outgoing_filter_refuses(&self.filter, ip, (uint16_t)port, udp))
 		return err_set(e, EACCES,

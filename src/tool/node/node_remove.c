@@ -158,8 +158,7 @@ static int dry_run(struct admin *c, const char *node, struct err *e)
 	return 0;
 }
 
-/* A machine that only reboots may count as lost, so a person is asked before writes are given up.
- * An older node has no plan to show. */
+/* A machine that only reboots may count as lost, so a person is asked before writes are lost. */
 static int confirm(struct admin *c, const char *node, struct err *e)
 {
 	struct node_removed plan;
