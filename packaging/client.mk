@@ -13,7 +13,7 @@ CLIENT_SRC := triton.c $(filter-out \
 	$(addprefix codec/crypto/,bearkey ca_bundle der httpsig keyfile pem privkey* \
 		pubkey rsa_pss seal sha256 sshwire x509*) \
 	$(addprefix http/,client conn dial parse resolve_host tls* url) \
-	$(addprefix model/,admin alert audit_syslog op problem remedy) \
+	$(addprefix model/,admin alert audit_syslog barrier op problem remedy) \
 	$(addprefix model/*/,accesskey account address_use architecture authority backup* billing bucket check container \
 		disk_use disks door door_dns encryption failover firewall grant image task_log listing logdest loss managers migration drbd_volume \
 		node_address node_kind node_removal node_ssh object operation outgoing package pool project removed_volume room route_labels service service_progress session shutdown storage_report suspension system usage user volume_* waiting) \

@@ -151,6 +151,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/prices",                     admin_price_set,       ADMIN, "" },
 	{ PUT,    "/triton/v1/currency",                   admin_currency_set,    ADMIN, "code" },
 	{ GET,    "/triton/v1/status",                     admin_status,          ADMIN | STALE_OK, "local" },
+	{ GET,    "/triton/v1/barrier",                    admin_barrier,         0, "timeout_ms", ANY_USER },
 	{ GET,    "/triton/v1/problems",                   admin_problems,        0, "own", ANY_USER },
 	{ GET,    "/triton/v1/alerts",                     admin_alerts,          0, "account", "listalerts" },
 	{ POST,   "/triton/v1/alerts",                     admin_alert_add,       0, "account" },

@@ -1,8 +1,10 @@
 /* GET /triton/v1/status: the replicated state's view of the data center, checked against what each
  * node reports now. With ?local=1 no other node is asked, so a dead one causes no delay.
- * GET /triton/v1/problems has only the problems and the losses, and is for every account. */
+ * GET /triton/v1/problems has only the problems and the losses, and is for every account.
+ * So is GET /triton/v1/barrier. */
 #include "admin/admin.h"
 
+#include "api/barrier/barrier.h"
 #include "api/handler.h"
 #include "api/problem/list.h"
 #include "api/problem/losses.h"
@@ -13,6 +15,8 @@
 #include "model/node/failover.h"
 #include "store/backup/restored.h"
 #include "store/sealed.h"
+
+#include <errno.h>
 
 /* A subset of container_fields. */
 static const struct field counted_fields[] = {
@@ -68,6 +72,18 @@ int admin_problems(struct req *r, struct err *e)
 	if (losses_read(r, q, &out.losses, e))
 		return -1;
 	return reply(r, 200, problem_list_fields, &out, e);
+}
+
+int admin_barrier(struct req *r, struct err *e)
+{
+	struct barrier out = { 0 };
+	int64_t timeout_ms;
+
+	if (req_query_i64(r, "timeout_ms", BARRIER_DEFAULT_S * INT64_C(1000), &timeout_ms, e))
+		return -1;
+	if (timeout_ms < 1 || timeout_ms > BARRIER_MAX_S * INT64_C(1000))
+		return err_set(e, EINVAL, "timeout_ms must be from 1 to %d000", BARRIER_MAX_S);
+	return barrier_wait(r, timeout_ms, &out, e) ? -1 : reply(r, 200, barrier_fields, &out, e);
 }
 
 int admin_status(struct req *r, struct err *e)

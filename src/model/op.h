@@ -106,6 +106,7 @@ enum op {
 	OP_DOOR_API_CERTIFICATE = 236, /* api -> node: -> certificate, with its key in the clear (model/door/door.h) */
 	OP_DOOR_LOG     = 237, /* door_log_call -> (fd: lines, see door/access_log.c) */
 	OP_CREDENTIAL_OPEN = 98, /* api -> node: sealed_credential -> text_reply: its secret */
+	OP_BUSY         = 241, /* also node -> scheduler: busy_call -> node_busy (model/barrier.h) */
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */
 
 	OP_GUEST_SOCKETS = 150, /* node -> api, event: stream_call with id and account (fd: the link of runtime/guest_socket.h) */

@@ -86,6 +86,8 @@ static void closed(struct ipc_chan *c, void *ctx, const struct err *why)
 		n->peer = NULL;
 	if (c == n->dns)
 		n->dns = NULL;
+	if (c == n->scheduler)
+		n->scheduler = NULL;
 	if (why->code != ECONNRESET && why->code != EPIPE)
 		log_failed("a channel broke", why);
 	if (c == n->serve)
@@ -114,6 +116,8 @@ static const struct ipc_op state_ops[] = {
 	{ OP_REVISION, ROLE_STATE, revision_fields, sizeof(struct revision), on_revision },
 	{ 0 }
 };
+
+static const struct ipc_op no_ops[] = { { 0 } };      /* the scheduler only answers */
 
 static void registered(void *ctx, const struct err *e, struct str payload)
 {
@@ -314,8 +318,9 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 	struct node_role *n = r->ctx;
 	unsigned role = ((struct channel *)in)->role;
 	int fd = ipc_msg_take(r->msg, 0);
-	struct ipc_chan **place = role == ROLE_STATE ? &n->state : role == ROLE_API ? &n->api : role == ROLE_PEER ? &n->peer : role == ROLE_DNS ? &n->dns : NULL;
-	const struct ipc_op *ops = role == ROLE_STATE ? state_ops : role & (ROLE_API | ROLE_PEER) ? node_api_ops : node_dns_ops;
+	struct ipc_chan **place = role == ROLE_STATE ? &n->state : role == ROLE_API ? &n->api : role == ROLE_PEER ? &n->peer : role == ROLE_DNS ? &n->dns :
+		role == ROLE_SCHEDULER ? &n->scheduler : NULL;
+	const struct ipc_op *ops = role == ROLE_STATE ? state_ops : role & (ROLE_API | ROLE_PEER) ? node_api_ops : role == ROLE_DNS ? node_dns_ops : no_ops;
 
 	if (fd < 0 || !place) {
 		if (fd >= 0)
@@ -357,7 +362,8 @@ static int on_stop(struct ipc_req *r, void *in, struct err *e)
 static int on_partners(struct ipc_req *r, void *in, struct err *e)
 {
 	struct node_role *n = r->ctx;
-	struct channel has = { (n->state ? ROLE_STATE : 0) | (n->api ? ROLE_API : 0) | (n->peer ? ROLE_PEER : 0) | (n->dns ? ROLE_DNS : 0) };
+	struct channel has = { (n->state ? ROLE_STATE : 0) | (n->api ? ROLE_API : 0) | (n->peer ? ROLE_PEER : 0) | (n->dns ? ROLE_DNS : 0) |
+		(n->scheduler ? ROLE_SCHEDULER : 0) };
 
 	(void)in;
 	(void)e;

@@ -3,7 +3,7 @@
  *
  * argv: data dir, run dir, node id, instance, data center, suffix, user id of pull, private registries allowed (0/1), address and
  * key for other nodes, joined (0/1), days of usage, name ("": not given).
- * Descriptors: "serve" (control). Channels to state, api and dns come by OP_CHANNEL. */
+ * Descriptors: "serve" (control). Channels to state, api, peer, dns and scheduler come by OP_CHANNEL. */
 #ifndef ROLE_NODE_H
 #define ROLE_NODE_H
 
@@ -28,7 +28,7 @@ struct node_role {
 	struct loop_watch signals, images_watch;
 	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer;
 	int64_t         introduced_ms;                /* clock_boot_ms: when it told the state who it is */
-	struct ipc_chan *serve, *state, *api, *peer, *dns;
+	struct ipc_chan *serve, *state, *api, *peer, *dns, *scheduler;
 	struct view    *view;
 	struct runtime  rt;
 	struct overlay *overlay;
@@ -73,6 +73,7 @@ struct node_role {
 		bool    failed, telling, again;       /* said so; a roll-up is on its way to the state; a record was asked for meanwhile */
 	} usage;
 	int64_t         seen;                         /* revision up to which events were looked at */
+	int64_t         scanned;                      /* revision of the last complete scan */
 	int64_t         images_next_ms;               /* not before that layers are removed while images come and go */
 	int64_t         port_asked_ms;                /* when serve was last asked to move CloudAPI */
 	int64_t         link_speed;                   /* link_shares_open() */

@@ -8,10 +8,12 @@
 #include "base/clock.h"
 #include "image/egress.h"
 #include "ipc/rundir.h"
+#include "model/barrier.h"
 #include "model/node/authority.h"
 #include "model/node/node_kind.h"
 #include "model/account/sealed_credential.h"
 #include "node/authority.h"
+#include "node/busy.h"
 #include "node/telemetry/telemetry.h"
 #include "node/image/fetch.h"
 #include "node/network/sync.h"
@@ -185,6 +187,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_DOOR_LOG,     CLIENTS, door_log_call_fields, sizeof(struct door_log_call), op_door_log },
 	{ OP_AUDIT,        CLIENTS, audit_query_fields,  sizeof(struct audit_query),  op_audit },
 	{ OP_NODE_FACTS,   CLIENTS, NULL,                0,                           op_facts },
+	{ OP_BUSY,         CLIENTS, busy_call_fields,    sizeof(struct busy_call),    op_busy },
 	{ OP_NODE_INFO,    CLIENTS, NULL,                0,                           op_info },
 	{ 0 }
 };

@@ -38,7 +38,7 @@ static const struct { unsigned role; const char *name; int uid_offset; } roles[R
 
 /* Who speaks with whom; an arrow that is not here does not exist (design.md section 2). */
 static const int arrows[][2] = { { R_API, R_STATE }, { R_NODE, R_STATE }, { R_DNS, R_STATE }, { R_API, R_NODE }, { R_DNS, R_NODE },
-	{ R_SCHEDULER, R_STATE }, { R_PEER, R_STATE }, { R_PEER, R_NODE }, { R_API, R_PEER }, { R_API, R_BLOB }, { R_PEER, R_BLOB } };
+	{ R_SCHEDULER, R_STATE }, { R_SCHEDULER, R_NODE }, { R_PEER, R_STATE }, { R_PEER, R_NODE }, { R_API, R_PEER }, { R_API, R_BLOB }, { R_PEER, R_BLOB } };
 #define ARROWS (sizeof(arrows) / sizeof(arrows[0]))
 
 #define RESTART_FIRST_MS 20

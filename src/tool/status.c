@@ -11,23 +11,31 @@
 #include "codec/json.h"
 #include "ipc/rundir.h"
 #include "model/admin.h"
+#include "model/barrier.h"
 #include "model/remedy.h"
 #include "store/backup/restored.h"
 
 #include <errno.h>
 
+#define REQUEST_MS 20000
+
 const char status_usage[] =
-	"usage: triton status [--node NODE]\n"
+	"usage: triton status [--node NODE] [--wait [--timeout TIME]]\n"
 	"\n"
 	"What is wrong, with its cause and remedy. An account sees the problems of its services, volumes and\n"
 	"certificates, and what it has lost in the last week. An operator sees all, and also the nodes, the state,\n"
 	"and the processes of this instance.\n"
-	"Exits with 1 if this node has no quorum or one of its roles does not respond.\n";
+	"Exits with 1 if this node has no quorum or one of its roles does not respond.\n"
+	"\n"
+	"With --wait, it first waits until the data center has carried out what it was told. An account waits\n"
+	"only for its own things. If the time runs out, it names what is still busy, and exits with 1.\n";
 
-struct status_command { struct admin admin; const char *node; };
+struct status_command { struct admin admin; const char *node, *timeout; bool wait; };
 
 const struct option status_options[] = {
 	OPTION_VALUE(status_command, node, "node", 0, "NODE", "show the processes of this node"),
+	OPTION_SWITCH(status_command, wait, "wait", 0, "first wait until nothing is busy"),
+	OPTION_VALUE(status_command, timeout, "timeout", 0, "TIME", "how long to wait at most (default 2m, up to 1h)"),
 	ADMIN_TARGET_OPTIONS(status_command),
 	ACT_AS_OPTION(status_command, admin.act_as),
 	OPTION_SWITCH(status_command, admin.json, "json", 0, "print JSON"),
@@ -196,21 +204,27 @@ static void status_print(struct admin *c, const struct status *s)
 	putchar('\n');
 }
 
-/* What the instance said, with the roles as one member more. */
-static void json_print(struct str answer, const struct role_lines *roles)
+/* What the instance said, with `roles` and `busy` as further members unless they are NULL. */
+static void json_print(struct str answer, const struct role_lines *roles, const struct problems *busy)
 {
 	auto_buf b = BUF_INIT(16 << 20);
 	ptrdiff_t end = str_rfind(answer, '}');
 
 	buf_str(&b, end > 0 ? str_head(answer, (size_t)end) : STR("{"));
-	buf_puts(&b, end > 1 ? ",\"roles\":" : "\"roles\":");
-	json_encode_list(&b, role_line_fields, sizeof(*roles->v), roles);
+	if (roles) {
+		buf_puts(&b, end > 1 ? ",\"roles\":" : "\"roles\":");
+		json_encode_list(&b, role_line_fields, sizeof(*roles->v), roles);
+	}
+	if (busy) {
+		buf_puts(&b, ",\"busy\":");
+		json_encode_list(&b, busy_thing_fields, sizeof(*busy->v), busy);
+	}
 	buf_char(&b, '}');
 	admin_puts(buf_as_str(&b));
 }
 
 /* Returns false for an operator, and after an error. */
-static bool account_show(struct admin *c, struct err *e)
+static bool account_show(struct admin *c, const struct problems *busy, struct err *e)
 {
 	struct problem_list own = { 0 };
 	struct str answer;
@@ -219,7 +233,7 @@ static bool account_show(struct admin *c, struct err *e)
 	    json_decode(&c->arena, answer, problem_list_fields, &own, e) || own.operator_)
 		return false;
 	if (c->json) {
-		admin_puts(answer);
+		json_print(answer, NULL, busy);
 		return true;
 	}
 	printf("Data center  %.*s\nAccount      %.*s\n\n", STR_ARG(table_clean(&c->arena, own.datacenter)), STR_ARG(table_clean(&c->arena, own.account)));
@@ -230,7 +244,7 @@ static bool account_show(struct admin *c, struct err *e)
 	return true;
 }
 
-static int status_show(struct admin *c, const char *node, struct err *e)
+static int status_show(struct admin *c, const char *node, const struct problems *busy, struct err *e)
 {
 	struct role_lines roles = { 0 };
 	struct status s = { 0 };
@@ -249,7 +263,7 @@ static int status_show(struct admin *c, const char *node, struct err *e)
 	if (!here)
 		have_roles = roles_fetch(c, node, &roles, &no_roles) == 0;
 	if (c->json) {
-		json_print(answer, &roles);
+		json_print(answer, &roles, busy);
 	} else {
 		if (rc == 0)
 			status_print(c, &s);
@@ -263,17 +277,63 @@ static int status_show(struct admin *c, const char *node, struct err *e)
 }
 
 /* Without a quorum only an operator gets an answer. All others are told that cause, and not that they are no operators. */
-static int show(struct admin *c, const char *node, struct err *e)
+static int show(struct admin *c, const char *node, const struct problems *busy, struct err *e)
 {
 	struct err own = { 0 };
 
-	if (c->as && !node && account_show(c, &own))
+	if (c->as && !node && account_show(c, busy, &own))
 		return 0;
-	if (status_show(c, node, e) == 0)
+	if (status_show(c, node, busy, e) == 0)
 		return 0;
 	if (own.code == EAGAIN && e->code != EAGAIN)
 		*e = own;
 	return -1;
+}
+
+static int timeout_read(const struct status_command *c, int64_t *ms, struct err *e)
+{
+	int64_t ns = BARRIER_DEFAULT_S * NS_PER_SECOND;
+
+	if (c->timeout && !c->wait)
+		return err_set(e, EINVAL, "--timeout limits --wait; give both, or neither");
+	if (c->timeout && (!clock_parse_span(str_of(c->timeout), &ns) || ns < NS_PER_MS || ns > BARRIER_MAX_S * NS_PER_SECOND))
+		return err_set(e, EINVAL, "--timeout %s is no time between 1ms and 1h; write it like 30s or 5m", c->timeout);
+	*ms = ns / NS_PER_MS;
+	return 0;
+}
+
+/* In several requests, since a connection that is silent for long may be cut. */
+static int barrier_fetch(struct admin *c, int64_t timeout_ms, struct barrier *out, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + timeout_ms;
+	struct str answer;
+
+	do {
+		struct str path = arena_printf(&c->arena, "/triton/v1/barrier?timeout_ms=%lld", (long long)(timeout_ms < REQUEST_MS ? timeout_ms : REQUEST_MS));
+
+		*out = (struct barrier){ 0 };
+		if (admin_call(c, "GET", path, STR_NONE, &answer, e) || json_decode(&c->arena, answer, barrier_fields, out, e))
+			return c->refusal == 404 ? err_set(e, ENOTSUP, "this node runs an older release, which has no --wait; upgrade it") : -1;
+		timeout_ms = until_ms - clock_mono_ms();
+	} while (out->busy.n && timeout_ms > 0);
+	return 0;
+}
+
+/* The status may explain why the wait has failed, so it is shown in any case. */
+static int wait_and_show(struct status_command *c, int64_t timeout_ms, struct err *e)
+{
+	struct arena *a = &c->admin.arena;
+	struct barrier b = { 0 };
+	struct err failure = { 0 };
+	bool failed = barrier_fetch(&c->admin, timeout_ms, &b, &failure) != 0;
+	int rc = show(&c->admin, c->node, failed ? NULL : &b.busy, e);
+
+	if (failed)
+		return rc ?: err_set(e, failure.code, "%s", failure.msg);
+	fflush(stdout);
+	for (const struct problem *p = b.busy.v; p < b.busy.v + b.busy.n; p++)
+		fprintf(stderr, "%.*s\n", STR_ARG(table_clean(a, arena_printf(a, "%s is busy: %.*s", problem_subject(a, p).p, STR_ARG(p->text)))));
+	return b.busy.n ? err_set(e, ETIMEDOUT, "the data center is still busy after %s; run this again, or raise --timeout", c->timeout ?: "2m") : rc;
 }
 
 int tool_status(int argc, char **argv)
@@ -281,15 +341,16 @@ int tool_status(int argc, char **argv)
 	struct status_command c = { .admin = ADMIN_INIT };
 	struct err e = { 0 };
 	int words = options_parse(status_options, "status", argc, argv, &c, &e), rc;
+	int64_t timeout_ms = 0;
 
 	if (words > 0)
 		err_set(&e, EINVAL, "%s is one word too many; `triton help status` shows how", argv[1]);
-	if (words) {
+	if (words || timeout_read(&c, &timeout_ms, &e)) {
 		fprintf(stderr, "triton status: %s\n", e.msg);
 		return 2;
 	}
 	rc = admin_choose(&c.admin, &e);
 	if (rc == 0)
-		rc = show(&c.admin, c.node, &e);
+		rc = c.wait ? wait_and_show(&c, timeout_ms, &e) : show(&c.admin, c.node, NULL, &e);
 	return admin_finish(&c.admin, "status", rc, &e);
 }

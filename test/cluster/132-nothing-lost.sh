@@ -107,7 +107,8 @@ missing_orders_are_recorded() { # VOLUME PRESENT
 a_node_dies_and_is_removed() { # NODE
 	diary_run second "$1" --restart always
 	diary_run plain "$1"
-	until_is 20 0 only_copies_total
+	barrier
+	is "$(only_copies_total)" 0
 	order 3
 	power_off "${1#n}"
 	until_ok 30 has_left second "$1"

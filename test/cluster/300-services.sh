@@ -42,7 +42,8 @@ test_a_stack_is_updated_rolled_back_drained_and_healed() {
 	local began
 	services_begin
 	deploy "echo one"
-	until_is 30 "shop_agent=3/3 shop_web=3/3" replicas
+	barrier
+	is "$(replicas)" "shop_agent=3/3 shop_web=3/3"
 	is "$(nodes_of shop_web) $(nodes_of shop_agent)" "n1 n2 n3 n1 n2 n3"
 	is "$(ann stack ls --format '{{.Name}} {{.Services}}')" "shop 2"
 	is "$(ann service logs shop_web | sed 's/^shop_web\.\(.\)\..*@n. *| /\1 /' | sort | xargs)" \
@@ -67,14 +68,17 @@ test_a_stack_is_updated_rolled_back_drained_and_healed() {
 		--mount 'src=data-{{.Task.Slot}},dst=/data' bb:1 sh -c 'echo run >>/data/log; cat /data/log; exec sleep 1000'
 	until_is 30 run ann service logs --raw db
 	operator node drain n2 --move-data
-	until_is 30 "db=1/1" eval 'replicas | cut -d" " -f1'
+	barrier
+	has "$(replicas)" db=1/1
 	is "$(ann exec "$(ann ps -qf name=^db.1)" cat /data/log | xargs) $(ann volume ls -q)" "run run data-1"
 	ann service rm db
 	ann volume rm data-1
-	until_is 30 "n1 n3" nodes_of shop_agent
-	until_ok 30 eval '[[ $(nodes_of shop_web) == n[13]\ n[13]\ n[13] ]]'
+	barrier
+	is "$(nodes_of shop_agent)" "n1 n3"
+	[[ $(nodes_of shop_web) == n[13]\ n[13]\ n[13] ]] || fail "shop_web runs on $(nodes_of shop_web)"
 	operator node activate n2
-	until_is 30 "shop_agent=3/3 shop_web=3/3" replicas
+	barrier
+	is "$(replicas)" "shop_agent=3/3 shop_web=3/3"
 
 	began=$(now_ms)
 	link_down 3
@@ -91,7 +95,8 @@ test_a_stack_is_updated_rolled_back_drained_and_healed() {
 
 test_jobs_run_to_completion_and_limits_hold_tasks_back() {
 	services_begin
-	until_is 20 "Ready Ready Ready" eval 'ann node ls --format "{{.Status}}" | xargs' # the test before cut one off
+	barrier # the test before cut one off
+	is "$(ann node ls --format '{{.Status}}' | xargs)" "Ready Ready Ready"
 	ann service create -q --no-resolve-image --name job --mode replicated-job --replicas 3 --max-concurrent 2 bb:1 echo 'done'
 	echo n | ann secret create letter - # which each node can open
 	ann service create -q --no-resolve-image --name each --mode global-job -e 'ON={{.Node.Hostname}}' \
@@ -100,7 +105,8 @@ test_jobs_run_to_completion_and_limits_hold_tasks_back() {
 
 	operator account limit ann --containers 2 # which the six ended tasks do not count against
 	ann service create -d --no-resolve-image --name idle --replicas 3 --rollback-monitor 100ms --init bb:1 sleep 1000
-	until_ok 20 eval '[[ $(replicas) == *idle=2/3* ]]'
+	barrier
+	has "$(replicas)" idle=2/3
 	has "$(ann service ps --no-trunc idle)" "its limit is 2"
 	ann service scale -d idle=2
 	ann service update -d --no-resolve-image --force --update-monitor 100ms --update-order start-first idle

@@ -91,7 +91,8 @@ test_a_site_returns_with_the_command_of_the_alert() {
 	until_is 60 "snapshot snapshot snapshot" copies
 	operator datacenter set default-snapshot 5m
 	says "blog_db +n3 +ready +[0-9]+ (second|minute)" laptop volume list
-	until_is 20 0 only_copies_total
+	barrier
+	is "$(only_copies_total)" 0
 	visit 2
 
 	power_off 3

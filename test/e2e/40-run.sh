@@ -393,8 +393,8 @@ test_auto_remove_takes_anonymous_volumes_along() {
 	local before
 	before=$(docker volume ls -q | wc -l)
 	docker run --rm -v /data busybox sh -c 'echo x >/data/f'
-	gone() { [ "$(docker volume ls -q | wc -l)" = "$before" ]; }
-	wait_for 20 gone
+	barrier
+	is "$(docker volume ls -q | wc -l)" "$before"
 }
 
 test_twenty_at_once() {

@@ -165,7 +165,8 @@ test_a_user_brings_back_only_what_its_roles_reached() {
 	has "$(as_user DELETE $removed/ours)" "may not purgevolume"
 	has "$(as_user POST "$removed/ours/undelete?to=theirs&replace=1")" "only the account itself"
 	has "$(as_user POST $removed/ours/undelete)" '"volume":"ours"'
-	wait_for 20 eval 'as_user GET /triton/v1/volumes/ours/restore | grep -q successful'
+	barrier
+	has "$(as_user GET /triton/v1/volumes/ours/restore)" successful
 	is "$(file_of ours)" of-ci
 	is "$(as_user DELETE /volumes/ours)" "" "it has its role tags again"
 	volume undelete ours

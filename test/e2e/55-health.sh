@@ -131,7 +131,8 @@ test_paused_containers() {
 	has "$(docker top pz)" "sh -c"
 	docker kill -s USR1 pz >/dev/null
 	wait_for 20 sh -c 'docker logs pz | grep -q got'
-	wait_for 20 sh -c '[ "$(docker inspect -f "{{.State.Status}}" pz)" = running ]'
+	barrier
+	is "$(inspect pz '{{.State.Status}}')" running
 	refused "is not paused" docker unpause pz
 	docker pause pz >/dev/null
 	docker stop -t 5 pz >/dev/null

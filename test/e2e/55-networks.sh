@@ -383,7 +383,8 @@ test_networks_that_are_gone_leave_the_node() {
 	docker run --rm --network gone busybox true
 	is "$(ls "$RUN/netns" | wc -l)" $((before + 1))
 	docker network rm gone >/dev/null
-	wait_for 20 eval "[ \$(ls '$RUN/netns' | wc -l) = $before ]"
+	barrier
+	is "$(ls "$RUN/netns" | wc -l)" "$before"
 }
 
 test_networks_survive_a_restart_of_the_node_role() {

@@ -31,7 +31,8 @@ test_a_secret_is_a_file_in_memory_and_nowhere_else() {
 	echo "port 80" | docker config create password -
 	service_run --name app --read-only --secret large --config src=password,target=/etc/app.conf \
 		--secret src=password,target=db/pw,uid=7,gid=100000,mode=0400 busybox sleep 1000
-	wait_for 30 task_reads app "$PASSWORD port 80" /run/secrets/db/pw /etc/app.conf
+	barrier
+	task_reads app "$PASSWORD port 80" /run/secrets/db/pw /etc/app.conf
 	task=$(task_of app)
 	docker exec "$task" cat /run/secrets/large | cmp - "$TMP/large"
 	is "$(docker exec "$task" stat -c '%u:%g %a' /run/secrets/db/pw /etc/app.conf | xargs)" "7:100000 400 0:0 444"

@@ -239,8 +239,7 @@ static int search_type_or_recall(struct problem_search *s, const struct problem_
 	return 0;
 }
 
-/* A user sees a problem if it may look at the object. */
-static bool is_visible(struct req *r, const struct problem *p)
+bool problem_is_visible(struct req *r, const struct problem *p)
 {
 	if (!who(r)->user.n)
 		return true;
@@ -281,7 +280,7 @@ static int search(struct req *r, const struct status *dc, struct problems *out, 
 	*out = (struct problems){ .v = arena_new_n(&r->arena, struct problem, s.found.n) };
 	for (int level = PROBLEM_CRITICAL; level >= PROBLEM_NOTICE; level--)
 		for (const struct problem *p = s.found.v; p < s.found.v + s.found.n; p++)
-			if (p->level == level && is_visible(r, p))
+			if (p->level == level && problem_is_visible(r, p))
 				out->v[out->n++] = *p;
 	return 0;
 }

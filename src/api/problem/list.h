@@ -117,4 +117,7 @@ int problems_read(struct req *r, const struct status *dc, struct problems *out, 
 /* Those of the caller's own account, also for an operator. */
 int problems_read_own(struct req *r, struct problems *out, struct err *e);
 
+/* A user sees a problem of its account if it may look at the object. */
+bool problem_is_visible(struct req *r, const struct problem *p);
+
 #endif

@@ -709,6 +709,7 @@ void life_scan(struct node_role *n)
 	life_ports(n);
 	door_sync(n);
 	services_sync(n, revision);
+	n->scanned = revision;
 }
 
 /* --- after a restart of this role, or of the machine ----------------------------------------------------- */

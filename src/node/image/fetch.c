@@ -251,3 +251,11 @@ int op_image_here(struct ipc_req *r, void *in, struct err *e)
 	list_add_tail(&f->waits, &w->link);
 	return 0;
 }
+
+bool fetch_is_active(const struct node_role *n)
+{
+	for (const struct list *pos = n->fetches.next; pos != &n->fetches; pos = pos->next)
+		if (list_entry(pos, struct fetch, link)->active)
+			return true;
+	return false;
+}

@@ -9,5 +9,6 @@ int op_image_here(struct ipc_req *r, void *in, struct err *e);
 int fetch_images(struct node_role *n, const struct container *c, struct err *e);
 void fetch_event(struct node_role *n, const struct event *ev); /* after a load or pull, earlier failures do not count */
 bool fetch_copy(struct node_role *n, struct str account, struct str image); /* it is on its way; false: it could not be had just now */
+bool fetch_is_active(const struct node_role *n); /* any image is on its way */
 
 #endif

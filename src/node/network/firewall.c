@@ -249,6 +249,14 @@ void firewall_sync(struct node_role *n, struct view_txn *t)
 	}
 }
 
+bool firewall_is_behind(struct str account)
+{
+	for (struct map_entry it = { 0 }; map_next_entry(&tenants, &it);)
+		if ((!account.n || str_eq(it.key, account)) && ((struct tenant *)it.val)->dirty)
+			return true;
+	return false;
+}
+
 bool firewall_later(struct node_role *n, struct view_txn *t, struct str account)
 {
 	const struct tenant *tenant = map_get(&tenants, account);

@@ -74,6 +74,17 @@ static bool has_news(const struct turns *turns)
 	return turns->untold || turns->changed.n;
 }
 
+bool net_is_behind(struct node_role *n, struct str account)
+{
+	struct str login;
+	void *each;
+
+	for (size_t at = 0; map_next(&n->turns, &at, &login, &each);)
+		if ((!account.n || str_eq(login, account)) && has_news(each) && !((struct turns *)each)->failed)
+			return true;
+	return n->far_changed.n && (!account.n || map_get(&n->turns, account));
+}
+
 void net_event(struct node_role *n, const struct event *ev)
 {
 	struct str account = ev->account.n ? ev->account : ev->from; /* without: a node is on a network from now on; older builds do not say whose */

@@ -4,6 +4,7 @@
 
 #include "node/node.h"
 
+bool net_is_behind(struct node_role *n, struct str account); /* news of that account, or with "" of any, wait for their turn */
 bool net_later(struct node_role *n, struct view_txn *t, const struct container *c); /* not all its networks are made yet: the scan comes again */
 /* Puts this node on the networks that lead to a container elsewhere. 1: it is; 0: not yet. `e` is zeroed by the caller. */
 int  net_reach(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e);

@@ -55,6 +55,7 @@ void firewall_sweep(struct node_role *n, struct view_txn *t);
 void firewall_sync(struct node_role *n, struct view_txn *t);
 
 /* True: the account has used its share, and the scan comes again. */
+bool firewall_is_behind(struct str account); /* "": any account */
 bool firewall_later(struct node_role *n, struct view_txn *t, struct str account);
 
 /* Whether the container is guarded. An error counts as yes. */

@@ -66,8 +66,13 @@ struct service_driver {
 void service_driver_init(struct service_driver *d, struct loop *loop, struct view *view,
                          struct ipc_chan **state);
 void service_driver_release(struct service_driver *d);
-/* Says whether this node leads, which need not be exact. Call it at least once a second. */
-void service_driver_lead(struct service_driver *d, bool leads);
+/* Says whether this node leads, which need not be exact. Call it at least once a second. Returns
+ * whether it leads and finds that a node has changed. */
+bool service_driver_lead(struct service_driver *d, bool leads);
 void service_driver_wake(struct service_driver *d); /* the state has changed */
+/* Whether it has seen the nodes as they are now. */
+bool service_driver_knows_nodes(const struct service_driver *d);
+/* Whether a service of the account ("": of any) has not had its step since then. */
+bool service_driver_is_busy(const struct service_driver *d, struct str account);
 
 #endif

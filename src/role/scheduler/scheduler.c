@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
+#include "model/barrier.h"
 #include "model/node/failover.h"
 #include "model/keys.h"
 #include "model/op.h"
@@ -34,7 +35,7 @@
 struct scheduler {
 	struct loop       loop;
 	struct view      *view;
-	struct ipc_chan  *serve, *state;
+	struct ipc_chan  *serve, *state, *node;
 	struct loop_watch signals, heartbeats;
 	struct liveness   liveness;
 	struct loop_timer look;
@@ -44,6 +45,8 @@ struct scheduler {
 	struct moves      moves;
 	struct service_driver services;
 	int64_t           asked_ms, led_ms;           /* when it last asked who leads; the same, if this node did */
+	int64_t           judged_ms;                  /* when the last look began that it took to its end as the leader */
+	struct map        orders;                     /* account -> how many of its commands are not answered yet */
 	bool              asking;
 	bool              follows;                    /* another node led at the last look: the next asks only who leads */
 };
@@ -59,6 +62,7 @@ static void ordered(void *ctx, struct arena *a, struct ipc_msg *m, const struct 
 	struct order *o = ctx;
 
 	(void)a;
+	map_count_set(&o->s->orders, o->account, map_count(&o->s->orders, o->account) - 1);
 	if (o->cmd == CMD_CONTAINER_MOVE && moves_answered(&o->s->moves, o->account)) {
 		o->s->next_pass = 0;
 		loop_after(&o->s->loop, &o->s->look, 0);
@@ -85,6 +89,7 @@ static void order(struct scheduler *s, const struct node *n, int64_t silent_ms, 
 	o->cmd = cmd;
 	o->what = arena_str(&o->a, what);
 	o->account = arena_str(&o->a, account);
+	map_count_set(&s->orders, account, map_count(&s->orders, account) + 1);
 	call.payload = rec_encode_arena(&o->a, f, in);
 	ipc_chan_request(s->state, OP_COMMAND, command_call_fields, &call, NULL, 0, -1, ordered, o);
 }
@@ -336,14 +341,16 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 	heartbeats_listen(s, p.leader);
 	if (liveness_expire(&s->liveness, clock_mono_ms()))
 		s->next_pass = s->next_mirror_pass = 0;
-	if (p.leader && s->state) {
-		if (s->follows)
-			loop_after(&s->loop, &s->look, 0);
-		else
-			judge(s, a, &p);
+	if (service_driver_lead(&s->services, p.leader))
+		s->next_pass = 0;
+	s->judged_ms = 0;
+	if (p.leader && s->state && s->follows) {
+		loop_after(&s->loop, &s->look, 0);
+	} else if (p.leader && s->state) {
+		judge(s, a, &p);
+		s->judged_ms = s->asked_ms;
 	}
 	s->follows = !p.leader;
-	service_driver_lead(&s->services, p.leader);
 }
 
 /* A node alone that is what it should be needs nobody to look after it. */
@@ -371,6 +378,7 @@ static void look(struct loop_timer *timer)
 	view_end(&t);
 	if (!s->follows && nothing_to_do(&all)) {
 		service_driver_lead(&s->services, true);
+		s->judged_ms = clock_mono_ms();
 		return;
 	}
 	q.peers.v = arena_new_n(&a, struct peer_heard, all.n);
@@ -392,6 +400,22 @@ static int on_revision(struct ipc_req *r, void *in, struct err *e)
 	return 0;
 }
 
+/* An operator's barrier also gets a look of its own, which finds a lost node that has returned. An account's must not cause one. */
+static int on_busy(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct busy_call *call = in;
+	struct scheduler *s = r->ctx;
+	bool all = !call->account.n;
+	bool is_stale = !s->judged_ms || !service_driver_knows_nodes(&s->services) || (all && s->judged_ms < clock_mono_ms() - call->waited_ms);
+	bool has_orders = all ? s->orders.n > 0 : map_count(&s->orders, call->account) > 0;
+
+	(void)e;
+	if (is_stale && all)
+		loop_after(&s->loop, &s->look, 0);
+	return ipc_reply(r, node_busy_fields,
+			 &(struct node_busy){ .scheduling = is_stale || has_orders || service_driver_is_busy(&s->services, call->account) }, NULL, 0);
+}
+
 static void closed(struct ipc_chan *c, void *ctx, const struct err *why)
 {
 	struct scheduler *s = ctx;
@@ -403,11 +427,14 @@ static void closed(struct ipc_chan *c, void *ctx, const struct err *why)
 	}
 	if (c == s->state)
 		s->state = NULL;
+	if (c == s->node)
+		s->node = NULL;
 }
 
 static const struct ipc_chan_fns fns = { closed, ipc_log_refused };
-static const struct ipc_op state_ops[] = {
+static const struct ipc_op ops[] = {
 	{ OP_REVISION, ROLE_STATE, revision_fields, sizeof(struct revision), on_revision },
+	{ OP_BUSY,     ROLE_NODE,  busy_call_fields, sizeof(struct busy_call), on_busy },
 	{ 0 }
 };
 
@@ -416,15 +443,16 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 	unsigned role = ((struct channel *)in)->role;
 	int fd = ipc_msg_take(r->msg, 0);
 	struct scheduler *s = r->ctx;
+	struct ipc_chan **place = role == ROLE_STATE ? &s->state : role == ROLE_NODE ? &s->node : NULL;
 
-	if (fd < 0 || role != ROLE_STATE) {
+	if (fd < 0 || !place) {
 		if (fd >= 0)
 			close(fd);
 		return err_set(e, EBADMSG, "a channel to role %u", role);
 	}
-	ipc_chan_free(s->state);
-	s->state = ipc_chan_new(&s->loop, fd, role, state_ops, &fns, s, e);
-	return s->state ? 0 : -1;
+	ipc_chan_free(*place);
+	*place = ipc_chan_new(&s->loop, fd, role, ops, &fns, s, e);
+	return *place ? 0 : -1;
 }
 
 static const struct ipc_op serve_ops[] = {
@@ -489,6 +517,8 @@ int role_scheduler(int argc, char **argv)
 		log_failed("scheduler role failed", &e);
 	ipc_chan_free(s.serve);
 	ipc_chan_free(s.state);
+	ipc_chan_free(s.node);
+	map_release(&s.orders);
 	service_driver_release(&s.services);
 	moves_release(&s.moves);
 	liveness_release(&s.liveness);

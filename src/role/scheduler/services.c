@@ -136,25 +136,33 @@ static void services_unsweep(struct service_driver *d, struct view_txn *t)
 		map_put(&d->unswept, all.name, d);
 }
 
-static void nodes_look(struct service_driver *d)
+static void nodes_digest(struct view_txn *t, unsigned char *out)
+{
+	auto_records nodes = view_keys(t, STR(KEY_NODE "/"), NULL);
+	struct sha256 hash;
+
+	sha256_init(&hash);
+	while (view_keys_next(&nodes))
+		sha256_add(&hash, nodes.val.p, nodes.val.n);
+	sha256_end(&hash, out);
+}
+
+static bool nodes_look(struct service_driver *d)
 {
 	unsigned char now[sizeof d->nodes_seen];
 	auto_view t = { 0 };
-	auto_records nodes = { 0 };
-	struct sha256 hash;
 
 	if (view_begin(d->view, &t, NULL))
-		return;
-	sha256_init(&hash);
-	for (nodes = view_keys(&t, STR(KEY_NODE "/"), NULL); view_keys_next(&nodes);)
-		sha256_add(&hash, nodes.val.p, nodes.val.n);
-	sha256_end(&hash, now);
-	if (memcmp(now, d->nodes_seen, sizeof now) != 0)
-		services_unsweep(d, &t);
+		return false;
+	nodes_digest(&t, now);
+	if (memcmp(now, d->nodes_seen, sizeof now) == 0)
+		return false;
+	services_unsweep(d, &t);
 	memcpy(d->nodes_seen, now, sizeof now);
+	return true;
 }
 
-void service_driver_lead(struct service_driver *d, bool leads)
+bool service_driver_lead(struct service_driver *d, bool leads)
 {
 	int64_t now_ns = agreed_now_ns();
 
@@ -162,9 +170,33 @@ void service_driver_lead(struct service_driver *d, bool leads)
 		memset(d->nodes_seen, 0, sizeof d->nodes_seen);
 	d->time_seen_ns = now_ns;
 	d->leads = leads;
-	if (leads)
-		nodes_look(d);
 	look_within(d, 0);
+	return leads && nodes_look(d);
+}
+
+bool service_driver_knows_nodes(const struct service_driver *d)
+{
+	unsigned char now[sizeof d->nodes_seen];
+	auto_view t = { 0 };
+
+	if (view_begin(d->view, &t, NULL))
+		return false;
+	nodes_digest(&t, now);
+	return memcmp(now, d->nodes_seen, sizeof now) == 0;
+}
+
+bool service_driver_is_busy(const struct service_driver *d, struct str account)
+{
+	struct str login, service;
+
+	for (struct map_entry it = { 0 }; map_next_entry(&d->unswept, &it);)
+		if (str_cut(it.key, '/', &login, &service) &&
+		    (!account.n || str_eq(login, account)))
+			return true;
+	for (struct map_entry it = { 0 }; map_next_entry(&d->accounts, &it);)
+		if (((const struct turn *)it.val)->busy && (!account.n || str_eq(it.key, account)))
+			return true;
+	return false;
 }
 
 void service_driver_wake(struct service_driver *d)

@@ -51,6 +51,13 @@ until_is() { # SECONDS WANTED COMMAND...
 		poll_pause $((polls++))
 	done
 }
+# Returns when the data center has acted on all that it was told, as `triton status --wait` does.
+# Call it, and then read once, in place of a poll. It waits for no timer and for no lost node.
+barrier() { # [NODE [SECONDS]]
+	local limit=$((${2:-30} * PATIENCE)) answer
+	answer=$(curl -s -m $((limit + 20)) --unix-socket "$RUN/${1:-1}/docker.sock" "http://d/triton/v1/barrier?timeout_ms=${limit}000") || true
+	[[ $answer == *'"busy":[]'* ]] || { echo "still busy after $limit s: $answer"; return 1; }
+}
 # What the machine may spoil by standing still is tried again: of three tries one must show it.
 best_of_three() { # COMMAND...: gets the number of the try as well. Never in a condition: there set -e means nothing
 	local try status
@@ -202,9 +209,13 @@ certificate() { # DIRECTORY LOGIN
 }
 as() { on 1 env DOCKER_HOST=tcp://127.0.0.1:2376 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH="$A/$1" docker "${@:2}"; } # LOGIN ARGUMENT...
 
+curl_local() { curl -sf -m 20 --unix-socket "$RUN/1/docker.sock" "$@"; } # CURL ARGUMENT...: far cheaper than docker
+
 none_is_lost() {
-	curl -sf -m 10 --unix-socket "$RUN/1/docker.sock" http://d/triton/v1/nodes |
-		jq -e --arg ids "$(seq -f "$C/%g/data/node" $NODES | xargs cat)" 'all(.[].node | select(.id | inside($ids)); .state != "lost")'
+	local nodes
+	nodes=$(curl_local http://d/triton/v1/nodes) || return 1
+	[[ $nodes == *'"lost"'* ]] || return 0
+	jq -e --arg ids "$(seq -f "$C/%g/data/node" $NODES | xargs cat)" 'all(.[].node | select(.id | inside($ids)); .state != "lost")' <<<"$nodes"
 }
 
 # Three nodes that serve, linked, with a leader, without containers, volumes and networks of a test.
@@ -226,10 +237,14 @@ cluster_heal() {
 		alive "$(serve_pid "$i")" || serve_start "$i" || return 1
 	done
 	for i in $(seq $NODES); do until_ok 20 write_at "$i" "healed-$i" || { echo "node $i does not take changes"; return 1; }; done
-	until_ok 10 none_is_lost || return 1          # the leader says so up to a second later, and places nothing there until then
-	docker_at 1 ps -aq | xargs -r env DOCKER_HOST="unix://$RUN/1/docker.sock" docker rm -f >/dev/null
-	docker_at 1 volume ls -q | xargs -r env DOCKER_HOST="unix://$RUN/1/docker.sock" docker volume rm >/dev/null
-	docker_at 1 network prune -f >/dev/null
+	barrier 1 1 || true                           # a test may leave something busy on purpose, or an older release
+	until_ok 10 none_is_lost || return 1          # nothing is placed there until the leader says so
+	[ "$(curl_local 'http://d/containers/json?all=1')" = '[]' ] ||
+		docker_at 1 ps -aq | xargs -r env DOCKER_HOST="unix://$RUN/1/docker.sock" docker rm -f >/dev/null
+	curl_local -X DELETE "http://d/volumes/healed-[1-$NODES]"
+	[[ $(curl_local http://d/volumes) == *'"Volumes":[]'* ]] ||
+		docker_at 1 volume ls -q | xargs -r env DOCKER_HOST="unix://$RUN/1/docker.sock" docker volume rm >/dev/null
+	curl_local -X POST http://d/networks/prune >/dev/null
 }
 
 # A test that fails may leave a node drained, which would fail the next one too.

@@ -66,6 +66,13 @@ api() { # METHOD PATH [CURL ARGS...]
 	curl_as me -X "$1" "https://$DOCKER_ADDR$2" -H 'Content-Type: application/json' "${@:3}"
 }
 
+# Returns when the node has acted on all that `me` has told it, as `triton status --wait` does.
+barrier() {
+	local answer
+	answer=$(api GET "/triton/v1/barrier?timeout_ms=$((15000 * ${E2E_SLOW:-1}))") || true
+	[[ $answer == *'"busy":[]'* ]] || fail "still busy: $answer"
+}
+
 # Only the status; the body is in $TMP/body.
 api_status() { # METHOD PATH [CURL ARGS...]
 	api "$@" -o "$TMP/body" -w '%{http_code}'
