@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC1091,SC2154
 # `triton status --wait`. These tests never poll: each reads once, directly after the barrier.
-. test/cluster/lib/tenant.sh
+. test/cluster/lib/people.sh
 
 settle() { laptop status --wait >"$C/status"; }
 replicas() { ann service ls --format '{{.Name}}={{.Replicas}}' | sort | xargs; }
@@ -46,11 +46,11 @@ test_what_was_asked_for_is_done() {
 }
 
 test_a_deploy_ends_without_its_client() {
-	tenant_begin
-	mkdir -p "$C/laptop/shop" && cd "$C/laptop/shop" || exit
+	people_begin
+	mkdir -p "$PEOPLE/owner/shop" && cd "$PEOPLE/owner/shop" || exit
 	echo 'services: {web: {image: "bb:1", init: true, command: httpd -f, deploy: {replicas: 2}}}' >compose.yaml
-	coproc { exec nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" deploy -y --as ann 2>&1; }
-	grep -m1 "has begun" <&"${COPROC[0]}"
+	coproc { exec nsenter --net="/run/netns/$NS-1" env HOME="$PEOPLE/owner" "$TRITON" deploy -y 2>&1; }
+	sed "/has begun/q" <&"${COPROC[0]}"
 	kill -KILL "$COPROC_PID"
 	settle
 	is "$(replicas)" shop_web=2/2
