@@ -68,7 +68,8 @@ test_tasks_stay_with_a_local_volume_on_a_drained_node() {
 	until_ok 20 eval 'ann ps -q | grep -v "$first"'
 	until_is 10 n2 nodes_of db
 	ann service update -q --force --no-resolve-image db
-	until_is 10 n2 nodes_of db # the old task may outlast the command
+	barrier # the old task may outlast the command
+	is "$(nodes_of db)" n2
 	has "$(operator node drain n2 --move-data)" "no containers or volumes left"
 	until_ok 20 says '^n[13]$' nodes_of db
 	operator node activate n2

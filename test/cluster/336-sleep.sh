@@ -51,7 +51,8 @@ test_no_prune_and_no_removal_takes_what_they_need() {
 	volume_on n1 new
 	falls_asleep wiki
 	is "$(containers dump '{{.State}}') $(ann service ps -q dump)" "created "
-	until_is 10 "[0,0]" eval "operator account show ann --json | jq -c '[.held.containers, .held.memory]'"
+	barrier
+	is "$(operator account show ann --json | jq -c '[.held.containers, .held.memory]')" "[0,0]"
 
 	before=$(ann ps -aq)
 	is "$(ann volume ls -qf dangling=true | xargs)" "old-x unused"
