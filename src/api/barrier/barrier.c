@@ -15,6 +15,7 @@
 #include <sys/param.h>
 
 #define ASK_MS       1000
+#define CHANGE_MS    1000 /* that api_wait() may take */
 #define PAUSE_MIN_MS 10
 #define PAUSE_MAX_MS 500
 
@@ -179,6 +180,7 @@ static int round_run(struct barrier_round *round, int64_t waited_ms, bool is_las
 		return -1;
 	if (round->busy.n && !is_last)
 		return 0;
+	round->has_asked = true;
 	questions = questions_make(round, &t, leader, waited_ms);
 	view_end(&t);
 	return nodes_ask(round, &questions, e);
@@ -206,6 +208,7 @@ int barrier_wait(struct req *r, int64_t timeout_ms, struct barrier *out, struct 
 		int64_t waited_ms = clock_mono_ms() - began_ms;
 		bool is_last = waited_ms >= timeout_ms;
 		int rc = round_run(&round, waited_ms, is_last, e);
+		bool awaits_change = !round.has_asked && timeout_ms - waited_ms > CHANGE_MS;
 		bool ends;
 
 		quiet = round.busy.n ? 0 : quiet + 1;
@@ -216,7 +219,8 @@ int barrier_wait(struct req *r, int64_t timeout_ms, struct barrier *out, struct 
 		arena_release(&round.a);
 		if (ends)
 			return rc;
-		if (api_wait(r, -1, e)) /* only for its checks of the caller */
+		/* What the records show ends with a revision; a node's work may end without one. */
+		if (api_wait(r, awaits_change ? round.revision : -1, e))
 			return -1;
 		clock_sleep_ms((int)MIN(PAUSE_MIN_MS + waited_ms / 8, PAUSE_MAX_MS));
 	}

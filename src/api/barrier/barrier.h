@@ -21,6 +21,7 @@ struct barrier_round {
 	struct str account; /* empty: all accounts */
 	int64_t revision;
 	struct nodes nodes;
+	bool has_asked; /* the nodes */
 	struct problems busy;
 };
 
