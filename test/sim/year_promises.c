@@ -2,6 +2,7 @@
  * goes in a copy of the state, and everything must come back as its options promise. */
 #include "sim/year.h"
 
+#include "base/agreed_time.h"
 #include "model/node/failover.h"
 
 /* Something may be wrong for a minute before it is a problem. A job's turn comes before that. */
@@ -239,9 +240,27 @@ static void try_faults(const void *unused)
 	}
 }
 
+/* After the time was set back a little, a job keeps its next turn, so as not to repeat the last.
+ * Until that turn nobody can know that its new version is broken. */
+static int ticks_of_delayed_turns(void)
+{
+	int64_t most_ns = 0;
+
+	EACH_APP (app) {
+		struct service s = service_of(app);
+		int64_t ahead_ns = s.run.began.ns - agreed_now_ns();
+
+		if (s.spec.schedule.n && s.run.began.ns && ahead_ns > most_ns)
+			most_ns = ahead_ns;
+	}
+	return most_ns ? (int)(most_ns / NS_PER_SECOND) + 30 : 0; /* and the schedule's interval */
+}
+
 static void try_faults_after_grace(const void *unused)
 {
-	for (int ticks = 0; ticks < GRACE_TICKS; ticks += 10) {
+	int grace = GRACE_TICKS + ticks_of_delayed_turns();
+
+	for (int ticks = 0; ticks < grace; ticks += 10) {
 		year_wait(10);
 		if (!status_is_clear())
 			return;
