@@ -67,7 +67,7 @@ test_dns_has_nothing_but_sockets_and_the_view() {
 	is "$(limit_of "$pid" 'Max processes')" 1 "processes of dns"
 }
 
-test_scheduler_has_nothing_but_two_channels_and_the_view() {
+test_scheduler_has_nothing_but_its_channels_and_the_view() {
 	local pid=$(role_pid scheduler)
 	has_no_rights "$pid" scheduler
 	is "$(ls -A "/proc/$pid/root/")" "" "root of scheduler"
