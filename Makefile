@@ -141,6 +141,9 @@ $B/obj/%.o: %.c Makefile | $(VENDOR)
 	$(call say,cc,$<)
 	$Q$(CC) $(CFLAGS) $(WARN) $(if $(filter test/%,$<),-Itest) -c -o $@ $<
 
+# Commands wait for the network; their hot loops are in src/codec and the libraries.
+$B/obj/src/tool/%.o: private CFLAGS += -Os
+
 # Optimizing the unit tests takes longer than it saves. These two warnings need the optimizer.
 $(UNITS): private CFLAGS += -O0 -Wno-maybe-uninitialized -Wno-format-truncation
 

@@ -57,6 +57,7 @@ test_deploys_restores_and_requests_go_on_through_the_upgrade_from_8c67e3e() {
 	upgrade $first
 	deploy_and_restore "$TRITON" "$old"
 	deploy_and_restore "$last" $first
+	barrier $first
 
 	upgrade $second
 	node_stop "$old"
