@@ -351,5 +351,6 @@ test_an_old_client_is_told_how_to_fetch_the_right_one() {
 		typed_by al "$(jq -r .message <<<"${said}" | sed 's/.*fetch the right one: //')"
 		is "$("$TMP/al/triton" version)" "$("$TRITON" version)"
 	done
-	is "$(typed_by al 'triton project list --json; docker config ls -q -f name=old')" "[]"
+	is "$(typed_by al 'triton project list --json' | jq 'any(.name == "old")')" false
+	is "$(typed_by al 'docker config ls -q -f name=old')" ""
 }

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
-#define DEPLOYED "{\"supported\":true,\"record\":{\"current\":3}}"
-#define REMOVED  "{\"supported\":true}"
+#define DEPLOYED "{\"has_operations\":true,\"record\":{\"current\":3}}"
+#define REMOVED  "{\"has_operations\":true}"
 
 /* What the data center does with one request: it answers with `body`, or fails with `code`. */
 struct turn {
@@ -84,6 +84,14 @@ TEST(a_release_that_stays_unreadable_is_an_error)
 		script[i + 1] = (struct turn){ "/3", .code = EIO };
 	}
 	CHECK(!history_after(script, 6) && e.code == EIO);
+}
+
+TEST(a_data_center_without_operations_is_refused_with_the_remedy)
+{
+	const struct turn script[] = { { "/deploy", .body = "{\"supported\":true}" } };
+
+	CHECK(!history_after(script, 1) && e.code == ENOTSUP);
+	CHECK(strstr(e.msg, "triton install") && strstr(e.msg, "curl"));
 }
 
 TEST(a_read_that_was_given_up_does_not_begin_again)
