@@ -36,7 +36,7 @@ test_bad_input_changes_no_price() {
 	refused "not a day" as_operator package price $package 1 --from 2099-02-30
 	refused "closed month" as_operator package price $package 1 --from 2020-01-01
 	refused "no package" as_operator package price '=1+1' 1
-	refused "neither --stopped" as_operator package list --from today
+	refused "list takes no --from" as_operator package list --from today
 	refused "not a currency" as_operator billing currency '=A1'
 	refused "no account" as_operator bill --account nobody
 	refused "cannot be empty" as_operator bill --account ''
