@@ -262,8 +262,7 @@ static bool status_tells_how_to_open(void)
 	REQUIRE((view = view_open(test_dir(), 1000, &f.e)));
 	tells = strstr(reader_all_problems(view, &f.a, &dc),
 	               "set block-outgoing private,servers,tcp/25,except:CIDR`");
-	view_close(view);
-	return tells;
+	return tells; /* closing the view would destroy the locks that it shares with the fixture */
 }
 
 TEST(an_upgrade_closes_the_private_ranges_and_the_status_says_so)
@@ -329,10 +328,10 @@ TEST(with_tenants_a_vm_needs_kvm_unless_emulation_is_allowed)
 	REQUIRE_OK(view_begin(view, &t, &f.e), f.e);
 	CHECK_ERR(tenancy_admit_vm_here(&t, &f.a, &earlier, &f.e), f.e, "no KVM");
 	view_end(&t);
-	view_close(view);
 
 	REQUIRE_OK(SET(.emulated_vms = STR("on")), f.e);
 	CHECK_OK(vm_create("emulated", &c), f.e);
 	CHECK_OK(RUN(&f, CMD_CONTAINER_START, by_id, { earlier.id }), f.e);
+	view_close(view);
 	fixture_close(&f);
 }
