@@ -78,6 +78,25 @@ test_the_node_kills_who_is_furthest_above_its_reservation() {
 	is "$(as other docker ps --format '{{.Names}}')" customer
 }
 
+test_a_default_package_dies_before_a_neighbour_that_has_reserved() {
+	local size
+	size=$(($(offer_mib) - 40))m
+	"$TRITON" package add nearly-all "$size" --disk 1g --cpus 1 --run-dir "$RUN"
+	trap 'serve_stop; serve_start; as other docker rm -f database
+		"$TRITON" package remove nearly-all --run-dir "$RUN"; rm -rf "$TMP"' EXIT
+	as other docker run -d --name database -m "$size" busybox sh -c "$HOLD" 100
+	docker run -d --name idle busybox sleep 1000
+	docker run -d --name hungry busybox sh -c "$HOLD" 60
+	ready hungry
+	serve_stop
+	serve_start --low-memory 1000t
+	wait_for 20 has_ended hungry
+	has "$(inspect hungry '{{.State.OOMKilled}} {{.State.Error}}')" \
+		"true *used 6? MiB and had reserved 20 MiB*protect it with -m"
+	is "$(docker ps --format '{{.Names}}')" idle
+	is "$(as other docker ps --format '{{.Names}}')" database
+}
+
 test_compose_replaces_a_container_that_fills_most_of_its_node() {
 	local compose release size
 	unset REQUESTS_CA_BUNDLE CURL_CA_BUNDLE

@@ -48,17 +48,28 @@ static struct {
 	int64_t rest_ms;                   /* until then, only a worse shortage starts another */
 } watcher = { .result.fd = -1, .child = -1 };
 
-static bool is_overcommitted(void)
+static bool overcommits(const struct container *c)
+{
+	return c->booking.overcommits;
+}
+
+/* A node sells the default package's memory many times. */
+static bool may_exceed_reservation(const struct container *c)
+{
+	return overcommits(c) || (place_need_of(c).elastic && !container_is_door(c));
+}
+
+static bool any_running(bool (*matches)(const struct container *c))
 {
 	const struct local *l;
 
 	for (size_t at = 0; (l = map_next_value(&watcher.node->locals, &at));)
-		if (l->phase == RUNNING && l->rec.booking.overcommits)
+		if (l->phase == RUNNING && matches(&l->rec))
 			return true;
 	return false;
 }
 
-/* Is memory exhausted where containers overcommit, and is none about to be freed? */
+/* Is memory exhausted where not all of it is reserved, and is none about to be freed? */
 static bool needs_victim(int64_t available)
 {
 	bool just_killed = clock_mono_ms() - watcher.killed_ms < DYING_MS;
@@ -69,7 +80,7 @@ static bool needs_victim(int64_t available)
 	for (size_t at = 0; just_killed && (l = map_next_value(&watcher.node->locals, &at));)
 		if (l->evicted.limit && (l->phase == RUNNING || l->phase == ENDING))
 			return false;
-	return is_overcommitted();
+	return any_running(may_exceed_reservation);
 }
 
 /* --- the child --- */
@@ -174,15 +185,19 @@ static int judge(const struct node_role *n, int out, struct err *e)
 
 /* --- the node role --- */
 
-static struct str reason_of(struct arena *a, const struct eviction_cause *c)
+static struct str reason_of(struct arena *a, const struct local *l)
 {
+	const struct eviction_cause *c = &l->evicted;
+
 	if (c->used)
 		return arena_printf(
 			a,
 			"out of memory: the node ran short and killed this container, which used "
 			"%lld MiB and had reserved %lld MiB. Run less on the node, or protect it "
-			"with --memory-reservation (mem_reservation in Compose)",
-			(long long)(c->used >> 20), (long long)(c->reserved >> 20));
+			"with %s",
+			(long long)(c->used >> 20), (long long)(c->reserved >> 20),
+			overcommits(&l->rec) ? "--memory-reservation (mem_reservation in Compose)"
+					     : "-m (mem_limit in Compose)");
 	return arena_printf(
 		a,
 		"out of memory: the node ran short and killed this container, which held "
@@ -207,7 +222,7 @@ struct str eviction_exit_reason(struct arena *a, const struct local *l,
 		auto_fd dir = container_dir(l);
 
 		unlinkat(dir, RUNTIME_KILL_NOTICE, 0); /* if it came too late for the shim */
-		return reason_of(a, &l->evicted);
+		return reason_of(a, l);
 	}
 	if (exit->node_was_short)
 		return STR(OOM_NODE_WAS_SHORT);
@@ -240,7 +255,7 @@ static void evict(const struct verdict *v)
 	l->evicted = v->cause;
 	watcher.killed_ms = clock_mono_ms();
 	dir = container_dir(l);
-	path_write(dir, RUNTIME_KILL_NOTICE, reason_of(&a, &v->cause), 0600, false, NULL);
+	path_write(dir, RUNTIME_KILL_NOTICE, reason_of(&a, l), 0600, false, NULL);
 	stop_kill(l);
 }
 
@@ -308,7 +323,8 @@ static void look(struct loop_timer *t)
 	           !available || wait_ms > LOOK_MS ? LOOK_MS
 	           : wait_ms < LOOK_SOON_MS        ? LOOK_SOON_MS
 	                                           : wait_ms);
-	if (!watcher.program_is_locked && is_overcommitted())
+	if (!watcher.program_is_locked &&
+	    any_running(available < watcher.low_bytes ? may_exceed_reservation : overcommits))
 		lock_program();
 	if (watcher.result.fd >= 0 && now - watcher.began_ms > STUCK_MS)
 		end_child();

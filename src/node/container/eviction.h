@@ -3,8 +3,7 @@
  * and only during a shortage.
  *
  * A container that holds far more uncharged memory (os/uncharged.h) than its limit goes first. When
- * memory is all but exhausted on a node where containers overcommit, the one furthest above its
- * reservation goes next. */
+ * memory is all but exhausted, the one furthest above its reservation goes next. */
 #ifndef NODE_EVICTION_H
 #define NODE_EVICTION_H
 
