@@ -1,5 +1,4 @@
 #include "os/quota.h"
-#include "base/rand.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -8,6 +7,7 @@
 #include <linux/fs.h>
 #include <linux/quota.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 
@@ -16,6 +16,7 @@
 #endif
 #define BLOCK 1024                                    /* what limits are counted in, whatever the file system's blocks (quotactl(2)) */
 #define OURS  0x40000000u                             /* far from what an administrator gives by hand */
+#define STRIDE 0x278dde6du                            /* to the next number tried: 2^30 over the golden ratio, far from other inodes' */
 
 static int control(int dir, unsigned command, uint32_t project, void *arg)
 {
@@ -74,13 +75,18 @@ static int limit(int dir, uint32_t project, int64_t bytes, int64_t files)
 	return control(dir, Q_SETQUOTA, project, &q);
 }
 
-/* One that nothing belongs to and that has no limit. It is taken as soon as it has one. */
+/* One that nothing belongs to and that has no limit. It is taken as soon as it has one. XFS never frees a block of quota
+ * records, so numbers should recur. The directory's inode number does, and no other process tries it at the same time. */
 static int project_new(int dir, uint32_t *project, struct err *e)
 {
+	struct stat st;
+
+	if (fstat(dir, &st))
+		return err_sys(e, "look for a project quota");
 	for (int i = 0; i < 64; i++) {
 		struct if_dqblk q = { 0 };
 
-		*project = OURS | (uint32_t)(rand_u64() & (OURS - 1));
+		*project = OURS | (uint32_t)((st.st_ino + (uint64_t)i * STRIDE) & (OURS - 1));
 		if (control(dir, Q_GETQUOTA, *project, &q)) {
 			if (errno == ENOENT)          /* XFS has no record of it */
 				return 0;

@@ -1,6 +1,6 @@
 /* How much a directory tree may hold: project quotas of ext4 and XFS. A tree that has a project of its own passes it on to all
- * that is made in it, whoever makes it; at the limit writes there fail with EDQUOT or ENOSPC, and nowhere else. Root of the machine
- * itself is not held by them, root of a user namespace is. Root only; nothing here blocks for long. */
+ * that is made in it, whoever makes it; at the limit writes there fail with EDQUOT or ENOSPC, and nowhere else. On ext4, root of the
+ * machine itself is not held by them, but root of a user namespace is. Root only; nothing here blocks for long. */
 #ifndef OS_QUOTA_H
 #define OS_QUOTA_H
 

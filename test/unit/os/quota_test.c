@@ -55,6 +55,31 @@ TEST(trees_have_projects_of_their_own)
 	CHECK(!quota_limit_of(a, &bytes));
 }
 
+/* XFS never frees a block of quota records, and each holds 30 numbers in a row. */
+TEST(trees_that_come_and_go_use_few_blocks_of_records)
+{
+	auto_fd top = tree("top");
+	uint32_t blocks[200];
+	size_t count = 0;
+
+	need_quotas(top);
+	for (size_t round = 0; round < 200; round++) {
+		int dir = tree("top/passing");
+		uint32_t project;
+		size_t at = 0;
+
+		REQUIRE(quota_limit_tree(dir, 1 << 20, 64, &err) == 0);
+		project = quota_project(dir);
+		close(dir);
+		REQUIRE(unlinkat(top, "passing", AT_REMOVEDIR) == 0);
+		quota_forget(top, project);
+		for (blocks[count] = project / 30; blocks[at] != project / 30;)
+			at++;
+		count += at == count;
+	}
+	CHECK_INT(count > 40 ? count : 0, 0);
+}
+
 TEST(a_new_limit_keeps_the_project)
 {
 	auto_fd a = tree("a");
