@@ -228,6 +228,7 @@ const struct field node_update_fields[] = {
 	FIELD(6, node_update, force,        "force",        0),
 	FIELD(7, node_update, step,         "step",         FIELD_NO_JSON),
 	FIELD(8, node_update, given_up,     "given_up",     FIELD_NO_JSON),
+	FIELD(9, node_update, unheard,      "unheard",      FIELD_NO_JSON),
 	FIELD_END
 };
 

@@ -107,6 +107,7 @@ struct node_update {
 	struct str id, availability, state;
 	struct pairs labels;
 	struct strs labels_rm;
+	bool unheard;                                 /* with "lost": the leader has heard nothing of it since its own start */
 	bool force;
 	int64_t step;                                 /* of a removal: enum removal_step (model/node/node_removal.h) */
 	struct strs given_up;                         /* ACCOUNT/NAME of the volumes that it may delete */

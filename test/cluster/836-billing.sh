@@ -1,18 +1,8 @@
 # shellcheck shell=bash
 # Billed minutes against the client's own clock. Instead of waiting, all clocks are moved ahead.
+. test/cluster/lib/billing.sh
 
 client_seconds() { echo $((EPOCHSECONDS + SKIPPED)); }
-skip_seconds() {
-	local i
-	SKIPPED=$((SKIPPED + $1))
-	for i in 1 2 3; do clock_set "$i" "$SKIPPED" 1000; done
-}
-billed_minutes() { # NODE SIZE
-	"$TRITON" bill --run-dir "$RUN/$1" --from "$FIRST_DAY" --json |
-		jq --arg package "t4-standard-$2" \
-			'[.lines[] | select(.package == $package and .kind == "running").minutes] | add'
-}
-lost_nodes() { status_at "$1" | jq '[.nodes[] | select(.state == "lost")] | length'; } # NODE
 runs_elsewhere() { # NODE CONTAINER FORMER-NODE
 	docker_at "$1" inspect -f '{{.State.Running}} {{.Node.Name}}' "$2" | grep "^true n[^$3]"
 }

@@ -53,6 +53,7 @@ static const struct field outage_fields[] = {
 	FIELD(1, outage, node, "node", 0),
 	FIELD(2, outage, from, "from", 0),
 	FIELD(3, outage, to, "to", 0),
+	FIELD(4, outage, unreported_ns, "unreported_ns", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

@@ -77,7 +77,7 @@ const struct field usage_total_fields[] = {
 	FIELD_END
 };
 
-const struct field usage_seen_fields[] = { FIELD(1, usage_seen, seq, "seq", 0), FIELD_END };
+const struct field usage_seen_fields[] = { FIELD(1, usage_seen, seq, "seq", 0), FIELD(2, usage_seen, at, "at", FIELD_OMIT_EMPTY), FIELD_END };
 
 const struct field usage_line_fields[] = {
 	FIELD(1, usage_line, account,            "account",            0),

@@ -16,6 +16,7 @@ const struct field node_room_fields[] = {
 	FIELD(6, node_room, drained,     "drained",    0),
 	FIELD(7, node_room, lost,        "lost",       0),
 	FIELD(8, node_room, lost_since,  "lost_since", FIELD_OMIT_EMPTY),
+	FIELD(9, node_room, unreported_ns, "unreported_ns", FIELD_OMIT_EMPTY),
 	FIELD(112, node_room, disk_free, "disk_free",  FIELD_OMIT_EMPTY),
 	FIELD(75, node_room, memory_used, "memory_used", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(node_room, unknown),

@@ -17,6 +17,7 @@ struct node_room {
 	int64_t        containers;
 	bool           drained, lost;                 /* as struct node says; then it is in no list of candidates */
 	struct field_time lost_since;                 /* while it is lost, its containers are billed up to this time */
+	int64_t        unreported_ns;                 /* ... and the running ones for this much less */
 	int64_t        disk_free, memory_used;        /* as struct disk_report */
 	struct str     unknown;
 };

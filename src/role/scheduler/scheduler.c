@@ -298,7 +298,7 @@ static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 		if (v.state) {
 			log_info("a node's state changes", L("node", n->name), L("id", n->id), L("state", v.state), L("silent_ms", p->peers.v[k].silent_ms));
 			order(s, n, strcmp(v.state, "lost") == 0 ? WATCH_LOST_MS : 0, STR(OPERATOR_ACCOUNT), CMD_NODE_STATE, n->id, node_update_fields,
-			      &(struct node_update){ .id = n->id, .state = str_of(v.state) });
+			      &(struct node_update){ .id = n->id, .state = str_of(v.state), .unheard = p->peers.v[k].silent_ms == INT64_MAX });
 		}
 		if (v.leave && v.replace && volumes_due)
 			fail_over_volumes(s, &t, a, n);

@@ -7,6 +7,7 @@
 #include "model/account/account.h"
 #include "model/keys.h"
 #include "model/node/room.h"
+#include "store/billing/ledger.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -84,7 +85,7 @@ static int visit_container(struct reader *r, struct str key, struct str val, str
 	if (lookup(r, KEY_ROOM, t.node, node_room_fields, &room, e) < 0)
 		return -1;
 	if (room.lost)
-		x.lost = (struct outage){ t.node, room.lost_since, { INT64_MAX } };
+		x.lost = ledger_outage(&room, INT64_MAX);
 	tally_settle(&t, &x);
 	for (size_t i = 0; i < x.charges.n; i++)
 		add(r, &x.charges.v[i]);

@@ -59,6 +59,11 @@ static int entry_load(struct command_env *c, const struct container *ct, struct 
 	return first_tally(c, ct, &en->tally, e) ? -1 : 1;
 }
 
+struct outage ledger_outage(const struct node_room *n, int64_t end_ns)
+{
+	return (struct outage){ n->node, n->lost_since, { end_ns }, n->unreported_ns };
+}
+
 static int entry_update(struct command_env *c, const struct container *ct, struct entry *en,
                         struct err *e)
 {
@@ -73,7 +78,7 @@ static int entry_update(struct command_env *c, const struct container *ct, struc
 		/* A node may report before the scheduler has noticed that it is back. */
 		int64_t end = str_eq(c->node, node) ? tally_earliest_ns(&en->billing) : INT64_MAX;
 
-		en->accrual.lost = (struct outage){ node, room.lost_since, { end } };
+		en->accrual.lost = ledger_outage(&room, end);
 	}
 	tally_update(&en->tally, ct, &en->accrual);
 	return 0;
@@ -175,19 +180,36 @@ int ledger_container_inherits(struct command_env *c, const struct container *ct,
 /* When a node is back, what ran on it meanwhile is charged after all, except in closed months. */
 int ledger_node_changed(struct command_env *c, struct node_room *n, struct err *e)
 {
-	struct outage past = { .node = n->node, .from = n->lost_since };
+	struct outage past = ledger_outage(n, 0);
 	struct billing b;
 
 	if (billing_load(c, &b, e))
 		return -1;
 	past.to.ns = tally_earliest_ns(&b);
+	n->unreported_ns = 0;
 	if (n->lost) {
 		n->lost_since.ns = c->now_ns > past.to.ns ? c->now_ns : past.to.ns;
 		return 0;
 	}
 	n->lost_since.ns = 0;
-	if (!b.open_day || past.from.ns >= past.to.ns)
+	if (!b.open_day || past.from.ns - past.unreported_ns >= past.to.ns)
 		return 0;
 	ARENA_APPEND(c->a, &b.outages, past);
 	return billing_save(c, &b, e);
+}
+
+int ledger_node_unheard(struct command_env *c, struct str node, struct err *e)
+{
+	struct str key = key_make(c->a, KEY_ROOM, node);
+	struct usage_seen seen = { 0 };
+	struct node_room n = { 0 };
+	struct billing b;
+
+	if (billing_load(c, &b, e) || txn_get(c->t, c->a, key, node_room_fields, &n, e) < 0 ||
+	    txn_get(c->t, c->a, key_make(c->a, "U", node), usage_seen_fields, &seen, e) < 0)
+		return -1;
+	if (seen.seq && !seen.at.ns)
+		return 0;
+	n.unreported_ns = MAX(0, n.lost_since.ns - MAX(seen.at.ns, tally_earliest_ns(&b)));
+	return txn_put(c->t, key, node_room_fields, &n, e);
 }

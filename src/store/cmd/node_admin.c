@@ -6,6 +6,7 @@
 #include "model/node/node_removal.h"
 #include "model/node/node_ssh.h"
 #include "model/service/service.h"
+#include "store/billing/ledger.h"
 #include "store/cmd/object.h"
 #include "store/node/failover.h"
 #include "store/volume/migration.h"
@@ -147,7 +148,11 @@ COMMAND(cmd_node_state)
 	n.state = q->state;
 	if (str_is(n.state, "lost") && restores_node_lost(c, n.id, e))
 		return -1;
-	return node_save(c, &n, arena_cstr(c->a, q->state), e) || encryption_advance(c, e) ? -1 : 0;
+	if (node_save(c, &n, arena_cstr(c->a, q->state), e))
+		return -1;
+	if (str_is(n.state, "lost") && q->unheard && ledger_node_unheard(c, n.id, e))
+		return -1;
+	return encryption_advance(c, e);
 }
 
 /* --- removal --- */

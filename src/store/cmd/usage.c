@@ -122,6 +122,6 @@ COMMAND(cmd_usage_put)
 		return -1;
 	if (q->seq <= seen.seq)
 		return 0;                             /* it was counted, and the answer was lost */
-	return rows_add(c, &q->rows, e) || txn_put(c->t, seen_key, usage_seen_fields, &(struct usage_seen){ q->seq }, e) ||
+	return rows_add(c, &q->rows, e) || txn_put(c->t, seen_key, usage_seen_fields, &(struct usage_seen){ q->seq, { c->now_ns } }, e) ||
 	       hours_to_days(c, most, e) || days_forget(c, most, e) ? -1 : 0;
 }

@@ -218,6 +218,67 @@ TEST(a_closed_month_never_changes)
 	CHECK(fixture_count(&f, KEY_CHARGE) <= 6);
 }
 
+static void roll_up(int64_t seq)
+{
+	REQUIRE_OK(RUN(&f, CMD_USAGE_PUT, usage_put, { .seq = seq }), f.e);
+}
+
+static void lose_unheard_node(void)
+{
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update,
+	               { .id = STR("node1"), .state = STR("lost"), .unheard = true }),
+	           f.e);
+}
+
+static void remove_by_force(struct str id)
+{
+	f.node = STR("node2");
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_REMOVE, container_remove, { .id = id, .force = true }),
+	           f.e);
+}
+
+/* No leader is there to find the node lost until the power is back. */
+TEST(an_outage_of_all_servers_is_not_billed)
+{
+	struct str id = begin();
+
+	at(19 + 130);
+	lose_unheard_node();
+	CHECK_INT(minutes(NOVEMBER, "running"), 1);
+	remove_by_force(id);
+	set_node("up");
+	CHECK_INT(minutes(NOVEMBER, "running"), 1);
+}
+
+TEST(an_unheard_node_is_billed_up_to_its_last_report_also_in_a_closed_month)
+{
+	struct str id = begin();
+
+	at(29 * DAY);
+	roll_up(1);
+	at(31 * DAY);
+	lose_unheard_node();
+	CHECK_INT(minutes(NOVEMBER, "running"), 29 * MINUTES_PER_DAY);
+	at(34 * DAY - 1);
+	close_november();
+	set_node("up");
+	fixture_exited(&f, id, 0);
+	CHECK_INT(minutes(NOVEMBER, "running"), 29 * MINUTES_PER_DAY);
+	CHECK_INT(minutes(DECEMBER, "running"), 4 * MINUTES_PER_DAY - 1);
+}
+
+TEST(a_month_that_closed_before_a_node_was_lost_stays_as_it_is)
+{
+	struct str before;
+
+	begin();
+	at(34 * DAY - 1);
+	close_november();
+	before = november_as_json();
+	lose_unheard_node();
+	CHECK(str_eq(november_as_json(), before));
+}
+
 TEST(a_lost_node_is_billed_when_it_is_back_but_not_for_closed_months)
 {
 	struct str id = begin();
