@@ -160,7 +160,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_SESSION "/", "session", portal_session_fields, sizeof(struct portal_session), KIND_OF_ACCOUNT },
 	{ "Y/", "usage-hour",      usage_total_fields, sizeof(struct usage_total), 0 },
 	{ "y/", "usage-day",       usage_total_fields, sizeof(struct usage_total), 0 },
-	{ "U/", "usage-seen",      usage_seen_fields,  sizeof(struct usage_seen), 0 },
+	{ KEY_USAGE_SEEN "/", "usage-seen",      usage_seen_fields,  sizeof(struct usage_seen), 0 },
 	{ KEY_TALLY, "tally",      tally_fields,       sizeof(struct tally), 0 },
 	{ KEY_CHARGE, "charge",    charge_fields,      sizeof(struct charge), 0 },
 	{ KEY_PRICES, "prices",    price_history_fields, sizeof(struct price_history), 0 },

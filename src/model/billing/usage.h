@@ -58,6 +58,7 @@ extern const struct field usage_put_fields[];
 /* Records of the state. */
 struct usage_total { struct usage_parts parts; struct str unknown; };
 extern const struct field usage_total_fields[];
+#define KEY_USAGE_SEEN "U"                             /* /<node id> */
 struct usage_seen { int64_t seq; struct field_time at; }; /* the last roll-up of a node that was counted; `at` is 0 from 0.8.0 */
 extern const struct field usage_seen_fields[];
 

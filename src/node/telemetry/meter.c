@@ -287,7 +287,7 @@ static int counted(struct tick *t, int64_t *seq, struct err *e)
 {
 	struct usage_seen seen = { 0 };
 
-	if (view_get(&t->view, t->a, key_make(t->a, "U", t->n->id, STR_NONE, STR_NONE), usage_seen_fields, &seen, e) < 0)
+	if (view_get(&t->view, t->a, key_make(t->a, KEY_USAGE_SEEN, t->n->id, STR_NONE, STR_NONE), usage_seen_fields, &seen, e) < 0)
 		return -1;
 	*seq = seen.seq;
 	return 0;

@@ -206,7 +206,8 @@ int ledger_node_unheard(struct command_env *c, struct str node, struct err *e)
 	struct billing b;
 
 	if (billing_load(c, &b, e) || txn_get(c->t, c->a, key, node_room_fields, &n, e) < 0 ||
-	    txn_get(c->t, c->a, key_make(c->a, "U", node), usage_seen_fields, &seen, e) < 0)
+	    txn_get(c->t, c->a, key_make(c->a, KEY_USAGE_SEEN, node), usage_seen_fields, &seen, e) <
+	            0)
 		return -1;
 	if (seen.seq && !seen.at.ns)
 		return 0;

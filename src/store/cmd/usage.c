@@ -109,7 +109,7 @@ static int days_forget(struct command_env *c, size_t most, struct err *e)
 COMMAND(cmd_usage_put)
 {
 	struct usage_put *q = in;
-	struct str seen_key = key_make(c->a, "U", c->node, STR_NONE, STR_NONE);
+	struct str seen_key = key_make(c->a, KEY_USAGE_SEEN, c->node, STR_NONE, STR_NONE);
 	size_t most = LEAST_OLD + 2 * q->rows.n;
 	struct usage_seen seen = { 0 };
 
