@@ -26,6 +26,8 @@ static int use_read(struct req *r, struct view_txn *t, struct str login, struct 
 
 	*out = (struct account_use){ 0 };
 	while (RECORDS_NEXT(&all, &c)) {
+		if (c.booking.own)
+			continue;
 		out->running += container_is_running(&c);
 		if (container_is_running(&c) && c.resources.cpu_quota_us > 0 && c.resources.cpu_period_us > 0)
 			out->cpu_percent += c.resources.cpu_quota_us * 100 / c.resources.cpu_period_us;

@@ -226,7 +226,7 @@ static void charge(struct meter *m, struct meter_item *i, const struct run_figur
 	}
 	i->running_ms += add.ms;
 	i->runs++;
-	row = row_of(m, usage_hour(m->a, m->now_ns - 1000000000), i->facts.account, i->facts.account_id, i->facts.package);
+	row = i->facts.own ? arena_new(m->a, struct usage_part) : row_of(m, usage_hour(m->a, m->now_ns - 1000000000), i->facts.account, i->facts.account_id, i->facts.package);
 	usage_part_add(row, &add);
 	if (run->known) {
 		charge_nets(m, i, e, run, row);

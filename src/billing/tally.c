@@ -47,10 +47,9 @@ static void pay_until(struct tally *t, int64_t end_ns, struct accrual *x)
 
 static void skip_outage(struct tally *t, const struct outage *o, int64_t end_ns, struct accrual *x)
 {
-	int64_t from_ns = o->from.ns;
+	/* Its last change was a report too. */
+	int64_t from_ns = MIN(o->from.ns, MAX(o->from.ns - o->unreported_ns, t->changed.ns + 1));
 
-	if (t->item.running) /* its start was a report too */
-		from_ns = MIN(from_ns, MAX(from_ns - o->unreported_ns, t->changed.ns + 1));
 	if (!str_eq(o->node, t->node) || from_ns >= MIN(o->to.ns, end_ns))
 		return;
 	pay_until(t, from_ns, x);

@@ -70,6 +70,8 @@ static int attach(struct req *r, struct container *c, bool all, int *witness, st
 		.logs = req_query_bool(r, "logs"), .detach_keys = req_query(r, "detachKeys") };
 	if (!in.stream && !in.logs)
 		return err_set(e, EINVAL, "attach needs stream=1 or logs=1");
+	if (in.stream)                                /* a start follows, and a stream would not move along then. The start tells of a failure */
+		start_move(r, c, &(struct err){ 0 });
 	return stream_of(r, c->node, OP_ATTACH, stream_call_fields, &in, witness, e);
 }
 

@@ -232,6 +232,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.accelerator = vm_accelerator(), .drbd = drbd_volumes_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
+	in.last_usage.ns = n->registered ? 0 : n->usage.last_ns;
 	in.subnets = own_subnets(&a);
 	in.unreachable = connectivity_unreachable(&a);
 	in.taken_ports = balance_taken_ports();

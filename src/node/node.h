@@ -65,6 +65,7 @@ struct node_role {
 	struct {                                      /* node/telemetry/usage.c */
 		struct loop_timer timer;
 		struct loop_watch said;               /* the child that writes records; fd -1: none */
+		int64_t last_ns;                      /* when the node role before this one last wrote usage down; or 0 */
 		int     dir, file;                    /* usage; the journal, -1 before its first frame */
 		int     days;                         /* that records are kept */
 		int64_t journal;                      /* its number */

@@ -2,6 +2,7 @@
 
 #include "os/machine.h"
 #include "os/proc.h"
+#include "sched/eviction.h"
 #include "sched/place.h"
 
 #include <sys/param.h>
@@ -32,16 +33,24 @@ bool offer_is_its_limit(const struct container *c)
 	return c->booking.overcommits && offer_limits(c).memory == offer_of_node().memory;
 }
 
+/* No process inside can go below the score, and the runtime of a nested container insists on 0. */
+static bool keeps_own_score(const struct container *c)
+{
+	return c->host.oom_score_adj || c->nesting || c->host.privileged;
+}
+
 /* This decides if memory goes faster than node/container/eviction.c can act. The kernel kills the
  * process with the most memory, and adds a thousandth of the machine's for each point of the score.
  * So one that is above its reservation outranks any process with a score of 0, and the furthest
  * above goes first. */
 int64_t offer_oom_score(const struct container *c)
 {
+	const struct memory_user user = memory_user_of(c, 0);
 	int64_t asked = c->host.oom_score_adj, reserved;
 
-	if (!c->booking.overcommits || asked < 0)
+	if (user.claim == CLAIM_STATED || asked < 0 ||
+	    (!c->booking.overcommits && keeps_own_score(c)))
 		return asked;
-	reserved = sizing_reservation(c) * PROC_OOM_FIRST / (machine_memory() ?: 1);
-	return MAX(asked, PROC_OOM_FIRST - reserved);
+	reserved = user.claim == CLAIM_DEFAULT ? user.reserved / PLACE_ELASTIC : user.reserved;
+	return MAX(asked, PROC_OOM_FIRST - reserved * PROC_OOM_FIRST / (machine_memory() ?: 1));
 }

@@ -1,6 +1,8 @@
 #include "sched/eviction.h"
 
 #include "base/map_values.h"
+#include "model/door/door.h"
+#include "sched/place.h"
 
 static bool is_larger(const struct eviction_candidate *a, const struct eviction_candidate *b)
 {
@@ -63,6 +65,20 @@ const struct eviction_candidate *eviction_choose(struct eviction_candidate *all,
 		}
 	}
 	return worst;
+}
+
+struct memory_user memory_user_of(const struct container *c, int64_t used)
+{
+	struct place_need need = place_need_of(c);
+
+	if (!c->host.memory && pairs_get(&c->config.labels, STR(LABEL_BUILD)))
+		return (struct memory_user){ CLAIM_BUILD_STEP, 0, used };
+	if (c->booking.overcommits)
+		return (struct memory_user){ CLAIM_OVERCOMMIT, need.size.memory, used };
+	if (need.elastic && container_is_door(c))
+		return (struct memory_user){ CLAIM_STATED, used, used };
+	return (struct memory_user){ need.elastic ? CLAIM_DEFAULT : CLAIM_STATED, need.size.memory,
+		                     used };
 }
 
 static void share_among_defaults(struct memory_user *all, size_t n, int64_t offer)

@@ -2,6 +2,7 @@
 #ifndef SCHED_EVICTION_H
 #define SCHED_EVICTION_H
 
+#include "model/container/container.h"
 #include "os/uncharged.h"
 
 #define EVICTION_FACTOR 2 /* times its memory limit that a container may hold uncharged */
@@ -22,7 +23,7 @@ const struct eviction_candidate *eviction_choose(struct eviction_candidate *all,
 
 enum memory_claim {
 	CLAIM_STATED,     /* its whole limit is reserved, or it is the door: never chosen */
-	CLAIM_DEFAULT,    /* the default package, without the grant */
+	CLAIM_DEFAULT,    /* the default package, neither firm nor with the grant */
 	CLAIM_OVERCOMMIT, /* only its reservation */
 	CLAIM_BUILD_STEP, /* it borrows, and is the cheapest to run again: chosen before the others
 	                   */
@@ -32,6 +33,8 @@ struct memory_user {
 	enum memory_claim claim;
 	int64_t reserved, used; /* bytes */
 };
+
+struct memory_user memory_user_of(const struct container *c, int64_t used);
 
 /* The one that is furthest above its reservation, or NULL. Default packages share what the others
  * have not reserved of `offer`, and their `reserved` is lowered to that share. */

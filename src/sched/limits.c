@@ -1,6 +1,7 @@
 #include "sched/limits.h"
 
 #include "codec/rec.h"
+#include "model/container/sizing.h"
 #include "model/node/failover.h"
 #include "model/image/image.h"
 #include "model/volume/drbd_volume.h"
@@ -32,18 +33,23 @@ static void address_count(struct holdings *h, int sign, struct str ip)
 		h->addresses += sign;
 }
 
+int64_t limits_memory_of(const struct container *c)
+{
+	return sizing_is_firm(c) && c->booking.released ? 0 : container_holds(c)->memory;
+}
+
 static int container_count(struct holdings *h, int sign, struct arena *a, struct str record, struct err *e)
 {
 	struct container c = { 0 };
 
 	if (rec_decode(a, record, container_size_fields, &c, e))
 		return -1;
-	if (c.task.retired)
+	if (c.task.retired || c.booking.own)
 		return 0;
 	h->containers += sign;
 	if (c.own.pool.n)
 		address_count(h, sign, c.own.ip);
-	add(&h->memory, sign, container_holds(&c)->memory);
+	add(&h->memory, sign, limits_memory_of(&c));
 	add(&h->disk, sign, c.disk_most > c.resources.disk ? c.disk_most : c.resources.disk);
 	return 0;
 }
@@ -169,7 +175,7 @@ int limits_check(const struct account *a, const struct limits *before, const str
 		return err_set(e, EPERM, "account %.*s has reached its limit of %lld own addresses, stopped containers included: remove one, or ask the operator for more",
 		               STR_ARG(a->login), (long long)l->addresses);
 	if (exceeds(l->memory, before->memory, after->memory))
-		return err_set(e, EPERM, "account %.*s would have %lld MiB of memory, stopped containers included, and its limit is %lld MiB: "
+		return err_set(e, EPERM, "account %.*s would have %lld MiB of memory, with the stopped containers that keep theirs, and its limit is %lld MiB: "
 		               "use a smaller -m, remove containers, or ask the operator for more", STR_ARG(a->login), mib(after->memory), mib(l->memory));
 	if (exceeds(l->disk, before->disk, after->disk))
 		return err_set(e, EPERM, "account %.*s would have %lld MiB of disk in images and quotas of containers, volumes and their standbys, and its limit is %lld MiB: "

@@ -28,6 +28,9 @@ int holdings_remove(struct holdings *h, char kind, struct str record, struct err
 struct limits holdings_sum(const struct holdings *h); /* stops at INT64_MAX */
 int64_t holdings_disk_without_standbys(const struct holdings *h);
 
+struct container;
+int64_t limits_memory_of(const struct container *c);  /* its package's, unless it is firm and has given that back */
+
 bool limits_any(const struct limits *l);
 
 /* EPERM when a change from `before` to `after` takes more of something, and more than the limit. Who is above one that was lowered keeps

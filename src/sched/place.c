@@ -25,7 +25,7 @@ struct place_need place_need_of(const struct container *c)
 	if (c->booking.overcommits)
 		return (struct place_need){ .size.memory = sizing_reservation(c) };
 	return (struct place_need){ .size = { .memory = r->memory + vm_overhead(c, r), .nano_cpus = r->cpu_shares * NANO / 1024, .disk = r->disk },
-		.elastic = c->host.memory == 0 && !container_is_vm(c) };
+		.elastic = c->host.memory == 0 && !container_is_vm(c) && !c->booking.firm };
 }
 
 int64_t place_memory_reserve(int64_t memory)

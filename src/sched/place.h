@@ -1,8 +1,8 @@
 /* Which node a container goes to: pure functions over the leader's books (model/node/room.h). Nothing here reads the state;
  * store/container/placement.c offers candidates one after the other, in an order that lets it stop early.
  *
- * What is never overbooked is memory that somebody asked for (-m, or a package by its label). A container of which nobody
- * said a size gets the default package, and counts fully while nodes are chosen, but a node that is full of such
+ * What is never overbooked is memory that somebody asked for (-m, or a package by its label), and that of a firm container
+ * (store/container/booking.h). Any other gets the default package, and counts fully while nodes are chosen, but a node that is full of such
  * promises takes more of them until a PLACE_ELASTIC-th of each is all that is left. CPUs are weights and disks are
  * thin, so of both a node promises several times what it has.
  *
@@ -19,7 +19,7 @@
 
 struct place_need {
 	struct amounts size;
-	bool           elastic;                       /* nobody said a size: HostConfig.Memory is 0 */
+	bool           elastic;                       /* nobody said a size, and it is not firm */
 };
 struct place_need place_need_of(const struct container *c);
 int64_t place_memory_reserve(int64_t memory);         /* bytes that a node of this size keeps for itself */

@@ -1,8 +1,10 @@
 #include "store/upgrade.h"
 
 #include "base/version.h"
+#include "model/container/sizing.h"
 #include "model/project/compose_rules.h"
 #include "store/account/tenancy.h"
+#include "store/billing/ledger.h"
 #include "store/project/mixed.h"
 #include "store/project/project.h"
 #include "store/service/endpoint.h"
@@ -127,15 +129,32 @@ static int remnants_end(struct command_env *c, struct err *e)
 	return all.rc;
 }
 
+/* They are charged up to now, so that no closed month changes. */
+static int own_containers_mark(struct command_env *c, struct err *e)
+{
+	auto_scan all =
+		scan_copies(c, STR(KEY_CONTAINER "/" OPERATOR_ACCOUNT "/"), container_fields, e);
+	struct container ct;
+
+	while (SCAN_NEXT(&all, &ct)) {
+		if (!container_is_datacenters(&ct))
+			continue;
+		if (ledger_container_removed(c, &ct, e))
+			return -1;
+		ct.booking.own = true;
+		if (txn_put(c->t, all.key, container_fields, &ct, e))
+			return -1;
+	}
+	return all.rc;
+}
+
 static const struct migration_step {
 	int64_t format; /* the first that has had it */
 	int (*run)(struct command_env *c, struct err *e);
 } steps[] = {
-	{ RECORDS_0_8, rooms_recount },
-	{ RECORDS_0_8, services_complete },
-	{ RECORDS_0_9, remnants_end },
-	{ RECORDS_0_9, tenancy_close_private },
-	{ 0, NULL },
+	{ RECORDS_0_8, rooms_recount },       { RECORDS_0_8, services_complete },
+	{ RECORDS_0_9, remnants_end },        { RECORDS_0_9, tenancy_close_private },
+	{ RECORDS_0_9, own_containers_mark }, { 0, NULL },
 };
 
 int records_upgrade(struct command_env *c, int64_t from, int64_t to, struct err *e)

@@ -91,7 +91,8 @@ tenant_sends_key() { # NAME FILE
 
 ann_reserves_all_memory() {
 	has "$(ann 'for size in 1g 256m 128m; do
-		while docker create -m $size --storage-opt size=64m busybox; do :; done; done')" memory
+		while docker run -d --rm --init -l batch -m $size --storage-opt size=64m busybox sleep 1000; do :; done
+		done')" memory
 }
 
 ann_loses_her_key() {

@@ -219,6 +219,8 @@ test_no_request_fails_while_a_stack_is_deployed_and_drained() {
 
 test_the_status_says_why_the_ca_refuses_an_account() {
 	door_begin --email ops@
+	is "$(operator account show operator --json | jq -c '[.running, .held.containers, .held.memory]')" "[0,0,0]" "the doors count"
+	is "$(operator bill --account operator --json | jq '[.lines[] | select(.package == "t4-standard-1G")] | length')" 0 "the doors are billed"
 	app ann early 1 -l triton.http.host=early.example.test
 	until_ok 20 eval 'problem early.example.test | grep -i "contact.*ops@"'
 	operator door enable --acme "$ACME" --acme-ca none # the image's public CAs do not vouch for pebble

@@ -555,7 +555,7 @@ test_a_container_has_no_score_of_whoever_started_serve() {
 	serve_stop
 	inside() { choom -n 100 -- "$@"; }
 	serve_start
-	score=$(docker run --rm busybox cat /proc/self/oom_score_adj) || true      # the other tests get the usual one again
+	score=$(docker run --rm -m 128m busybox cat /proc/self/oom_score_adj) || true      # the other tests get the usual one again
 	serve_stop
 	inside() { "$@"; }
 	serve_start

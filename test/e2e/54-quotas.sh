@@ -190,7 +190,7 @@ small_account() { # FLAG...: docker is that account's from now on
 # Stopped containers cost nothing, and a few of them had all memory of the data center.
 test_an_account_has_no_more_containers_and_memory_than_its_limits() {
 	small_account --containers 2 --memory 512m
-	refused "would have 1024 MiB of memory, stopped containers included, and its limit is 512 MiB" docker create busybox
+	refused "would have 1024 MiB of memory, with the stopped containers that keep theirs, and its limit is 512 MiB" docker create busybox
 	docker create --name one -m 256m busybox >/dev/null
 	docker create --name two -m 128m busybox >/dev/null
 	refused "has 2 containers, stopped ones included, and its limit is 2" docker run --rm -m 128m busybox true

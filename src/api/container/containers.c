@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #define UPDATE_TIMEOUT_MS 30000
+#define START_MOVES_MAX   3
 
 static int no_container(struct str ref, struct err *e)
 {
@@ -224,6 +225,15 @@ int container_await_thaw(struct req *r, const struct container *c, struct err *e
 	return api_fresh(api_of(r), &r->arena, e) || record_wait(r, c, is_unpaused, e) ? -1 : 0;
 }
 
+/* A start or a restart. Another may take the room that a move has found. The client of a single command is attached on this node, and would lose the output. */
+static int start_command(struct req *r, struct container *c, int cmd, const struct field *f, const void *in, struct err *e)
+{
+	for (int moves = 0; api_command(r, cmd, f, in, NULL, NULL, e); moves++)
+		if (e->code != ENOSPC || moves == START_MOVES_MAX || container_runs_once(c) || start_move(r, c, e) <= 0)
+			return -1;
+	return 0;
+}
+
 int api_container_start(struct req *r, struct container *c, struct err *e)
 {
 	struct by_id in = { c->id };
@@ -232,10 +242,10 @@ int api_container_start(struct req *r, struct container *c, struct err *e)
 
 	volumes_gather(r, c);
 	since = view_newest(api_of(r)->view);
-	if (api_command(r, CMD_CONTAINER_START, by_id_fields, &in, NULL, NULL, e)) { /* 304: runs already; 409: paused, being removed */
+	if (start_command(r, c, CMD_CONTAINER_START, by_id_fields, &in, e)) { /* 304: runs already; 409: paused, being removed */
 		/* its port or address is taken, its network gone... */
 		bool refused = e->code == EBUSY || e->code == ENOENT || e->code == EINVAL || e->code == EADDRINUSE ||
-			       ((e->code == EPERM || e->code == ENOSPC) && c->host.auto_remove && !c->started.ns);
+			       ((e->code == EPERM || e->code == ENOSPC) && (c->booking.firm || (c->host.auto_remove && !c->started.ns)));
 		struct err runs = *e;
 
 		if (e->code == EALREADY) {            /* another client's start may not be over yet: 304 says that it runs */
@@ -264,8 +274,9 @@ int api_container_stop(struct req *r, const struct container *c, const struct co
 int api_container_restart(struct req *r, const struct container *c, const struct container_stop *in, struct err *e)
 {
 	int64_t since = view_newest(api_of(r)->view);
+	struct container moved = *c;
 
-	return api_command(r, CMD_CONTAINER_RESTART, container_stop_fields, in, NULL, NULL, e) ||
+	return start_command(r, &moved, CMD_CONTAINER_RESTART, container_stop_fields, in, e) ||
 	       start_wait(r, in->id, c->start_gen + 1, since, e) ? -1 : 0;
 }
 

@@ -101,6 +101,13 @@ void volumes_gather(struct req *r, const struct container *c);
 /* Waits for such moves of its volumes that other requests began. False: none is on record. */
 bool volumes_gather_wait(struct req *r, const struct container *c);
 
+/* --- start_move.c --- */
+
+/* If `c` holds no room and its node has too little for its start, moves it with its files and its
+ * idle volumes, and reads it again. Blocks while they are copied. Returns 1 if it has moved, 0 if
+ * there was no need, or -1, with ENOSPC if it cannot move. */
+int start_move(struct req *r, struct container *c, struct err *e);
+
 /* --- vm.c --- */
 
 /* Before create_plan(). Refuses the options that a VM cannot have, rewrites the request and the

@@ -56,7 +56,7 @@ struct currency {
 struct outage {
 	struct str node;
 	struct field_time from, to;
-	int64_t unreported_ns; /* by which it begins earlier for running containers */
+	int64_t unreported_ns; /* by which it may have begun earlier */
 };
 
 struct billing {

@@ -38,6 +38,7 @@ const struct field usage_facts_fields[] = {
 	FIELD(10, usage_facts, started,      "started",      0),
 	FIELD(11, usage_facts, finished,     "finished",     0),
 	FIELD(12, usage_facts, account_id,   "account_id",   0),
+	FIELD(13, usage_facts, own,          "own",          FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 

@@ -24,6 +24,7 @@ struct usage_facts {
 	struct str id, name, account, account_id, package, image, image_id, status;
 	int64_t    memory_limit;                      /* bytes; 0 none */
 	struct field_time created, started, finished;
+	bool       own;                               /* it is the data center's, and in no total */
 };
 extern const struct field usage_facts_fields[];
 

@@ -195,6 +195,8 @@ const struct field booking_fields[] = {
 	FIELD(2, booking, may_borrow,  "may_borrow",  0),
 	FIELD(3, booking, disk,        "disk",        0),
 	FIELD(4, booking, released,    "released",    0),
+	FIELD(5, booking, firm,        "firm",        FIELD_OMIT_EMPTY),
+	FIELD(6, booking, own,         "own",         FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -480,6 +482,7 @@ const struct field container_brief_fields[] = {
 	FIELD(8,  container, image_id,       "image_id",  0),
 	FIELD(250, container, named_image,   "named_image", 0),
 	FIELD_OBJ(12, container, resources,  "resources", 0, resources_fields),
+	FIELD_OBJ(75, container, booking,    "booking",   0, booking_fields),
 	FIELD(120, container, is_system,     "system",    0),
 	FIELD(219, container, net_admin,     "net_admin", FIELD_OMIT_EMPTY),
 	FIELD(268, container, nesting,       "nesting",   FIELD_OMIT_EMPTY),
@@ -497,6 +500,7 @@ const struct field container_size_fields[] = {
 	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD_OBJ(72, container, former,    "former",    0, resources_fields),
 	FIELD(74, container, disk_most,     "disk_most", 0),
+	FIELD_OBJ(75, container, booking,    "booking",   0, booking_fields),
 	FIELD_END
 };
 

@@ -138,6 +138,8 @@ struct booking {                                      /* how it counts on its no
 	bool    may_borrow;                           /* and no limit of memory */
 	int64_t disk;                                 /* bytes that it has in place of its package's disk; or 0 */
 	bool    released;                             /* it holds no room until it is started */
+	bool    firm;                                 /* it was created under the terms for tenants */
+	bool    own;                                  /* it is the data center's, and in no account's totals */
 };
 extern const struct field booking_fields[];
 

@@ -4,9 +4,11 @@
 
 #include "model/container/container.h"
 
+/* The beginning of each reason that is a shortage on the node. */
+#define OOM_SHORTAGE "out of memory: the node ran short"
 #define OOM_NODE_WAS_SHORT                                                                       \
-	"out of memory: the node ran short, and the kernel killed a process of this container, " \
-	"which was below its own limit. Run less on the node, or reserve memory for the container"
+	OOM_SHORTAGE ", and the kernel killed a process of this container, which was below its " \
+		     "own limit. Run less on the node, or reserve memory for the container"
 
 /* "1 GiB", "1536 MiB" */
 struct str oom_size(struct arena *a, int64_t bytes);

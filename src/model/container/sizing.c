@@ -1,6 +1,7 @@
 #include "model/container/sizing.h"
 
 #include "base/size.h"
+#include "model/backup/backup_schedule.h"
 #include "model/container/oom.h"
 #include "model/container/vm.h"
 #include "model/door/door.h"
@@ -13,6 +14,9 @@
 #define SHARES_USUAL     1024    /* Docker's default for --cpu-shares */
 #define PIDS_MAX         4194303 /* the kernel's, less the exec agent */
 #define NANO             1000000000ll
+
+#define FIRM_DEFAULT_MIN (INT64_C(128) << 20)
+#define FIRM_PER_NODE    6 /* five services, and the successor of one */
 
 /* --- the package --- */
 
@@ -111,6 +115,26 @@ void sizing_follow_grant(struct container *c, const struct account *owner)
 {
 	c->booking.overcommits = owner->overcommit && !container_is_vm(c) && !container_is_door(c);
 	c->booking.may_borrow = c->booking.overcommits && !owner->limits.memory;
+}
+
+bool sizing_is_firm(const struct container *c)
+{
+	return c->booking.firm && !c->booking.overcommits;
+}
+
+int64_t sizing_firm_default(int64_t offer)
+{
+	int64_t memory = FIRM_DEFAULT_MAX;
+
+	while (offer && memory > FIRM_DEFAULT_MIN && memory * FIRM_PER_NODE > offer)
+		memory /= 2;
+	return memory;
+}
+
+bool container_is_datacenters(const struct container *c)
+{
+	return container_is_door(c) ||
+	       (str_is(c->account, OPERATOR_ACCOUNT) && str_is(c->config.image, BACKUP_IMAGE));
 }
 
 bool sizing_borrows(const struct container *c)

@@ -11,6 +11,8 @@
 #include "model/billing/package.h"
 #include "model/container/container.h"
 
+#define FIRM_DEFAULT_MAX (INT64_C(1) << 30) /* bytes, as PACKAGE_DEFAULT has */
+
 struct node_offer {
 	int64_t memory, pids; /* the most that one container may have; 0: not known */
 };
@@ -21,6 +23,17 @@ int sizing_resources(struct arena *a, const struct packages *all, const struct c
 
 /* Notes in c->booking whether the grant applies. It never does to a VM or the door. */
 void sizing_follow_grant(struct container *c, const struct account *owner);
+
+/* It reserves its whole package while it runs, and usually nothing while it is stopped
+ * (store/container/booking.h). */
+bool sizing_is_firm(const struct container *c);
+
+/* The memory of a firm container that states none, where the largest node offers `offer`. It is
+ * less than the default package's if a small project would not fit otherwise. */
+int64_t sizing_firm_default(int64_t offer);
+
+/* The door, and what makes and fetches backups. */
+bool container_is_datacenters(const struct container *c);
 
 bool sizing_borrows(const struct container *c);
 int64_t sizing_reservation(const struct container *c); /* as stated, within its package */

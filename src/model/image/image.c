@@ -210,6 +210,7 @@ const struct field node_fields[] = {
 	FIELD(11, node, disk,    "disk",    0),
 	FIELD(12, node, joined,  "joined",  0),
 	FIELD(13, node, seen,    "seen",    0),
+	FIELD(106, node, last_usage, "last_usage", FIELD_OMIT_EMPTY),
 	FIELD(14, node, server,  "server",  0),
 	FIELD(15, node, key,     "key",     0),
 	FIELD(16, node, availability, "availability", 0),

@@ -149,6 +149,7 @@ struct node {
 	struct str kernel, os, arch, boot_id, version;
 	int64_t    cpus, memory, disk;                /* cores; bytes */
 	struct field_time joined, seen;
+	struct field_time last_usage;                 /* only in the first registration of a node role: when usage was last written down */
 	int64_t    server;                            /* id in the raft configuration; never used again for another node */
 	struct str key;                               /* SHA-256 of its public key (SubjectPublicKeyInfo), 64 hex digits: who it is */
 	struct str availability;                      /* "active" (also ""), "drain": nothing new, what can move does */

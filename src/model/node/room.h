@@ -12,12 +12,12 @@ struct amounts { int64_t memory, nano_cpus, disk; };  /* bytes; 1e9 = one core; 
 struct node_room {
 	struct str     node;                          /* id */
 	struct amounts has;                           /* of the machine; 0 where nobody has said: no limit */
-	struct amounts kept;                          /* promised to containers of a stated size (-m, a package's label) */
+	struct amounts kept;                          /* promised to containers of a stated size (-m, a package's label), and to firm ones */
 	struct amounts elastic;                       /* ... to those of the default package: may be promised several times */
 	int64_t        containers;
 	bool           drained, lost;                 /* as struct node says; then it is in no list of candidates */
 	struct field_time lost_since;                 /* while it is lost, its containers are billed up to this time */
-	int64_t        unreported_ns;                 /* ... and the running ones for this much less */
+	int64_t        unreported_ns;                 /* ... less this, which it has not reported */
 	int64_t        disk_free, memory_used;        /* as struct disk_report */
 	struct str     unknown;
 };

@@ -79,6 +79,7 @@ struct migration_begin {
 	struct str volume, container;
 	struct str node; /* empty: any other */
 	struct strs affinities;
+	/* if_idle with a container: it is about to start, and the target needs room for that */
 	bool automatic, if_idle, vacates, leaves_volumes;
 	bool alone; /* the other volumes of its project stay */
 };

@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/map_values.h"
 #include "model/container/oom.h"
-#include "model/door/door.h"
 #include "node/child.h"
 #include "node/container/stop.h"
 #include "node/offer.h"
@@ -53,10 +52,9 @@ static bool overcommits(const struct container *c)
 	return c->booking.overcommits;
 }
 
-/* A node sells the default package's memory many times. */
 static bool may_exceed_reservation(const struct container *c)
 {
-	return overcommits(c) || (place_need_of(c).elastic && !container_is_door(c));
+	return memory_user_of(c, 0).claim != CLAIM_STATED;
 }
 
 static bool any_running(bool (*matches)(const struct container *c))
@@ -132,24 +130,13 @@ static int judge_uncharged(struct arena *a, const struct running *running, struc
 	return 0;
 }
 
-static struct memory_user memory_user_of(struct arena *a, const struct local *l)
+static int64_t memory_used(struct arena *a, const struct local *l)
 {
-	const struct container *c = &l->rec;
-	struct place_need need = place_need_of(c);
-	struct memory_user u = { CLAIM_STATED, .reserved = need.size.memory };
 	struct cgroup_stats stats;
 
-	if (!c->host.memory && pairs_get(&c->config.labels, STR(LABEL_BUILD)))
-		u = (struct memory_user){ .claim = CLAIM_BUILD_STEP };
-	else if (c->booking.overcommits)
-		u.claim = CLAIM_OVERCOMMIT;
-	else if (need.elastic && !container_is_door(c))
-		u.claim = CLAIM_DEFAULT;
-	if (cgroup_read_usage(&l->n->rt.cgroups, arena_cstr(a, l->id), &stats, NULL) == 0)
-		u.used = cgroup_memory_held(&stats);
-	if (need.elastic && container_is_door(c))
-		u.reserved = u.used;
-	return u;
+	if (cgroup_read_usage(&l->n->rt.cgroups, arena_cstr(a, l->id), &stats, NULL))
+		return 0;
+	return cgroup_memory_held(&stats);
 }
 
 static void judge_overcommitted(struct arena *a, const struct running *running, struct verdict *v)
@@ -158,7 +145,7 @@ static void judge_overcommitted(struct arena *a, const struct running *running, 
 	const struct memory_user *worst;
 
 	for (size_t i = 0; i < running->n; i++)
-		all[i] = memory_user_of(a, running->v[i]);
+		all[i] = memory_user_of(&running->v[i]->rec, memory_used(a, running->v[i]));
 	worst = eviction_choose_overcommitted(all, running->n, offer_of_node().memory);
 	if (worst)
 		verdict_against(v, running->v[worst - all],
@@ -192,7 +179,8 @@ static struct str reason_of(struct arena *a, const struct local *l)
 	if (c->used)
 		return arena_printf(
 			a,
-			"out of memory: the node ran short and killed this container, which used "
+			OOM_SHORTAGE
+			" and killed this container, which used "
 			"%lld MiB and had reserved %lld MiB. Run less on the node, or protect it "
 			"with %s",
 			(long long)(c->used >> 20), (long long)(c->reserved >> 20),
@@ -200,7 +188,8 @@ static struct str reason_of(struct arena *a, const struct local *l)
 					     : "-m (mem_limit in Compose)");
 	return arena_printf(
 		a,
-		"out of memory: the node ran short and killed this container, which held "
+		OOM_SHORTAGE
+		" and killed this container, which held "
 		"%lld MiB in file locks, %lld MiB in sockets and %lld MiB of shared memory "
 		"beyond its limit of %s; hold less, or ask for more with -m (--memory)",
 		(long long)(c->locks >> 20), (long long)(c->sockets >> 20),

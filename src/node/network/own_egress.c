@@ -2,19 +2,13 @@
  * the Internet as the node does: through its proxy, and trusting the CAs that it trusts. */
 #include "node/container/start_steps.h"
 
-#include "model/backup/backup_schedule.h"
-#include "model/door/door.h"
+#include "model/container/sizing.h"
 #include "os/fd.h"
 #include "os/trust_store.h"
 
 #include <sys/stat.h>
 
 #define BUNDLE_MAX (600 << 10) /* a spec must fit into one message */
-
-static bool is_backup(const struct container *c)
-{
-	return str_is(c->account, OPERATOR_ACCOUNT) && str_is(c->config.image, BACKUP_IMAGE);
-}
 
 /* curl reads only the lower-case http_proxy, and Go both. */
 static void variable_add(struct arena *a, struct runtime_spec *s, const char *name,
@@ -47,7 +41,7 @@ void own_egress_add(const struct node_role *n, struct arena *a, const struct con
 		                        .read_only = true,
 		                        .mode = 0444 };
 
-	if (!container_is_door(c) && !is_backup(c))
+	if (!container_is_datacenters(c))
 		return;
 	variable_add(a, s, "http_proxy", egress->http_proxy);
 	variable_add(a, s, "https_proxy", egress->https_proxy);

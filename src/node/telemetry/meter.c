@@ -39,7 +39,7 @@ void meter_facts(const struct container *c, struct usage_facts *out)
 	*out = (struct usage_facts){ .id = c->id, .name = c->name, .account = c->account, .account_id = c->account_id,
 		.package = container_holds(c)->package,
 		.image = c->config.image, .image_id = c->image_id, .status = str_of(container_status_name(c->status)),
-		.memory_limit = container_holds(c)->memory, .created = c->created, .started = c->started, .finished = c->finished };
+		.memory_limit = container_holds(c)->memory, .created = c->created, .started = c->started, .finished = c->finished, .own = c->booking.own };
 }
 
 int meter_last_read(struct arena *a, int dir, struct meter_last *out, struct err *e)

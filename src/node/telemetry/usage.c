@@ -34,7 +34,7 @@ static int last_begin(int dir, struct err *e)
 }
 
 /* The first journal that nobody can have read. Files first: one that was read and removed meanwhile stands in `last`. */
-static int64_t journal_first(int dir, struct err *e)
+static int64_t journal_first(int dir, int64_t *last_ns, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct meter_last last;
@@ -51,6 +51,7 @@ static int64_t journal_first(int dir, struct err *e)
 		if (last_begin(dir, e))
 			log_failed("usage cannot be written down", e);
 	}
+	*last_ns = last.to.ns;
 	most = last.consumed;
 	for (size_t i = 0; i < names.n; i++)
 		if (str_starts(names.v[i], STR("ended-")) && str_to_i64(str_drop(names.v[i], 6), &number) && number > most)
@@ -65,7 +66,7 @@ int usage_open(struct node_role *n, struct err *e)
 	n->usage.dir = path_open(n->rt.data, "usage", O_RDONLY | O_DIRECTORY, 0, e);
 	if (n->usage.dir < 0)
 		return -1;
-	n->usage.journal = journal_first(n->usage.dir, e);
+	n->usage.journal = journal_first(n->usage.dir, &n->usage.last_ns, e);
 	if (n->usage.journal < 0)
 		return -1;
 	n->usage.file = n->usage.said.fd = -1;

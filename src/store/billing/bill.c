@@ -50,8 +50,8 @@ static int visit_charge(struct reader *r, struct str key, struct str val, struct
 	return 0;
 }
 
-/* A container has no tally if it has not changed since an older release, or if it is a retired
- * task, which is not billed. Returns 1, 0 for such a task, or -1. */
+/* A container has no tally if it has not changed since an older release, or if it is not
+ * billed: a retired task, or one of the data center. Returns 1, 0 for those, or -1. */
 static int tally_read(struct reader *r, struct str key, struct str val, struct tally *out,
                       struct err *e)
 {
@@ -66,7 +66,7 @@ static int tally_read(struct reader *r, struct str key, struct str val, struct t
 	    lookup(r, KEY_ACCOUNT, c.account, account_fields, &owner, e) < 0)
 		return -1;
 	*out = tally_of(&c, owner.id);
-	return !c.task.retired;
+	return !c.task.retired && !c.booking.own;
 }
 
 static int visit_container(struct reader *r, struct str key, struct str val, struct err *e)

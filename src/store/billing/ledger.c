@@ -5,6 +5,8 @@
 
 #include <sys/param.h>
 
+#define SILENCE_NS (90 * NS_PER_SECOND) /* a node that is on writes usage down every minute */
+
 /* One container's tally while a command changes it. */
 struct entry {
 	struct str key;
@@ -43,7 +45,7 @@ static int first_tally(struct command_env *c, const struct container *ct, struct
 	return 0;
 }
 
-/* 1; 0 for a retired task, or while a node runs a release without billing; -1. */
+/* 1; 0 for a retired task, or a container of the data center; -1. */
 static int entry_load(struct command_env *c, const struct container *ct, struct entry *en,
                       struct err *e)
 {
@@ -54,7 +56,7 @@ static int entry_load(struct command_env *c, const struct container *ct, struct 
 		return 0;
 	found = txn_get(c->t, c->a, en->key, tally_fields, &en->tally, e);
 	en->stored = found == 1;
-	if (found)
+	if (found || ct->booking.own)
 		return found;
 	return first_tally(c, ct, &en->tally, e) ? -1 : 1;
 }
@@ -213,4 +215,34 @@ int ledger_node_unheard(struct command_env *c, struct str node, struct err *e)
 		return 0;
 	n.unreported_ns = MAX(0, n.lost_since.ns - MAX(seen.at.ns, tally_earliest_ns(&b)));
 	return txn_put(c->t, key, node_room_fields, &n, e);
+}
+
+/* What ran there is reported as interrupted, each container by itself. A node with more stopped
+ * containers than one command can write must still be able to register. */
+int ledger_node_started(struct command_env *c, const struct node *n, struct err *e)
+{
+	struct strs slots;
+
+	if (!n->last_usage.ns || n->last_usage.ns > c->now_ns - SILENCE_NS)
+		return 0;
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_UID_RANGE, n->id), SIZE_MAX, &slots, e))
+		return -1;
+	for (size_t i = 0; i < slots.n && txn_set(c->t).n < TXN_SET_MAX / 2; i++) {
+		auto_arena scratch = ARENA_INIT;
+		struct command_env inner = *c;
+		struct container ct = { 0 };
+		struct str id, account;
+
+		inner.a = &scratch;
+		if (txn_get_raw(c->t, slots.v[i], &id, e) != 1 ||
+		    txn_get_raw(c->t, key_make(&scratch, KEY_CONTAINER_OWNER, id), &account, e) !=
+		            1 ||
+		    txn_get(c->t, &scratch, key_make(&scratch, KEY_CONTAINER, account, id),
+		            container_fields, &ct, e) != 1)
+			continue;
+		if (!container_is_running(&ct) &&
+		    ledger_container_interrupted(&inner, &ct, n->last_usage.ns, e))
+			return -1;
+	}
+	return 0;
 }

@@ -23,9 +23,11 @@ int ledger_container_inherits(struct command_env *c, const struct container *ct,
 
 /* `n->lost` has changed. Updates `n->lost_since`; the caller saves `n`. */
 int ledger_node_changed(struct command_env *c, struct node_room *n, struct err *e);
-/* It is lost, and may have gone down long before, with all others. So its containers are taken to
- * have run until its last report of usage. */
+/* It is lost, and may have gone down long before, with all others. So its containers are billed up
+ * to its last report of usage. */
 int ledger_node_unheard(struct command_env *c, struct str node, struct err *e);
+/* At its registration. If it has been off, that time is free for its stopped containers. */
+int ledger_node_started(struct command_env *c, const struct node *n, struct err *e);
 /* Of a node that is lost. */
 struct outage ledger_outage(const struct node_room *n, int64_t end_ns);
 

@@ -4,6 +4,7 @@
 #include "billing/calendar.h"
 #include "billing/money.h"
 #include "codec/rec.h"
+#include "store/container/booking.h"
 #include "store/record.h"
 
 #include <errno.h>
@@ -65,7 +66,8 @@ COMMAND(cmd_billing_price)
 	ARENA_APPEND(c->a, &h.prices, p);
 	*q = price_describe(c->a, h.package, &p);
 	*result = rec_encode_arena(c->a, price_text_fields, q);
-	return txn_put(c->t, key, price_history_fields, &h, e);
+	return txn_put(c->t, key, price_history_fields, &h, e)
+	               ?: booking_follow_price(c, h.package, e);
 }
 
 COMMAND(cmd_billing_currency)

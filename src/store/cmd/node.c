@@ -379,6 +379,9 @@ COMMAND(cmd_node_register)
 		return -1;
 	if (rc == 0 && txn_has(c->t, key_make(c->a, "D", n->id, STR_NONE, STR_NONE)))
 		return err_set(e, EPERM, "node %.*s was removed from this data center", STR_ARG(n->id));
+	if (rc && ledger_node_started(c, n, e))
+		return -1;
+	n->last_usage.ns = 0;
 	n->joined.ns = rc ? old.joined.ns : c->now_ns;
 	n->seen.ns = c->now_ns;
 	n->cpus = at_most(n->cpus, 65536);

@@ -6,6 +6,7 @@
 #include "sched/limits.h"
 #include "store/account/account_limits.h"
 #include "store/books.h"
+#include "store/container/booking.h"
 #include "store/gate/gate.h"
 #include "store/project/claims.h"
 #include "store/project/project.h"
@@ -111,6 +112,7 @@ static int create(struct command_env *c, const struct service_put *q, struct ser
 		.account = c->account,
 		.created = { c->now_ns },
 		.spec = q->spec,
+		.firm = booking_new_is_firm(c),
 	};
 	s->spec.schedules_author = gate_sender(c);
 	return 0;

@@ -2,6 +2,7 @@
 
 #include "base/map_values.h"
 #include "model/backup/backup_schedule.h"
+#include "model/container/oom.h"
 #include "model/service/secret.h"
 #include "model/service/service.h"
 #include "model/volume/drbd_volume.h"
@@ -101,6 +102,7 @@ static const struct field fate_fields[] = {
 	FIELD(4, container, node, "node", 0),
 	FIELD(20, container, want, "want", 0),
 	FIELD(48, container, started, "started", 0),
+	FIELD(51, container, exits, "exits", 0),
 	FIELD_OBJ(224, container, task, "task", 0, container_task_fields),
 	FIELD_END,
 };
@@ -161,6 +163,37 @@ static int container_ended(struct review *r, const struct change *change, bool i
 	return 0;
 }
 
+/* Its restart policy may have it killed again and again, and one record in an hour says so. */
+static int container_evicted(struct review *r, const struct container *ct, struct err *e)
+{
+	const struct node_report *report = r->in;
+	auto_scan earlier =
+		scan_readable(r->c, key_prefix(r->c->a, KEY_LOSS, ct->account), loss_fields, e);
+	struct loss l;
+
+	while (SCAN_NEXT(&earlier, &l))
+		if (str_eq(l.name, ct->name) && str_starts(l.text, STR(OOM_SHORTAGE)) &&
+		    r->c->now_ns - l.time.ns < NS_PER_HOUR)
+			return 0;
+	l = (struct loss){ .account = ct->account,
+		           .kind = STR("container"),
+		           .name = ct->name,
+		           .effect = STR(EFFECT_STOPPED),
+		           .cause = STR(CAUSE_DATACENTER) };
+	if (!ct->task.id.n)
+		l.recovery = arena_printf(r->c->a, "docker start %.*s", STR_ARG(l.name));
+	add(r, l, "%.*s", STR_ARG(str_head(report->error, ERR_MSG_MAX)));
+	return earlier.rc;
+}
+
+static bool reports_eviction(const struct review *r)
+{
+	const struct node_report *report = r->in;
+
+	return r->cmd == CMD_NODE_REPORT && report->oom_killed &&
+	       str_starts(report->error, STR(OOM_SHORTAGE));
+}
+
 /* Such as the `docker run --rm` of an acting operator, whose start was refused. */
 static bool was_never_to_last(struct review *r, const struct change *change)
 {
@@ -180,6 +213,9 @@ static int container_review(struct review *r, const struct change *change, struc
 		return existed < 0 ? -1 : 0;
 	exists = change_after(r->all, change, fate_fields, &after, e);
 	if (exists < 0)
+		return -1;
+	if (reports_eviction(r) && (!exists || after.exits > before.exits) &&
+	    container_evicted(r, &before, e))
 		return -1;
 	if (before.task.id.n)
 		return str_eq(before.node, after.node) ? 0 : task_note_volumes(r, change, e);

@@ -150,11 +150,16 @@ static int add_needed(struct command_env *c, struct migration *m, const struct m
 	return add_volume_users(c, m, &v, map_get(ties, need), e);
 }
 
+static bool is_to_start(const struct migration *m, const struct container *ct)
+{
+	return m->if_idle && str_eq(ct->id, m->container);
+}
+
 /* One that was only created may have a client attached, who is about to start it there. */
 static bool is_idle(const struct migration *m, const struct container *ct)
 {
 	return ct->want == WANT_STOPPED && !ct->task.dormant && !container_is_running(ct) &&
-	       (ct->status != STATUS_CREATED || str_eq(ct->node, m->target));
+	       (ct->status != STATUS_CREATED || str_eq(ct->node, m->target) || is_to_start(m, ct));
 }
 
 static int follow_ties(struct command_env *c, struct migration *m, const struct map *ties,
@@ -249,6 +254,7 @@ static int place_alone(struct command_env *c, const struct migration *m, const s
 		return 0; /* it never runs again, so the rules of its version do not matter */
 	alone.node = m->source;
 	alone.keeps_image = true; /* its writable layer comes along */
+	alone.booking.released &= !is_to_start(m, ct);
 	alone.mounts.n = 0;
 	alone.host.network_mode = alone.host.pid_mode = alone.host.ipc_mode = STR_NONE;
 	alone.config.labels = service_labels_of(c->a, ct);

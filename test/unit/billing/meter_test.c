@@ -125,6 +125,19 @@ TEST(a_run_that_began_after_the_clock_was_set_back_is_charged)
 	CHECK_INT(open_part()->cpu_us, 3000000);
 }
 
+TEST(the_data_centers_own_container_is_in_no_total)
+{
+	struct usage_facts door = facts("door");
+	struct run_figures r;
+
+	start();
+	begin(60);
+	door.own = true;
+	r = run(10, 0, 5, 100, 100);
+	meter_present(&m, &door, &r, 0, 0);
+	CHECK(str_contains(finish(60), "door") && !last.open.n);
+}
+
 TEST(a_minute_is_charged_by_what_counters_grew)
 {
 	struct str text;

@@ -21,6 +21,15 @@ TEST(a_container_counts_with_what_it_may_still_have)
 	CHECK_INT(holdings_add(&h, 'c', STR("\xff"), &e), -1);
 }
 
+TEST(neither_a_stopped_firm_container_nor_the_door_holds_memory)
+{
+	ADD('c', container, .resources.memory = 1, .booking = { .firm = true });
+	ADD('c', container, .resources.memory = 2, .booking = { .firm = true, .released = true });
+	ADD('c', container, .resources.memory = 4, .booking = { .firm = true, .released = true, .overcommits = true });
+	ADD('c', container, .resources.memory = 8, .booking = { .own = true });
+	CHECK(holdings_sum(&h).containers == 3 && holdings_sum(&h).memory == 5);
+}
+
 TEST(volumes_count_with_their_quota_and_do_not_overflow)
 {
 	struct pair tmpfs = { STR("type"), STR("tmpfs") };

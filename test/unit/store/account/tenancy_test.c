@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "billing/money.h"
 #include "model/admin.h"
+#include "model/backup/backup_schedule.h"
 #include "model/container/vm.h"
 #include "model/network/outgoing.h"
 #include "model/network/pool.h"
@@ -190,6 +191,7 @@ TEST(each_promise_that_does_not_hold_is_a_problem)
 		                    .server = 1,
 		                    .io_problem = STR("no controller") };
 	struct status dc = { .nodes = { &node, 1 } };
+	struct container c;
 	struct view *view;
 	const char *listed;
 
@@ -198,9 +200,11 @@ TEST(each_promise_that_does_not_hold_is_a_problem)
 	REQUIRE_OK(db_ready(&f.db, &f.e), f.e);
 	REQUIRE((view = view_open(test_dir(), 1000, &f.e)));
 	REQUIRE_OK(SET(.tenants = STR("on"), .default_snapshot = STR("off")), f.e);
-	while (create(GIB, NULL).id.n)
-		;
-	CHECK(strstr(f.e.msg, "stopped ones too") && !strstr(f.e.msg, "overcommit"));
+	while ((c = create(GIB, NULL)).id.n) {
+		REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { c.id }), f.e);
+		fixture_started(&f, c.id);
+	}
+	CHECK(strstr(f.e.msg, "ask the operator") && !strstr(f.e.msg, "overcommit"));
 	CHECK_STR(reader_all_problems(view, &f.a, &dc), "");
 
 	dc.tenants = true;
@@ -209,7 +213,7 @@ TEST(each_promise_that_does_not_hold_is_a_problem)
 	CHECK(strstr(listed, "io-shares n1: it has no I/O shares"));
 	CHECK(strstr(listed, "`triton account limit alice --containers N --memory SIZE --disk"));
 	CHECK(strstr(listed, "price t4-standard-1G: tenants use it for free"));
-	CHECK(strstr(listed, "alice holds 9 GiB (9 GiB in stopped containers)"));
+	CHECK(strstr(listed, "alice holds 9 GiB (none in stopped containers)"));
 	CHECK(strstr(listed, "pool : there is none") && !strstr(listed, "limit operator"));
 	CHECK_STR(reader_problems(view, &f.a, STR("alice")), "");
 
@@ -295,6 +299,41 @@ TEST(an_upgrade_closes_nothing_without_tenants)
 {
 	upgrade_with("off", "tcp/25", 0);
 	CHECK_STR(tenancy_now().block_outgoing, "tcp/25");
+	fixture_close(&f);
+}
+
+static struct container backup_create(void)
+{
+	struct container_create q = { .c = { .image_id = f.image_id,
+		                             .config.image = STR(BACKUP_IMAGE) } };
+	struct container c = { 0 };
+
+	f.account = STR(OPERATOR_ACCOUNT);
+	REQUIRE_OK(RUN(&f, CMD_IMAGE_PUT, image_put, { .image.id = f.image_id }), f.e);
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q,
+	                       container_fields, &c),
+	           f.e);
+	return c;
+}
+
+TEST(an_upgrade_changes_no_terms_but_takes_the_data_centers_containers_off_the_bill)
+{
+	struct container tenants, own;
+
+	open_datacenter(RECORDS_0_9 - 1);
+	REQUIRE_OK(SET(.tenants = STR("on")), f.e);
+	tenants = create(0, NULL);
+	CHECK(!tenants.booking.firm && !tenants.booking.released);
+	own = backup_create();
+	own.booking.own = false; /* as 0.8.0 has stored it */
+	fixture_put(&f, key_make(&f.a, KEY_CONTAINER, own.account, own.id), container_fields, &own);
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { own.id }), f.e);
+	CHECK_INT(fixture_count(&f, KEY_TALLY), 1);
+	node_has(RECORDS_0_9);
+	fixture_started(&f, own.id);
+	CHECK_INT(fixture_count(&f, KEY_TALLY), 0);
+	f.account = tenants.account;
+	CHECK(!fixture_container(&f, tenants.id).booking.firm && create(0, NULL).booking.firm);
 	fixture_close(&f);
 }
 

@@ -250,6 +250,31 @@ TEST(an_outage_of_all_servers_is_not_billed)
 	CHECK_INT(minutes(NOVEMBER, "running"), 1);
 }
 
+static void register_after(int64_t last_usage_s)
+{
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
+	               { .id = STR("node1"),
+	                 .records = triton_records,
+	                 .last_usage.ns = time_of(last_usage_s) }),
+	           f.e);
+}
+
+TEST(a_stopped_container_is_not_billed_while_its_node_is_off)
+{
+	fixture_exited(&f, begin(), 0);
+	at(11 * 60 + 70);
+	register_after(11 * 60); /* only the program was restarted */
+	CHECK_INT(minutes(NOVEMBER, "stopped"), 11);
+	at(DAY);
+	register_after(21 * 60 + 30);
+	CHECK_INT(minutes(NOVEMBER, "stopped"), 20);
+	at(DAY + 5 * 60);
+	roll_up(1);
+	at(2 * DAY);
+	lose_unheard_node();
+	CHECK_INT(minutes(NOVEMBER, "stopped"), 25);
+}
+
 TEST(an_unheard_node_is_billed_up_to_its_last_report_also_in_a_closed_month)
 {
 	struct str id = begin();

@@ -1,7 +1,11 @@
-/* The grant overcommit and Compose's replacements, in the books of the nodes. */
+/* The grant overcommit, the terms for tenants and Compose's replacements, in the books of the
+ * nodes. */
 #include "store/container/booking.h"
 
 #include "model/account/grant.h"
+#include "model/account/loss.h"
+#include "model/command_list.h" /* for the payloads */
+#include "model/container/oom.h"
 #include "model/container/sizing.h"
 #include "store/service/service.h"
 #include "unit/store/fixture.h"
@@ -197,6 +201,176 @@ TEST(a_stated_disk_holds_beyond_the_package)
 	fixture_close(&f);
 }
 
+/* --- with tenants on --- */
+
+static void admit_tenants(int64_t memory_limit)
+{
+	f.operator_ = true;
+	REQUIRE_OK(RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .tenants = STR("on") }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit,
+	               { STR("alice"), { .memory = memory_limit } }),
+	           f.e);
+	f.operator_ = false;
+}
+
+static void price_stopped(const char *price, const char *from)
+{
+	f.operator_ = true;
+	REQUIRE_OK(RUN(&f, CMD_BILLING_PRICE, price_text,
+	               { STR(PACKAGE_DEFAULT), str_of(from), STR("1"), str_of(price) }),
+	           f.e);
+	f.operator_ = false;
+}
+
+TEST(a_tenant_reserves_the_default_package_while_it_runs)
+{
+	struct container idle, first, c;
+
+	open_node(8, false);
+	admit_tenants(0);
+	idle = created(0, 0, NULL);
+	first = created(0, 0, NULL);
+	CHECK_INT(room().kept.memory + room().elastic.memory, 0);
+	REQUIRE_OK(start(first.id), f.e);
+	for (int i = 1; i < 8; i++)
+		REQUIRE_OK(start(created(0, 0, NULL).id), f.e);
+	CHECK_INT(room().kept.memory, 8 * GIB);
+	CHECK_ERR(create(0, 0, NULL, &c), f.e, "no node has room");
+	CHECK_ERR(start(idle.id), f.e, "too little memory left for 1024 MiB");
+	fixture_exited(&f, first.id, 0);
+	REQUIRE_OK(start(idle.id), f.e);
+	fixture_close(&f);
+}
+
+TEST(the_limit_of_a_tenant_counts_what_is_reserved)
+{
+	struct container first, second;
+
+	open_node(8, false);
+	admit_tenants(GIB);
+	first = created(0, 0, NULL);
+	second = created(0, 0, NULL);
+	REQUIRE_OK(start(first.id), f.e);
+	CHECK_ERR(start(second.id), f.e, "would have 2048 MiB of memory");
+	CHECK_ERR(RUN(&f, CMD_CONTAINER_RESTART, container_stop, { .id = second.id }), f.e,
+	          "its limit");
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_RESTART, container_stop, { .id = first.id }), f.e);
+	discard(first.id);
+	REQUIRE_OK(start(second.id), f.e);
+	fixture_close(&f);
+}
+
+TEST(a_stopped_container_keeps_its_room_if_that_is_paid_or_it_starts_by_itself)
+{
+	struct container c;
+
+	open_node(8, false);
+	f.now_ns = clock_wall_ns();
+	admit_tenants(0);
+	price_stopped("0.1", "today");
+	c = created(0, 0, NULL);
+	CHECK_INT(room().kept.memory, GIB);
+	price_stopped("0", "tomorrow");
+	CHECK_INT(room().kept.memory, 0);
+
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UPDATE, container_update,
+	               { .id = c.id, .host.restart_policy.name = STR("always") }),
+	           f.e);
+	REQUIRE_OK(start(c.id), f.e);
+	fixture_exited(&f, c.id, 1);
+	CHECK_INT(room().kept.memory, GIB);
+	f.operator_ = true;
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = STR("alice") }), f.e);
+	CHECK_INT(fixture_container(&f, c.id).want, WANT_STOPPED);
+	CHECK_INT(room().kept.memory, GIB);
+	fixture_close(&f);
+}
+
+TEST(five_services_of_a_tenant_run_on_any_server)
+{
+	for (int64_t gib = 1; gib <= 8; gib++) {
+		struct container all[5];
+		char name[2] = "a";
+
+		open_node(gib, false);
+		admit_tenants(8 * GIB);
+		for (int i = 0; i < 5; i++, name[0]++)
+			all[i] = created(0, 0, arena_cstr(&f.a, str_of(name)));
+		for (int i = 0; i < 5; i++)
+			REQUIRE_OK(start(all[i].id), f.e);
+		CHECK_INT(room().kept.memory, 5 * all[0].resources.memory);
+		CHECK(all[0].resources.memory == GIB || 12 * all[0].resources.memory > gib * GIB);
+		for (int i = 0; i < 5; i++)
+			discard(all[i].id);
+		fixture_close(&f);
+	}
+}
+
+TEST(what_is_created_together_can_start_together)
+{
+	struct container all[4];
+
+	open_node(4, false);
+	add_node("node2", 12);
+	admit_tenants(0);
+	for (int i = 0; i < 4; i++)
+		all[i] = created(4 * GIB, 0, NULL);
+	created(4 * GIB, 0, NULL); /* and what does not fit beside them is created all the same */
+	for (int i = 0; i < 4; i++)
+		REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { all[i].id }), f.e);
+	fixture_close(&f);
+}
+
+static void service_create(const char *name, int64_t replicas)
+{
+	const struct service_put q = {
+		.spec = { .name = str_of(name), .replicas = replicas, .template = STR("t1") },
+		.template = { .hash = STR("t1"),
+		              .container = { .image_id = f.image_id,
+		                             .config.image = STR("busybox") } },
+	};
+
+	REQUIRE_OK(fixture_run(&f, CMD_SERVICE_PUT, service_put_fields, &q, NULL, NULL), f.e);
+}
+
+TEST(what_ran_before_the_switch_keeps_its_terms)
+{
+	struct container old;
+
+	open_node(8, false);
+	REQUIRE_OK(RUN(&f, CMD_SWARM_SET, swarm_set, { true }), f.e);
+	old = created(0, 0, NULL);
+	service_create("old", 10);
+	admit_tenants(0);
+	service_create("new", 2);
+	CHECK_INT(room().kept.memory, 2 * GIB);
+	CHECK_INT(room().elastic.memory, 11 * GIB);
+	REQUIRE_OK(start(old.id), f.e);
+	fixture_exited(&f, old.id, 0);
+	CHECK_INT(room().elastic.memory, 11 * GIB);
+	fixture_close(&f);
+}
+
+TEST(the_victim_of_a_shortage_has_one_loss_record)
+{
+	struct container c;
+
+	open_node(8, false);
+	c = created(0, 0, NULL);
+	for (int i = 0; i < 3; i++) {
+		REQUIRE_OK(start(c.id), f.e);
+		REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report,
+		               { .id = c.id,
+		                 .exited = true,
+		                 .gen = i + 1,
+		                 .oom_killed = true,
+		                 .error = i ? STR(OOM_NODE_WAS_SHORT) : STR("") }),
+		           f.e);
+		CHECK_INT(fixture_count(&f, KEY_LOSS "/"), i > 0);
+	}
+	fixture_close(&f);
+}
+
 static void random_step(struct container *c)
 {
 	int64_t limit = (int64_t)(test_rand() % 3) * GIB;
@@ -228,6 +402,8 @@ TEST(the_books_agree_with_the_containers_whatever_happens)
 	for (int step = 0; step < 1000; step++) {
 		struct node_room sum = { 0 }, books;
 
+		if (step == 500)
+			admit_tenants(0);
 		if (test_rand() % 20 == 0)
 			allow(test_rand() % 2);
 		random_step(&all[test_rand() % 6]);
