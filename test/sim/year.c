@@ -196,8 +196,15 @@ static void year_get(struct str key, const struct field *f, void *out)
 struct container container_with(struct str id)
 {
 	struct container c = { 0 };
+	struct str account = STR(OWNER);
+	auto_view t = { 0 };
 
-	year_get(key_make(&year.tick, KEY_CONTAINER, STR(OWNER), id), container_fields, &c);
+	must(view_begin(year.view, &t, &year.e));
+	if (id.n)
+		must(view_get_raw(&t, &year.tick, key_make(&year.tick, KEY_CONTAINER_OWNER, id),
+		                  &account, &year.e));
+	must(view_get(&t, &year.tick, key_make(&year.tick, KEY_CONTAINER, account, id),
+	              container_fields, &c, &year.e));
 	return c;
 }
 
@@ -397,7 +404,7 @@ static void history_play(void)
 	sim_init(&self.history, self.seed << 8 | (STEPS_MAX + 1));
 }
 
-static void history_run(const char *way)
+static void world_begin(const char *way)
 {
 	self.way = way;
 	self.directory = arena_printf(&year.lasting, "%s/%s", self.directory.p, way);
@@ -406,6 +413,11 @@ static void history_run(const char *way)
 	sim_init(&self.chance, ~self.seed);
 	state_open();
 	year.now_ms = TICK_MS;
+}
+
+static void history_run(const char *way)
+{
+	world_begin(way);
 	chores_begin();
 	apps_create();
 	history_play();
@@ -483,6 +495,13 @@ static bool replays_pass(void)
 	       (!year.without_options || passes_in_child(replay_as_tasks, NULL));
 }
 
+static void run_with_tenants(const void *unused)
+{
+	(void)unused;
+	world_begin("with tenants");
+	check_neighbours();
+}
+
 bool year_run_seed(uint64_t seed)
 {
 	arena_keep_blocks(true);
@@ -492,5 +511,7 @@ bool year_run_seed(uint64_t seed)
 	self.directory =
 		arena_printf(&year.lasting, "%s/%llu", getenv("SIM_DIR"), (unsigned long long)seed);
 	mkdir(self.directory.p, 0700);
+	if (seed % 4 == 3 && !passes_in_child(run_with_tenants, NULL))
+		return false;
 	return passes_with_and_without_sleep() && replays_pass();
 }

@@ -18,6 +18,8 @@
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
  *   year_losses.c     the removal of a node loses no more than it has announced, and whatever
  *                     is lost without its owner's command has a loss record
+ *   year_neighbours.c in a history of its own, tenants get the memory that they have reserved,
+ *                     and pay only for what happened
  *   year_projects.c   releases never change, and the kept ones can be run again
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
@@ -57,6 +59,7 @@ struct host {
 	int address;
 	int64_t stage, stage_ms;   /* of its shutdown; stage 0: none is under way */
 	int64_t heard_ms, mend_ms; /* mend_ms: when its present fault ends; 0: not by itself */
+	int64_t usage_ns;          /* when it last wrote usage down */
 	int64_t released;          /* the revision of its last CMD_TASK_RELEASE */
 	unsigned loads;            /* a bit for each service that its door has reported as active */
 };
@@ -113,6 +116,7 @@ extern struct year {
 	struct host hosts[HOSTS_MAX];
 	struct app apps[APPS_MAX];
 	int host_count, app_count;
+	int64_t host_memory;        /* bytes of each machine; 0: plenty */
 	struct str network, config; /* ids */
 	struct view *view;
 	struct arena lasting, tick; /* what is read lives until the next tick */
@@ -326,6 +330,10 @@ void loss_expect(const char *kind, struct str name, int64_t after, const char *w
 bool removal_keeps_its_word(struct host *h, bool force); /* returns whether it was accepted */
 void lose_home_for_good(void);
 void check_compose_project(void); /* in a copy */
+
+/* --- year_neighbours.c --- */
+
+void check_neighbours(void); /* in an empty data center */
 
 /* --- year_projects.c --- */
 

@@ -39,8 +39,9 @@ static const struct {
 	{ "door.order door.renew door.report ",
 	  "they follow the orders of certificates, and no service here has a host name" },
 	{ "tunnel.report ", "it advances the encryption between nodes, which stays off" },
-	{ "usage.put billing.price billing.currency billing.close ",
-	  "they write only usage and prices, on which no placement or removal depends" },
+	{ "usage.put billing.currency billing.close ",
+	  "they write only usage and the bills' settings, on which no placement or removal "
+	  "depends" },
 };
 
 /* The processes of all seeds share this. */

@@ -166,7 +166,8 @@ static void report_all_ended(const struct host *h)
 			                 .gen = c->gen,
 			                 .exit_code = 137,
 			                 .interrupted = h->stopped_clean,
-			                 .unseen = !h->stopped_clean };
+			                 .unseen = !h->stopped_clean,
+			                 .last_seen.ns = h->usage_ns };
 		int64_t revision = year_revision();
 
 		if (!str_eq(c->node, h->id) || !container_is_running(c))
@@ -290,7 +291,8 @@ static void register_node(struct host *h)
 		.address = arena_printf(&year.tick, "10.0.%d.%d:2377", h->address,
 		                        (int)(h - year.hosts) + 1),
 		.cpus = 16,
-		.memory = INT64_C(64) << 30,
+		.memory = year.host_memory ?: INT64_C(64) << 30,
+		.last_usage.ns = h->booted ? h->usage_ns : 0,
 		.disk = INT64_C(4) << 40,
 		.records = triton_records,
 	};
@@ -388,6 +390,7 @@ static void host_work(struct host *h)
 	h->heard_ms = year.now_ms;
 	if (h->booted)
 		register_node(h);
+	h->usage_ns = clock_wall_ns();
 	if (h->reported_full != h->disk_full &&
 	    AS_OPERATOR(h, CMD_NODE_DISK, disk_report, { .free = h->disk_full }))
 		h->reported_full = h->disk_full;

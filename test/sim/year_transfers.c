@@ -49,8 +49,10 @@ static bool move_step(const struct host *h, const struct migration *m, const cha
 	struct migration after = { 0 };
 
 	year_trace("  move of %.*s to %.*s: %s", STR_ARG(m->name), STR_ARG(m->target_name), action);
-	if (!AS_OWNER(h, CMD_MIGRATION_STEP, migration_step,
-	              { .id = m->id, .action = str_of(action), .attempt = m->attempt }))
+	if (!year_send(h, arena_cstr(&year.tick, m->account), CMD_MIGRATION_STEP,
+	               migration_step_fields,
+	               &(struct migration_step){
+			       .id = m->id, .action = str_of(action), .attempt = m->attempt }))
 		return false;
 	RESULT(migration, after);
 	EACH_IN (volume, after.volumes) {
