@@ -48,6 +48,7 @@
 #define KEY_USAGE_DAY       "y" /* /<day>/<account>: struct usage_total: in that day; hours become days after a while (model/billing/usage.h) */
 #define KEY_USAGE_SEEN      "U" /* /<node id>: struct usage_seen: the last roll-up of usage by this node that was counted */
 #define KEY_EVENT           "e" /* /<revision, 20 digits>/<n, 6>: struct event */
+#define KEY_EVENT_GAP       "m/event-gap" /* the key of the newest event that went before older ones (raw bytes) */
 #define KEY_CLUSTER         "m/cluster" /* struct cluster. The store's own m/applied (store/lmdb.h) is not part of write sets */
 
 struct key_kind {

@@ -141,6 +141,7 @@ struct replica {
 	bool                  snap_taken;             /* by this process */
 	uint64_t              snap_extra;             /* a large state is written again only after so much more log */
 	unsigned              batches;
+	int64_t               event_leeway;           /* for event_trim() */
 	int64_t               office_ms;              /* mono_ms; when it became the leader */
 	uint64_t              fence;                  /* an entry that takes something from a silent server: nobody is fresh who has not applied it */
 	struct replica_net    net;

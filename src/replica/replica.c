@@ -3,7 +3,7 @@
 #include "base/version.h"
 #include "model/image/image.h"
 #include "model/service/service.h"
-#include "store/event.h"
+#include "store/event_trim.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -432,7 +432,7 @@ static void trim_events(struct replica *r, int64_t now, int64_t *event_n)
 	struct command_env env = { .t = &r->txn, .a = &a, .now_ns = now, .event_n = event_n,
 		.revision = (int64_t)engine_last(r->engine) + 1 };
 
-	if (event_trim(&env, NULL))
+	if (event_trim(&env, &r->event_leeway, NULL))
 		txn_undo(&r->txn, mark, NULL);
 }
 

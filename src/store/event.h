@@ -6,10 +6,7 @@
 #include "model/image/image.h"
 #include "store/commands.h"
 
-#define EVENT_KEEP      10000                         /* revisions whose events are kept at most ... */
-#define EVENT_KEEP_NS   (48ll * 3600 * 1000000000)    /* ... and for how long */
-#define EVENT_BYTES     (64ll << 20)                  /* ... and of what size: an account makes them as fast as it likes */
-#define EVENT_TRIM_STEP 256                           /* deletions in one batch at most, and two more for each event of it */
+#define EVENT_KEEP_NS   (48ll * 3600 * 1000000000)    /* the age at which they go (store/event_trim.h) */
 #define EVENT_LABELS    (16 << 10)                    /* bytes of a container's labels, and what they take in memory: more are left out */
 
 /* "e/00000000000000000042/000007". */
@@ -36,8 +33,6 @@ int event_container(struct command_env *c, const struct container *ct, const cha
 int event_probe(struct command_env *c, const struct container *ct, const char *action,
                 const struct pairs *extra, struct err *e);
 
-/* Delete the oldest ones over the limits, a few each time. Called once per batch. */
-int event_trim(struct command_env *c, struct err *e);
 int64_t event_newest_time(struct txn *t);             /* 0: there is none */
 
 #endif

@@ -303,13 +303,13 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
 bool view_has_events_since(struct view_txn *t, int64_t revision)
 {
 	auto_arena a = ARENA_INIT;
+	struct str next = arena_printf(&a, "e/%020lld/", (long long)revision + 1), key, val;
 	struct view_scan s;
-	struct str key, val;
 	bool has;
 
-	if (view_scan(t, &s, STR("e/"), NULL))
+	if ((get(t, STR(KEY_EVENT_GAP), &key, NULL) == 1 && str_cmp(key, next) > 0) || view_scan(t, &s, STR("e/"), NULL))
 		return false;
-	has = view_next(&s, &key, &val) && str_cmp(key, arena_printf(&a, "e/%020lld/", (long long)revision + 1)) < 0;
+	has = view_next(&s, &key, &val) && str_cmp(key, next) < 0;
 	view_scan_end(&s);
 	return has;
 }

@@ -75,7 +75,7 @@ int view_cluster(struct view_txn *t, struct arena *a, struct cluster *out, struc
 
 size_t view_count(struct view_txn *t, struct str prefix);
 
-/* Events are trimmed, oldest first, whoever made them (store/event.h). True: all that came after `revision` are there, since an older one is. */
+/* True if all events that came after `revision` are still there (store/event_trim.h). */
 bool view_has_events_since(struct view_txn *t, int64_t revision);
 
 /* Waiting for changes. The thread that receives OP_REVISION calls view_notify; any thread waits until the newest

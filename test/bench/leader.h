@@ -7,6 +7,7 @@
 #include "codec/rec.h"
 #include "store/cmd.h"
 #include "store/db.h"
+#include "store/event_trim.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,9 +51,10 @@ static void batch_begin(struct batch *b)
 
 static void batch_end(struct batch *b)
 {
+	static int64_t leeway;
 	struct err e;
 
-	if (event_trim(&b->env, &e) || txn_commit(&b->t, (uint64_t)revision, 1, &e))
+	if (event_trim(&b->env, &leeway, &e) || txn_commit(&b->t, (uint64_t)revision, 1, &e))
 		fail(&e);
 	arena_release(&b->a);
 }

@@ -6,6 +6,7 @@
 #include "os/fd.h"
 #include "store/commands.h"
 #include "store/db.h"
+#include "store/event_trim.h"
 #include "unit/cluster/simdisk.h"
 #include "unit/store/authored.h"
 
@@ -33,6 +34,7 @@ static struct {
 	struct simdisk history, chance;
 	struct str directory; /* of the state */
 	struct db db;
+	int64_t event_leeway;
 	int64_t revision;
 	struct str context; /* of a copy, for its messages */
 	bool silent;
@@ -139,6 +141,8 @@ bool year_send_payload(const struct host *from, struct str account, int cmd, str
 			year_trace("    %s is refused: %s", command_name(cmd), year.e.msg);
 		return false;
 	}
+	if (events)
+		must(event_trim(&env, &self.event_leeway, &year.e));
 	must(txn_commit(&t, (uint64_t)++self.revision, 1, &year.e));
 	coverage_count_command(cmd);
 	return true;
@@ -449,6 +453,8 @@ static void run(const void *argument)
 		check_reruns();
 	if (self.seed % 4 == 0)
 		check_rebalancing();
+	if (self.seed % 32 == 3)
+		check_shares();
 	check_scaling();
 	check_removal();
 }

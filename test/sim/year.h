@@ -25,6 +25,7 @@
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
  *   year_reruns.c     a migration runs again when its data goes back, before the site starts
  *   year_scale.c      a service follows its load, and does not oscillate
+ *   year_shares.c     a neighbour's churn removes none of an account's events
  *   year_suspension.c nothing of a suspended account runs, and all of it resumes
  *   year_coverage.c   the seeds together send every command, and each trait meets each event */
 #ifndef SIM_YEAR_H
@@ -354,6 +355,10 @@ void check_recovery(void);
 void reruns_see_start(const struct container *c);
 int reruns_see_end(const struct container *c); /* returns the status of one that ends by itself */
 void check_reruns(void);                       /* in a copy */
+
+/* --- year_shares.c --- */
+
+void check_shares(void); /* in a copy */
 
 /* --- year_suspension.c --- */
 
