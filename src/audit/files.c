@@ -3,20 +3,25 @@
 #include "os/path.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 
 #define NUMBER_MAX 999999999
+#define NEXT_KEPT  "kept.new"
 
 static const struct {
 	const char *name;
 	int64_t keep;
+	size_t kept_bytes;
 } logs[AUDIT_LOGS] = {
-	[AUDIT_CHANGES] = { "changes", 16 },
-	[AUDIT_OBJECTS] = { "objects", 8 },
-	[AUDIT_REFUSALS] = { "refusals", 2 },
+	[AUDIT_CHANGES] = { "changes", 16, 32 << 20 },
+	[AUDIT_OBJECTS] = { "objects", 8, 16 << 20 },
+	[AUDIT_REFUSALS] = { "refusals", 2, 8 << 20 },
 };
 
 static const char *name_of(struct arena *a, enum audit_log log, int64_t number)
 {
+	if (number == AUDIT_KEPT)
+		return arena_printf(a, "kept-%s.log", logs[log].name).p;
 	return arena_printf(a, "%s.%06lld.log", logs[log].name, (long long)number).p;
 }
 
@@ -88,7 +93,39 @@ int audit_file_append(int dir, enum audit_log log, struct err *e)
 		return fd;
 	close(fd);
 	range.last++;
-	for (int64_t n = range.first; n <= range.last - logs[log].keep; n++)
+	for (int64_t n = range.first; n <= range.last - logs[log].keep - AUDIT_BACKLOG; n++)
 		unlinkat(dir, name_of(&a, log, n), 0);
 	return open_at_line(dir, name_of(&a, log, range.last), &size, e);
+}
+
+bool audit_surplus(int dir, enum audit_log log, struct audit_range *out)
+{
+	if (audit_range(dir, log, out, NULL))
+		return false;
+	out->last -= logs[log].keep;
+	return out->last >= out->first;
+}
+
+size_t audit_kept_bytes(enum audit_log log)
+{
+	return logs[log].kept_bytes;
+}
+
+int audit_kept_begin(int dir, struct err *e)
+{
+	unlinkat(dir, NEXT_KEPT, 0);
+	return path_open(dir, NEXT_KEPT, O_WRONLY | O_CREAT | O_EXCL, 0640, e);
+}
+
+bool audit_kept_end(int dir, enum audit_log log, struct audit_range old, bool is_whole)
+{
+	auto_arena a = ARENA_INIT;
+
+	if (!is_whole || renameat(dir, NEXT_KEPT, dir, name_of(&a, log, AUDIT_KEPT))) {
+		unlinkat(dir, NEXT_KEPT, 0);
+		return false;
+	}
+	for (int64_t n = old.first; n <= old.last; n++)
+		unlinkat(dir, name_of(&a, log, n), 0);
+	return true;
 }

@@ -7,8 +7,8 @@
 
 #define WINDOW (64 << 10)
 
-static int read_lines(int fd, struct audit_position *at, audit_follow_fn *each, void *ctx,
-                      struct err *e)
+int audit_read_lines(int fd, struct audit_position *at, audit_follow_fn *each, void *ctx,
+                     struct err *e)
 {
 	static char window[WINDOW];
 	ssize_t got = pread(fd, window, sizeof window, at->offset);
@@ -47,7 +47,7 @@ int audit_follow(int dir, enum audit_log log, struct audit_position *at, audit_f
 	fd = audit_file_open(dir, log, at->number, e);
 	if (fd < 0 && e->code != ENOENT)
 		return -1;
-	rc = fd < 0 ? 0 : read_lines(fd, at, each, ctx, e);
+	rc = fd < 0 ? 0 : audit_read_lines(fd, at, each, ctx, e);
 	if (rc || at->number == range.last)
 		return rc;
 	*at = (struct audit_position){ at->number + 1, 0 };

@@ -27,7 +27,9 @@ static int open_older(struct reader *r, int64_t since_ns, struct err *e)
 {
 	struct stat st;
 
-	for (; r->left.last && r->left.last >= r->left.first; r->left.last--) {
+	for (; r->left.last >= AUDIT_KEPT; r->left.last--) {
+		if (r->left.last < r->left.first)
+			r->left.last = AUDIT_KEPT;
 		fd_close(&r->fd);
 		r->fd = audit_file_open(r->dir, r->log, r->left.last, e);
 		if (r->fd < 0 && e->code == ENOENT)

@@ -87,6 +87,7 @@ test_files_rotate_and_a_flood_is_counted() {
 	rotated() { api DELETE /volumes/none >/dev/null && [ ! -e "$1" ]; }
 	begin
 	docker volume rm -f kept
+	api DELETE /volumes/early >/dev/null
 	web '/my/flood?[1-1300]' >/dev/null
 	wait_for 10 dropped
 	files=("$DATA"/audit/refusals.*.log)
@@ -95,6 +96,7 @@ test_files_rotate_and_a_flood_is_counted() {
 	truncate -s 8M "${files[1]}"
 	wait_for 10 rotated "${files[0]}"
 	is "$(lines .path --as me --match kept)" /volumes/kept
+	is "$(lines .path --as me --match early)" /volumes/early # its file has gone
 	rm -r "$DATA/audit"
 	wait_for 10 eval 'docker volume rm -f anew; lines .path --as me | grep anew'
 }

@@ -26,6 +26,9 @@ void load_sync(struct node_role *n, struct view_txn *t, bool urgent);
 
 int op_audit(struct ipc_req *r, void *in, struct err *e);
 
+/* From now on, bounds the log (audit_kept.c). */
+void audit_kept_open(struct node_role *n);
+
 /* From now on, keeps a sender running while the data center has the setting audit-syslog. */
 void audit_syslog_open(struct node_role *n);
 

@@ -58,6 +58,56 @@ static void check_descends(struct str text, int64_t from, int64_t to)
 	CHECK_STR(text, "\n");
 }
 
+static void thin(int dir, enum audit_log log)
+{
+	auto_fd out = audit_kept_begin(dir, &e);
+	struct audit_range old;
+
+	REQUIRE(audit_surplus(dir, log, &old));
+	REQUIRE_OK(audit_thin(dir, log, old, out, &e), e);
+	REQUIRE(audit_kept_end(dir, log, old, true));
+	CHECK(lseek(out, 0, SEEK_END) <= (off_t)audit_kept_bytes(log));
+}
+
+/* The flood names its victim wherever a client can. */
+TEST(a_flood_pushes_out_only_its_own_lines)
+{
+	struct pair query = { STR("account"), STR("ann") };
+	struct audit_line anns = { .event = STR("refusal"), .account = STR("ann") };
+	struct audit_line flood = { .event = STR("refusal"),
+		                    .path = arena_printf(&a, ",\"account\":\"ann\"%900s", ""),
+		                    .query = { (struct pair[]){ { STR("all"), STR("1") }, query },
+		                               2 } };
+	auto_fd dir = directory();
+	auto_buf line = BUF_INIT(0);
+
+	for (int file = 1; file <= 8; file++) {
+		auto_fd fd = audit_file_append(dir, AUDIT_REFUSALS, &e);
+
+		anns.time.ns = flood.time.ns = file;
+		flood.account = str_of(test_rand() % 2 ? "bob" : "");
+		audit_encode(&a, &anns, &line);
+		REQUIRE_OK(fd_write_all(fd, line.p, line.n), e);
+		audit_encode(&a, &flood, &line);
+		for (size_t bytes = 0; bytes < AUDIT_FILE_BYTES; bytes += line.n)
+			REQUIRE_OK(fd_write_all(fd, line.p, line.n), e);
+		if (file > 3 && file % 2 == 0)
+			thin(dir, AUDIT_REFUSALS);
+	}
+	check_descends(search(dir, (struct audit_query){ STR("ann"), .limit = -1 }), 8, 1);
+}
+
+TEST(without_the_node_role_a_log_is_still_bounded)
+{
+	auto_fd dir = directory();
+	struct audit_range range;
+
+	for (int i = 0; i < AUDIT_BACKLOG + 10; i++)
+		grow(dir, AUDIT_REFUSALS, AUDIT_FILE_BYTES);
+	REQUIRE_OK(audit_range(dir, AUDIT_REFUSALS, &range, &e), e);
+	CHECK_INT(range.last - range.first + 1, AUDIT_BACKLOG + 2);
+}
+
 TEST(a_full_log_loses_only_its_own_oldest_files)
 {
 	auto_fd dir = directory();
@@ -67,9 +117,11 @@ TEST(a_full_log_loses_only_its_own_oldest_files)
 	REQUIRE_OK(path_write(dir, "refusals.000001.log.copy", STR("x"), 0600, false, &e), e);
 	for (int i = 0; i < 5; i++)
 		grow(dir, AUDIT_REFUSALS, AUDIT_FILE_BYTES);
+	thin(dir, AUDIT_REFUSALS);
 	REQUIRE_OK(path_list(&a, dir, ".", &names, &e), e);
-	CHECK_STR(strs_join(&a, &names, ' '), "changes.000001.log refusals.000001.log.copy "
-	                                      "refusals.000004.log refusals.000005.log");
+	CHECK_STR(strs_join(&a, &names, ' '),
+	          "changes.000001.log kept-refusals.log refusals.000001.log.copy "
+	          "refusals.000004.log refusals.000005.log");
 }
 
 TEST(a_search_merges_the_logs_across_files_and_damage)
