@@ -41,6 +41,7 @@
 #include "node/volume/transfer.h"
 #include "node/telemetry/usage.h"
 #include "node/container/start_steps.h"
+#include "node/container/turns.h"
 #include "node/system.h"
 #include "os/disk_health.h"
 #include "os/apparmor.h"
@@ -69,6 +70,7 @@
 #define VIEW_TIMEOUT_MS 30000
 #define SWEEP_MS        20000                         /* housekeeping */
 #define NETS_AT_ONCE    1                             /* networks that are looked at in one go: several ms each, more while others are taken down */
+#define NETS_PUT_OFF_S  60                            /* at most, while containers come and go in bursts */
 
 static void begin(struct node_role *n);
 
@@ -403,8 +405,14 @@ static void nets_look(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, nets_timer);
 	struct err e;
+	static int put_off;
 	int count = 0;
 
+	if (turns_are_busy() && put_off++ < NETS_PUT_OFF_S) { /* each question to the kernel would wait for the lock of all networks */
+		loop_after(&n->loop, t, 1000);
+		return;
+	}
+	put_off = 0;
 	if (!n->stopping && (count = overlay_sync_some(n->overlay, NETS_AT_ONCE, &e)) < 0) /* then they go, and must not be made again */
 		log_failed("networks could not be checked", &e);
 	net_udp(n);
@@ -600,6 +608,7 @@ static int node_run(struct node_role *n, struct err *e)
 	lease_open(n);
 	interrupted_load(n);
 	audit_syslog_open(n);
+	audit_kept_open(n);
 	eviction_open(n, n->low_memory);
 	return loop_run(&n->loop, e);
 }

@@ -127,6 +127,8 @@ struct eviction_cause { int64_t limit, locks, sockets, shared, used, reserved; }
 struct lingering { int64_t since_ms, next_ms, signalled_ms; bool judged; }; /* monotonic; node/container/linger.c */
 struct activity { bool sampled; uint64_t written; int64_t wrote_ms, opened_ms; }; /* node/service/activity.c */
 
+struct turn { enum { TURN_NONE, TURN_AWAITED, TURN_HELD } state; struct list link; int64_t since_ms; }; /* node/container/turns.c */
+
 /* A container as this process knows it. Everything of it can be found again by looking: at the state, at the shims. */
 struct local {
 	struct node_role *n;
@@ -162,6 +164,7 @@ struct local {
 	struct list    asks;                          /* its shim has not answered yet (node/ask.c) */
 	struct connecting *connecting;                /* a child changes its networks (node/network/connect.c); or NULL */
 	struct unpack_progress unpack;
+	struct turn    turn;
 	struct eviction_cause evicted;                /* all 0 unless this run was killed for that */
 	struct lingering linger;                       /* all 0 until this run is to stop */
 	struct activity activity;                     /* of this run */

@@ -127,7 +127,7 @@ void recover_sweep(struct node_role *n, struct view_txn *t)
 			continue;
 		strs_add(&a, &gone, ids.v[i]);
 		log_warn("files of a container that the state does not know are removed", L("id", ids.v[i]));
-		if (removed_set_aside_container(n, t, STR(""), ids.v[i], &e) || runtime_remove(&n->rt, ids.v[i], &e))
+		if (removed_set_aside_container(n, t, STR(""), ids.v[i], &e) || runtime_remove(&n->rt, STR(""), ids.v[i], &e))
 			log_failed("they could not be removed", &e, L("id", ids.v[i]));
 	}
 	volumes_sweep(n, t);

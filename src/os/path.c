@@ -1,4 +1,5 @@
 #include "os/path.h"
+#include "base/clock.h"
 #include "base/buf.h"
 #include "base/dir.h"
 #include "base/rand.h"
@@ -245,11 +246,12 @@ static int move_up(int dir, const char *name, int top, struct err *e)
 
 /* Removes what is in `dir` (consumed). A full path of descriptors would grow with hostile depth, so deep children are
  * first renamed up into `top`, which keeps the recursion at most LIMIT levels. */
-static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev, struct err *e)
+static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev, int64_t until_ms, struct err *e)
 {
 	enum { LIMIT = 64 };
 	DIR *d = fdopendir(dir);
 	struct dirent *ent;
+	size_t entries = 0;
 	int rc = 0;
 
 	if (!d) {
@@ -264,6 +266,10 @@ static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev,
 
 		if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 			continue;
+		if (entries++ && clock_mono_ms() >= until_ms) { /* each call removes something */
+			rc = err_set(e, ETIMEDOUT, "the time is up");
+			break;
+		}
 		if (ent->d_type != DT_DIR && ent->d_type != DT_UNKNOWN && unlinkat(dirfd(d), name, 0) == 0)
 			continue;
 		if (unlinkat(dirfd(d), name, 0) == 0 || errno == ENOENT)
@@ -290,7 +296,7 @@ static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev,
 			rc = err_set(e, EXDEV, "%s is a mount", show(name).text);
 			break;
 		}
-		rc = remove_below(child, top, depth + 1, moved, dev, e);
+		rc = remove_below(child, top, depth + 1, moved, dev, until_ms, e);
 		if (rc == 0 && unlinkat(dirfd(d), name, AT_REMOVEDIR) && errno != ENOENT && errno != ENOTEMPTY)
 			rc = err_sys(e, "remove %s", show(name).text);
 	}
@@ -299,6 +305,11 @@ static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev,
 }
 
 int path_remove_tree(int dir, const char *name, struct err *e)
+{
+	return path_remove_tree_until(dir, name, INT64_MAX, e);
+}
+
+int path_remove_tree_until(int dir, const char *name, int64_t until_ms, struct err *e)
 {
 	unsigned moved;
 
@@ -314,7 +325,7 @@ int path_remove_tree(int dir, const char *name, struct err *e)
 		moved = 0;
 		if (top < 0)
 			return errno == ENOENT ? 0 : err_sys(e, "open %s", show(name).text);
-		if (fstat(top, &st) || remove_below(dup(top), top, 0, &moved, st.st_dev, e))
+		if (fstat(top, &st) || remove_below(dup(top), top, 0, &moved, st.st_dev, until_ms, e))
 			return err_wrap(e, "remove %s", show(name).text);
 		if (unlinkat(dir, name, AT_REMOVEDIR) == 0 || errno == ENOENT)
 			return 0;
@@ -339,11 +350,24 @@ int path_handle(struct arena *a, int fd, struct str *out, struct err *e)
 }
 #endif
 
+struct str path_aside_owner(struct str name)
+{
+	struct str aside, owner;
+
+	return str_cut(name, '@', &aside, &owner) ? owner : STR("");
+}
+
 int path_put_aside(int dir, const char *path, struct err *e)
+{
+	return path_put_aside_for(dir, path, STR(""), e);
+}
+
+int path_put_aside_for(int dir, const char *path, struct str owner, struct err *e)
 {
 	const char *slash = strrchr(path, '/');
 	char to[700];
-	int n = snprintf(to, sizeof to, "%.*s" PATH_ASIDE "%016llx", slash ? (int)(slash + 1 - path) : 0, path, (unsigned long long)rand_u64());
+	int n = snprintf(to, sizeof to, "%.*s" PATH_ASIDE "%016llx%s%.*s", slash ? (int)(slash + 1 - path) : 0, path, (unsigned long long)rand_u64(),
+			 owner.n ? "@" : "", STR_ARG(owner));
 
 	if (n >= (int)sizeof to)
 		return err_set(e, ENAMETOOLONG, "remove %s: the path is too long", show(path).text);

@@ -37,11 +37,15 @@ int path_list(struct arena *a, int dir, const char *path, struct strs *out, stru
 /* Remove dir/name and everything below it, without following links or crossing mounts. Absent is success.
  * Deep trees need no more than a few descriptors. */
 int path_remove_tree(int dir, const char *name, struct err *e);
+/* The same, but ETIMEDOUT once clock_mono_ms() has reached `until_ms`. The next call goes on. */
+int path_remove_tree_until(int dir, const char *name, int64_t until_ms, struct err *e);
 
 /* Out of sight at once, for a child of somebody's to remove: under a name that begins with PATH_ASIDE, beside where it was. A rename to another
  * directory would wait for each such rename of the whole file system, and that of a file for whoever writes to it. Absent is success. */
 #define PATH_ASIDE ".gone-"
 int path_put_aside(int dir, const char *path, struct err *e);
+int path_put_aside_for(int dir, const char *path, struct str owner, struct err *e);
+struct str path_aside_owner(struct str name);         /* "" if the name has none */
 
 /* Whole small files. Read: at most `max` bytes (EFBIG), a NUL follows in the arena. */
 int path_read(struct arena *a, int dir, const char *path, size_t max, struct str *out, struct err *e);

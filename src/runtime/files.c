@@ -179,17 +179,17 @@ static void dismiss(struct runtime *rt, struct str id)
 		shim_send(conn, &(struct shim_call){ .op = SHIM_DISMISS }, -1, NULL);
 }
 
-int runtime_layer_remove(struct runtime *rt, struct str id, struct err *e)
+int runtime_layer_remove(struct runtime *rt, struct str account, struct str id, struct err *e)
 {
 	char path[128];
 
 	if (check_id(id, e))
 		return -1;
 	snprintf(path, sizeof path, "fs/containers/%.*s", STR_ARG(id));
-	return path_put_aside(rt->data, path, e);
+	return path_put_aside_for(rt->data, path, account, e);
 }
 
-int runtime_remove(struct runtime *rt, struct str id, struct err *e)
+int runtime_remove(struct runtime *rt, struct str account, struct str id, struct err *e)
 {
 	char name[65], path[128];
 
@@ -201,10 +201,10 @@ int runtime_remove(struct runtime *rt, struct str id, struct err *e)
 		return -1;
 	snprintf(path, sizeof path, "shim/%s.sock", name);
 	unlinkat(rt->run, path, 0);
-	if (runtime_layer_remove(rt, id, e))
+	if (runtime_layer_remove(rt, account, id, e))
 		return -1;
 	snprintf(path, sizeof path, "containers/%s", name);
-	return path_put_aside(rt->data, path, e);
+	return path_put_aside_for(rt->data, path, account, e);
 }
 
 int runtime_names(struct arena *a, int dir, const char *path, const char *end, struct strs *ids, struct err *e)
@@ -242,68 +242,6 @@ int runtime_logs_hold(struct runtime *rt, struct str id, struct err *e)
 	if (dir < 0)
 		return -1;
 	return flock(dir, LOCK_SH | LOCK_NB) ? err_sys(e, "lock %s", path) : fd_take(&dir);
-}
-
-static bool is_held(int dir, const char *name)        /* by runtime_logs_hold() */
-{
-	auto_fd fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-
-	return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK;
-}
-
-static uint32_t project_of(struct runtime *rt, int dir, const char *name)
-{
-	auto_fd fd = rt->quotas ? openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW) : -1;
-
-	return fd < 0 ? 0 : quota_project(fd);
-}
-
-/* What was put aside in `path`, or everything there. */
-static int empty(struct runtime *rt, const char *path, bool all, struct err *e)
-{
-	auto_fd dir = openat(rt->data, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-	auto_arena a = ARENA_INIT;
-	struct strs names;
-	int rc;
-
-	if (dir < 0)
-		return errno == ENOENT ? 0 : err_sys(e, "list %s", path);
-	rc = path_list(&a, dir, ".", &names, e);
-	for (size_t i = 0; i < names.n; i++) {
-		uint32_t project;
-
-		if (!all && !str_starts(names.v[i], STR(PATH_ASIDE)))
-			continue;
-		if (strcmp(path, "containers") == 0 && is_held(dir, names.v[i].p))
-			continue;
-		project = project_of(rt, dir, names.v[i].p);
-		if (path_remove_tree(dir, names.v[i].p, e))
-			rc = -1;
-		else
-			quota_forget(dir, project);
-	}
-	return rc;
-}
-
-int runtime_empty_trash(struct runtime *rt, struct err *e)
-{
-	static const char *const dirs[] = { "containers", "fs/containers", "fs/layers", "fs/build", "blobs/sha256" };
-	auto_arena a = ARENA_INIT;
-	auto_fd trash = path_open(rt->data, "fs/trash", O_RDONLY | O_DIRECTORY, 0, e);
-	struct strs accounts;
-	int rc;
-
-	if (trash < 0)
-		return -1;
-	if (flock(trash, LOCK_EX | LOCK_NB))          /* millions of files take longer than the next look, which would only be in the way */
-		return 0;
-	rc = empty(rt, "fs/trash", true, e);          /* earlier versions moved everything there */
-	for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++)
-		rc |= empty(rt, dirs[i], false, e);
-	rc |= runtime_volume_list(&a, rt, STR_NONE, &accounts, e);
-	for (size_t i = 0; i < accounts.n; i++)
-		rc |= empty(rt, arena_printf(&a, "fs/volumes/%.*s", STR_ARG(accounts.v[i])).p, false, e);
-	return rc;
 }
 
 static int volume_path(char out[640], struct str account, struct str name, struct err *e)

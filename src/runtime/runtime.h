@@ -265,9 +265,9 @@ int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct er
 /* Gives a disk that is nearly full the room that a start takes, until the next runtime_create(): XFS holds root to quotas too. True: it did. */
 bool runtime_disk_lend(struct runtime *rt, struct str id);
 int runtime_limit_tree(struct runtime *rt, const char *path, int64_t disk, struct err *e); /* the same for any directory below the data directory */
-/* Kill what is left, remove cgroup, files (put aside, deleted by runtime_empty_trash). Absent is success. */
-int runtime_remove(struct runtime *rt, struct str id, struct err *e);
-int runtime_layer_remove(struct runtime *rt, struct str id, struct err *e); /* of one that has ended; its log stays */
+/* Kill what is left, remove cgroup, files (put aside, deleted by runtime_empty_trash in the turn of `account`, which may be ""). Absent is success. */
+int runtime_remove(struct runtime *rt, struct str account, struct str id, struct err *e);
+int runtime_layer_remove(struct runtime *rt, struct str account, struct str id, struct err *e); /* of one that has ended; its log stays */
 /* containers/<id>, which is not deleted before this descriptor and all its copies are closed. ENOENT: it has never run here. */
 int runtime_logs_hold(struct runtime *rt, struct str id, struct err *e);
 int runtime_empty_trash(struct runtime *rt, struct err *e);            /* in a forked child: takes its time */

@@ -40,6 +40,7 @@
 #include "node/volume/transfer.h"
 #include "node/telemetry/usage.h"
 #include "node/container/thaw.h"
+#include "node/container/turns.h"
 #include "node/watchdog.h"
 #include "os/fd.h"
 #include "os/ns.h"
@@ -122,6 +123,7 @@ static void local_free(struct local *l)
 {
 	unwatch(l);
 	thaw_forget(l);
+	turn_leave(l);
 	loop_cancel(&l->n->loop, &l->stop_timer);
 	loop_cancel(&l->n->loop, &l->start_timer);
 	loop_cancel(&l->n->loop, &l->pause_timer);
@@ -197,7 +199,7 @@ static int wipe(struct local *l)
 {
 	struct err e;
 
-	if (runtime_remove(&l->n->rt, l->id, &e) == 0)
+	if (runtime_remove(&l->n->rt, l->account, l->id, &e) == 0)
 		return 0;
 	log_failed("a container's files could not be removed", &e, L("id", l->id));
 	return -1;
@@ -407,6 +409,7 @@ static void shim_event(struct loop_watch *w, uint32_t events)
 	}
 	if (l->watch_fd >= 0 && (got == 0 || e.code != EAGAIN))
 		shim_lost(l);
+	turns_watch(l->n);
 	if (l->n->stopping)                           /* it may have been the last, and no leader there to answer a report */
 		scan_within(l->n, 0);
 }
@@ -482,7 +485,8 @@ static void step(struct local *l, struct view_txn *t)
 	if (!at_rest(l))
 		return;
 	if (c->want == WANT_REMOVED) {
-		removal(l);
+		if (l->phase != STARTING && ((l->phase == RUNNING && l->kill_sent) || turn_take(l)))
+			removal(l);
 		return;
 	}
 	if (l->phase == STARTING)
@@ -490,7 +494,7 @@ static void step(struct local *l, struct view_txn *t)
 	if (l->phase == RUNNING) {
 		bool stops = c->want == WANT_STOPPED || c->move || (c->want == WANT_RUNNING && l->gen < c->start_gen && !l->unheard);
 
-		if (stops && !stop_order_defers(l, t) && !linger_defers_stop(l))
+		if (stops && !stop_order_defers(l, t) && !linger_defers_stop(l) && (l->stop_sent || c->move || l->n->stopping || turn_take(l)))
 			stop_begin(l, l->n->stopping ? stop_all_grace(l) : c->stop_timeout_s); /* everything else goes on meanwhile */
 		if (stops)
 			linger_report(l);
@@ -681,8 +685,10 @@ void life_scan(struct node_role *n)
 	while (view_next(&s, &key, &val))
 		pairs_add(&a, &work, arena_str(&a, str_drop(key, key.n - 64)), arena_str(&a, val));
 	view_scan_end(&s);
+	turns_deal();
 	for (size_t i = 0; i < work.n; i++)
 		look_at(n, &t, work.v[i].key, work.v[i].val);
+	turns_watch(n);
 	balance_sync(n, &t);
 	door_prepare(n, &t);
 	net_remotes(n, &t);
@@ -692,7 +698,7 @@ void life_scan(struct node_role *n)
 
 		if (l->phase == RUNNING)
 			list_remove(pos);
-		if (l->phase == RUNNING || l->in_flight || l->unpack.busy || !at_rest(l))
+		if (l->phase == RUNNING || l->in_flight || l->unpack.busy || l->turn.state == TURN_AWAITED || !at_rest(l))
 			continue;
 		if ((l->unpack.done || l->unpack.failure.code) && str_eq(node_of(&a, l, &t), n->id))
 			continue;                     /* its start has yet to learn how far its files are */

@@ -16,6 +16,7 @@
 #include "node/network/transit.h"
 #include "node/container/start_steps.h"
 #include "node/container/life.h"
+#include "node/container/turns.h"
 #include "node/network/net.h"
 #include "node/network/remotes.h"
 #include "node/report.h"
@@ -186,7 +187,7 @@ void start_begin(struct local *l, struct view_txn *t)
 	int report;
 
 	interrupted_forget(l->id);
-	if (snapshots_busy(l->id) || start_order_waits(l, t) || shares_start_waits(l, t))
+	if (l->turn.state == TURN_AWAITED || snapshots_busy(l->id) || start_order_waits(l, t) || shares_start_waits(l, t))
 		return;
 	if (l->rec.restart_count && l->start_timer.slot)
 		return;                               /* its image could not be had just now */
@@ -215,7 +216,7 @@ void start_begin(struct local *l, struct view_txn *t)
 	}
 	if (have == 0 && drbd_volumes_check_container(l->n, t, &l->rec, &e) && (e.code == EAGAIN || l->rec.started.ns))
 		return;                               /* until its volume is mounted; only a first start fails instead */
-	if (have == 0 && net_ports_later(l))
+	if (have == 0 && (!turn_take(l) || net_ports_later(l)))
 		return;
 	if (have == 0)
 		have = initial_files_unpack(l, t, &e);

@@ -26,7 +26,7 @@ void ended_task_sweep(struct node_role *n, struct view_txn *t, struct str accoun
 	if ((has_disk_limit(t, account) || tidy_bytes_lacking(n)) &&
 	    view_get(t, &a, key_make(&a, KEY_CONTAINER, account, id), container_size_fields, &c,
 	             NULL) == 1 &&
-	    c.task.retired && runtime_layer_remove(&n->rt, id, &e))
+	    c.task.retired && runtime_layer_remove(&n->rt, account, id, &e))
 		log_failed("the files of an ended task could not be removed", &e, L("id", id));
 }
 

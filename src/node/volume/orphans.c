@@ -52,7 +52,7 @@ static int rescue_container(struct rescue *r, struct str id, struct err *e)
 	if (str_eq(c.node, r->n->id))
 		return 0;
 	/* It cannot run on: its name and address may be another container's by now. */
-	return removed_set_aside_container(r->n, r->t, STR(""), id, e) ?: keep(r, "containers", id, e) ?: runtime_remove(&r->n->rt, id, e);
+	return removed_set_aside_container(r->n, r->t, STR(""), id, e) ?: keep(r, "containers", id, e) ?: runtime_remove(&r->n->rt, STR(""), id, e);
 }
 
 static int keep_volume(struct rescue *r, struct str account, struct str name, struct err *e)

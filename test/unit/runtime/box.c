@@ -252,7 +252,7 @@ void box_close(struct box *b)
 		waitpid(b->child, NULL, 0);
 	}
 	fd_close(&b->report);
-	CHECK_OK(runtime_remove(&b->rt, b->spec.id, &e), e);
+	CHECK_OK(runtime_remove(&b->rt, STR(""), b->spec.id, &e), e);
 	CHECK_OK(runtime_empty_trash(&b->rt, &e), e);
 	CHECK_OK(cgroup_list(&b->a, &b->rt.cgroups, &left, &e), e);
 	CHECK_INT(left.n, 0);

@@ -263,7 +263,7 @@ TEST(start_fills_a_volume_once_for_two)
 	CHECK_STR(box_output(&other, "stdout"), "1001\n");
 	box_ack(&b);
 	box_ack(&other);
-	CHECK_OK(runtime_remove(&b.rt, other.spec.id, &e), e);
+	CHECK_OK(runtime_remove(&b.rt, STR(""), other.spec.id, &e), e);
 	box_close(&b);
 }
 
@@ -395,7 +395,7 @@ TEST(start_joins_namespaces)
 	box_sh(&c, "until [ $(cat /proc/[0-9]*/comm | grep -c sleep) = 2 ]; do :; done; set -- /proc/[0-9]*; echo $#; ifconfig lo | grep -c UP; ping -c 1 127.0.0.1 >/dev/null && echo pong");
 	CHECK_INT(box_run(&c), 0);
 	CHECK_STR(box_output(&c, "stdout"), "3\n1\npong\n");
-	CHECK_OK(runtime_remove(&c.rt, c.spec.id, &e), e);
+	CHECK_OK(runtime_remove(&c.rt, STR(""), c.spec.id, &e), e);
 	box_signal(&b, SIGKILL);
 	CHECK_INT(box_event(&b, EVENT_EXIT).exit_code, 137);
 	box_ack(&b);
@@ -421,7 +421,7 @@ TEST(start_joins_no_stranger)
 	c.report = -1;
 	box_args(&c, "/bin/true", NULL);
 	fails(&c, 128, "cannot join a container that has just ended");
-	CHECK_OK(runtime_remove(&c.rt, c.spec.id, &e), e);
+	CHECK_OK(runtime_remove(&c.rt, STR(""), c.spec.id, &e), e);
 	box_signal(&b, SIGKILL);
 	CHECK_INT(box_event(&b, EVENT_EXIT).exit_code, 137);
 	box_ack(&b);

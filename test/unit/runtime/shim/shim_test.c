@@ -211,7 +211,7 @@ TEST(shim_log_of_a_removed_container_stays_for_its_reader)
 	box_sh(&b, "echo said");
 	CHECK_INT(box_run(&b), 0);
 	dir = runtime_logs_hold(&b.rt, b.spec.id, &e);
-	CHECK_OK(runtime_remove(&b.rt, b.spec.id, &e), e);
+	CHECK_OK(runtime_remove(&b.rt, STR(""), b.spec.id, &e), e);
 	CHECK_INT(logs_left(&b), 1);
 	CHECK_INT(faccessat(dir, "log", F_OK, 0), 0);
 	close(dir);
