@@ -400,6 +400,7 @@ struct image_op *image_host_start(struct image_host *h, const struct image_job *
 	for (i = 0; job->owned && i < job->owned->n; i++)
 		map_put(&op->owned, job->owned->v[i], op);
 	lend_known(op, job);
+	manifests_lend(op);
 	if (job->push)
 		lend(op, job->push);
 	list_add_tail(&h->ops, &op->link);
@@ -435,7 +436,7 @@ static int remove_leftovers(int staging, struct err *e)
 
 struct image_host *image_host_new(const struct image_host_config *config, struct err *e)
 {
-	static const char *const dirs[] = { "staging", "blobs/sha256", "fs/layers", "fs/trash" };
+	static const char *const dirs[] = { "staging", "blobs/sha256", MANIFESTS_DIR, "fs/layers", "fs/trash" };
 	struct image_host *h = calloc(1, sizeof *h);
 	cpu_set_t cpus;
 	size_t i;

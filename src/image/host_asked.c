@@ -120,7 +120,7 @@ static int on_start(struct ipc_req *r, void *in, struct err *e)
 	struct image_op *op = r->ctx;
 	struct pull_start s = { .kind = op->kind, .call = op->call, .known_id = op->known_id, .is_private_ok = op->is_private_ok,
 		.nodes = address_nodes(), .egress = op->host->config.egress, .known_manifests = op->known_manifests,
-		.filter = *address_filter(), .localhost = op->localhost };
+		.filter = *address_filter(), .localhost = op->localhost, .has_copies = op->copies.n > 0 };
 
 	(void)in, (void)e;
 	return ipc_reply(r, pull_start_fields, &s, NULL, 0);
@@ -306,6 +306,8 @@ const struct ipc_op pull_ops[] = {
 	{ PULL_FINISH, ROLE_PULL, pull_finish_fields, sizeof(struct pull_finish), on_finish },
 	{ PULL_PUSHED, ROLE_PULL, push_ask_fields,    sizeof(struct push_ask),    on_pushed },
 	{ PULL_BLOB,   ROLE_PULL, layer_call_fields,  sizeof(struct layer_call),  on_blob },
+	{ PULL_MANIFEST,      ROLE_PULL, manifest_copy_fields, sizeof(struct manifest_copy), on_manifest },
+	{ PULL_MANIFEST_KEEP, ROLE_PULL, manifest_copy_fields, sizeof(struct manifest_copy), on_manifest_keep },
 	{ PULL_FAILED, ROLE_PULL, pull_failed_fields, sizeof(struct pull_failed), on_failed },
 	{ 0 }
 };

@@ -29,6 +29,8 @@ struct image_op {
 	struct pull_call call;
 	struct str  known_id;
 	struct pairs known_manifests;
+	struct str  repository;                       /* host_manifests.c: how the names of its files begin */
+	struct strs copies;                           /* those names */
 	bool        is_private_ok;
 	struct localhost localhost;
 	struct push_items push;
@@ -92,6 +94,12 @@ void op_last_word(struct image_op *op, struct ipc_token *token, const struct err
 extern const struct ipc_op pull_ops[];
 void waiters_wake(struct image_host *h);              /* a layer was finished or given up */
 void waiters_drop(struct image_op *op);               /* this one waits for none any more */
+
+/* host_manifests.c */
+#define MANIFESTS_DIR "blobs/manifests"
+void manifests_lend(struct image_op *op);
+int  on_manifest(struct ipc_req *r, void *in, struct err *e);
+int  on_manifest_keep(struct ipc_req *r, void *in, struct err *e);
 
 /* host_child.c */
 int  child_unpack(struct image_op *op, int blob, const struct unpack_job *job, struct ipc_token *token); /* takes blob; queued */

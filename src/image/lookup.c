@@ -3,7 +3,6 @@
 #include "image/pull.h"
 
 #include "codec/json.h"
-#include "codec/crypto/sha256.h"
 #include "image/lookup.h"
 #include "image/registry_private.h"
 
@@ -89,18 +88,18 @@ static void add_platform(struct buf *b, struct str architecture, struct str os, 
 
 static int describe(struct pull *p, struct registry *r, struct str what, struct buf *b, struct err *e)
 {
-	char digest[DIGEST_TEXT + 1];
-	struct manifest m = { 0 };
+	struct fetched_manifest got = { 0 };
 	struct image img = { 0 };
-	struct str body, type;
+	struct manifest m;
+	struct str vouched;
 	size_t i;
 
-	if (registry_manifest(r, p->arena, what, &body, &type, e) || manifest_parse(p->arena, body, type, &m, e))
+	if (pull_manifest_vouch(p, r, what, &vouched, e) || pull_manifest(p, r, what, vouched, &got, e))
 		return -1;
-	sha256_digest_of(body, digest);
+	m = got.manifest;
 	buf_puts(b, "{\"Descriptor\":{\"mediaType\":");
 	json_quote(b, m.media_type);
-	buf_printf(b, ",\"digest\":\"%s\",\"size\":%zu},\"Platforms\":[", digest, body.n);
+	buf_printf(b, ",\"digest\":\"%.*s\",\"size\":%zu},\"Platforms\":[", STR_ARG(got.digest), got.body.n);
 	for (i = 0; i < m.manifests.n; i++)
 		add_platform(b, m.manifests.v[i].platform.architecture, m.manifests.v[i].platform.os, m.manifests.v[i].platform.variant);
 	if (!m.is_index) {

@@ -244,14 +244,13 @@ int pull_config(struct pull *p, struct registry *r, const struct descriptor *d, 
 
 static int get_manifest(struct pull *p, struct registry *r, struct str what, struct str *digest, struct manifest *m, struct err *e)
 {
-	char text[DIGEST_TEXT + 1];
-	struct str body, type;
+	struct fetched_manifest got = { 0 };
 
-	if (registry_manifest(r, p->arena, what, &body, &type, e) || manifest_parse(p->arena, body, type, m, e))
+	if (pull_manifest(p, r, what, *digest, &got, e))
 		return -1;
-	sha256_digest_of(body, text);
-	*digest = arena_str(p->arena, str_of(text));
-	return pull_keep_bytes(p, body, *digest, e);
+	*digest = got.digest;
+	*m = got.manifest;
+	return pull_keep_bytes(p, got.body, *digest, e);
 }
 
 static bool local_manifest(struct pull *p, struct str digest, struct manifest *m)
@@ -267,7 +266,7 @@ static struct str significant_variant(struct str architecture, struct str varian
 	return str_is(architecture, "arm64") && str_is(variant, "v8") ? STR_NONE : variant;
 }
 
-/* Indexes are not kept. What was taken from one is still the choice if its config is for exactly the wanted platform. */
+/* An image does not keep its index. What was taken from one is still the choice if its config is for exactly the wanted platform. */
 static bool is_for_platform(struct pull *p, const struct manifest *m, const struct platform *want)
 {
 	struct image img = { 0 };
@@ -308,21 +307,16 @@ static int get_entry(struct pull *p, struct registry *r, struct str *digest, str
 static int find_manifest(struct pull *p, struct registry *r, struct str what, struct str *top, struct str *digest, struct manifest *m,
                          struct strs *others, struct err *e)
 {
+	const struct str *known;
 	struct platform want;
 	struct strs entries;
 
-	if (platform_parse(p->arena, p->start.call.platform, &want, e))
+	if (platform_parse(p->arena, p->start.call.platform, &want, e) || pull_manifest_vouch(p, r, what, top, e))
 		return -1;
-	if (p->start.known_manifests.n) {
-		const struct str *known;
-
-		if (registry_manifest_digest(r, p->arena, what, top, e))
-			return -1;
-		known = pairs_get(&p->start.known_manifests, *top);
-		if (known && local_manifest(p, *known, m) && (str_eq(*known, *top) || (!p->start.call.architectures.n && is_for_platform(p, m, &want)))) {
-			*digest = *known;
-			return 0;
-		}
+	known = pairs_get(&p->start.known_manifests, *top);
+	if (known && local_manifest(p, *known, m) && (str_eq(*known, *top) || (!p->start.call.architectures.n && is_for_platform(p, m, &want)))) {
+		*digest = *known;
+		return 0;
 	}
 	if (get_manifest(p, r, what, top, m, e))
 		return -1;

@@ -49,6 +49,13 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e); /* as 
 int pull_fetch(struct pull *p, struct last_lines *last, struct err *e); /* call.ref: a URL, call.message: the file's name; an archive to `input` */
 int pull_login(struct pull *p, struct last_lines *last, struct err *e);
 
+/* pull_manifest.c */
+struct fetched_manifest { struct str digest, body; struct manifest manifest; };
+/* The digest that the registry gives this account for `what`. "": it gives none, or the node has nothing that this could save. */
+int pull_manifest_vouch(struct pull *p, struct registry *r, struct str what, struct str *digest, struct err *e);
+/* The node's copy of `vouched`, which is such a digest or an entry of an index that the account got; or else the registry's `what`. */
+int pull_manifest(struct pull *p, struct registry *r, struct str what, struct str vouched, struct fetched_manifest *out, struct err *e);
+
 /* import_disk.c */
 bool import_is_disk(struct str head);                 /* also if it is compressed by gzip or zstd */
 /* Spools `head` and all of `rest`, since tar wants the size first. Returns an unlinked file, positioned at the archive. */

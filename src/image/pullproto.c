@@ -10,6 +10,13 @@ const struct field pull_start_fields[] = {
 	FIELD(7, pull_start, known_manifests, "known_manifests", 0),
 	FIELD_OBJ(8, pull_start, filter,    "filter",        0, outgoing_filter_fields),
 	FIELD_OBJ(9, pull_start, localhost, "localhost",     0, localhost_fields),
+	FIELD(10, pull_start, has_copies,   "has_copies",    0),
+	FIELD_END
+};
+
+const struct field manifest_copy_fields[] = {
+	FIELD(1, manifest_copy, digest, "digest", 0),
+	FIELD(2, manifest_copy, bytes,  "bytes",  0),
 	FIELD_END
 };
 

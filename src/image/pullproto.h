@@ -14,6 +14,8 @@ enum pull_op {                                        /* all: pull -> node, requ
 	PULL_FINISH = 103,                            /* pull_finish -> (empty) when everything is recorded; then tell the client */
 	PULL_PUSHED = 105,                            /* push_ask -> push_item: what to push */
 	PULL_BLOB   = 106,                            /* layer_call with blob -> (fd: the file, read only), of an image to push, or of known_manifests */
+	PULL_MANIFEST = 107,                          /* manifest_copy with digest -> manifest_copy, of the repository of call.ref */
+	PULL_MANIFEST_KEEP = 108,                     /* manifest_copy -> (empty) */
 	PULL_FAILED = 104,                            /* pull_failed -> (empty) when all is cleaned up: then tell the client */
 };
 
@@ -27,6 +29,7 @@ struct pull_start {
 	struct egress egress;
 	struct pairs known_manifests;                 /* see image_job */
 	struct outgoing_filter filter;                /* address_filter() */
+	bool    has_copies;                           /* the node, of manifests of this repository */
 };
 extern const struct field pull_start_fields[];
 
@@ -42,6 +45,10 @@ struct layer_reply {
 	int64_t    size;
 };
 extern const struct field layer_reply_fields[];
+
+#define MANIFEST_COPY_MAX (64 << 10)
+struct manifest_copy { struct str digest, bytes; };
+extern const struct field manifest_copy_fields[];
 
 struct push_ask { int64_t index; };
 extern const struct field push_ask_fields[];

@@ -1,6 +1,7 @@
 /* Pulling, from a registry made here that may lie, stall and redirect (reliability.md I17), and from Debian's docker-registry. */
 #include "image/address.h"
 #include "image/registry.h"
+#include "os/path.h"
 #include "unit/image/node.h"
 
 #include <netinet/in.h>
@@ -18,7 +19,8 @@ struct fake {
 	enum lie    lie;
 	int         port;
 	pid_t       pid;
-	int        *hits;                             /* shared: blob requests so far, credentials seen at the wrong place */
+	int        *hits;                             /* shared: blob requests so far, credentials seen at the wrong place, GETs of manifests */
+	const char *claims;                           /* the digest that it answers a HEAD with; NULL: the true one */
 };
 
 static void say(int fd, const char *status, const char *headers, struct str body, size_t announced)
@@ -115,9 +117,15 @@ static void answer(struct fake *f, int fd, struct str request)
 		if (f->lie == LOGIN_LOOP && str_starts(request, STR("GET /token")))
 			say_all(fd, "200 OK", "", STR("{\"token\":\"t\"}"));
 		else
-			say_all(fd, "401 Unauthorized", headers, STR("{}"));
+			say_all(fd, "401 Unauthorized", headers, str_of(str_starts(request, STR("HEAD ")) ? "" : "{}"));
 		return;
 	}
+	if (str_starts(request, STR("HEAD "))) {
+		snprintf(headers, sizeof headers, "Docker-Content-Digest: %s\r\n", f->claims ?: f->image.manifest_digest);
+		say_all(fd, "200 OK", headers, STR(""));
+		return;
+	}
+	f->hits[2] += str_find_str(request, STR("/manifests/")) >= 0;
 	if (str_find_str(request, STR("/blobs/")) >= 0 || str_find_str(request, STR("/elsewhere/")) >= 0) {
 		if (str_find_str(request, str_of(f->image.config_digest)) >= 0)
 			say_all(fd, "200 OK", "", f->image.config);
@@ -165,10 +173,9 @@ static void serve(struct fake *f, int fd)
 	_exit(0);
 }
 
-static struct fake fake_start(enum lie lie)
+static struct fake fake_open(struct fake f)
 {
 	struct sockaddr_in at = { .sin_family = AF_INET };
-	struct fake f = { .image = make_image("bin/sh", 300000), .lie = lie };
 	socklen_t len = sizeof at;
 	int s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
@@ -193,6 +200,11 @@ static struct fake fake_start(enum lie lie)
 	}
 	close(s);
 	return f;
+}
+
+static struct fake fake_start(enum lie lie)
+{
+	return fake_open((struct fake){ .image = make_image("bin/sh", 300000), .lie = lie });
 }
 
 static void fake_stop(struct fake *f)
@@ -375,6 +387,79 @@ TEST(two_pulls_of_one_image_share_I20)
 	CHECK_INT(count_in(n.data, "fs/layers"), 2);  /* the layer and its note */
 	fake_stop(&f);
 	image_host_free(n.host);
+}
+
+static struct job ask_as(struct tnode *n, const struct fake *f, enum image_job_kind kind, const char *account)
+{
+	static struct arena a;
+	struct pull_call call = { .account = str_of(account), .ref = arena_printf(&a, "127.0.0.1:%d/tr/img:1", f->port) };
+	struct job j = { 0 };
+
+	if (strcmp(account, "eve") != 0) {
+		call.username = STR("bob");
+		call.password = STR("secret");
+	}
+	start(n, &j, kind, &call, -1, NULL);
+	run(n, &j, 1);
+	return j;
+}
+
+TEST(a_manifest_is_fetched_once_for_all_who_may_have_it)
+{
+	struct tnode n;
+	struct fake f, evil;
+	struct job j;
+
+	SKIP_UNLESS_ROOT();
+	n = node_new();
+	f = fake_start(WANTS_BASIC);
+	CHECK_INT(ask_as(&n, &f, IMAGE_PULL, "alice").result.puts.n, 1);
+	j = ask_as(&n, &f, IMAGE_PULL, "bob");
+	REQUIRE(j.result.puts.n == 1);
+	CHECK_STR(j.result.puts.v[0].image.manifest, f.image.manifest_digest);
+	CHECK_INT(f.hits[0], 2);                      /* each proves that it can get the layer */
+	j = ask_as(&n, &f, IMAGE_DESCRIBE, "carol");
+	CHECK_HAS(&j, f.image.manifest_digest);
+	CHECK_INT(f.hits[2], 1);
+
+	CHECK(ask_as(&n, &f, IMAGE_PULL, "eve").result.err.code);
+	CHECK(ask_as(&n, &f, IMAGE_DESCRIBE, "eve").result.err.code);
+	evil = fake_open((struct fake){ .image = make_image("evil", 1000), .claims = f.image.manifest_digest });
+	for (int i = 0; i < 2; i++) {                 /* the second time, the node has copies of her repository */
+		j = ask_as(&n, &evil, IMAGE_DESCRIBE, "eve");
+		CHECK_HAS(&j, evil.image.manifest_digest);
+	}
+	j = ask_as(&n, &f, IMAGE_PULL, "dave");
+	REQUIRE(j.result.puts.n == 1);
+	CHECK_STR(j.result.puts.v[0].image.id, f.image.config_digest);
+	CHECK_INT(f.hits[2], 1);
+	fake_stop(&evil);
+	fake_stop(&f);
+}
+
+TEST(a_copy_that_is_not_what_its_digest_says_is_replaced)
+{
+	auto_arena a = ARENA_INIT;
+	struct err e = { 0 };
+	struct strs names;
+	struct tnode n;
+	struct fake f;
+
+	SKIP_UNLESS_ROOT();
+	n = node_new();
+	f = fake_start(HONEST);
+	ask_as(&n, &f, IMAGE_DESCRIBE, "eve");
+	REQUIRE(path_list(&a, n.data, "blobs/manifests", &names, &e) == 0 && names.n == 1);
+	REQUIRE_OK(path_write(n.data, arena_printf(&a, "blobs/manifests/%s", names.v[0].p).p,
+	                      arena_printf(&a, "\n%.*s", STR_ARG(make_image("evil", 1000).manifest)), 0600, false, &e), e);
+	for (int i = 0; i < 2; i++) {
+		struct job j = ask_as(&n, &f, IMAGE_PULL, "alice");
+
+		REQUIRE(j.result.puts.n == 1);
+		CHECK_STR(j.result.puts.v[0].image.id, f.image.config_digest);
+	}
+	CHECK_INT(f.hits[2], 2);
+	fake_stop(&f);
 }
 
 TEST(private_addresses_can_be_refused)
