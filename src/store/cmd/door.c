@@ -8,6 +8,7 @@
 #include "model/door/door_dns.h"
 #include "model/door/route_labels.h"
 #include "model/service/service.h"
+#include "store/account/tenancy.h"
 #include "store/cmd.h"
 #include "store/sealed.h"
 #include "store/service/backend.h"
@@ -28,6 +29,8 @@
 /* Let's Encrypt allows a name five failed orders at once, and one more every twelve minutes. */
 #define FAILURES_MAX   5
 #define FAILURE_REFILL (12 * NS_PER_MINUTE)
+
+#define ISSUE_LIMITS 3 /* that can apply to one new certificate */
 
 static bool overlap(struct str a, struct str b)
 {
@@ -310,6 +313,15 @@ static struct allowance orders_of(struct command_env *c, struct str account)
 	};
 }
 
+/* Failed orders back off by name, but an account may have hundreds of names. */
+static struct allowance retries_of(struct command_env *c, struct str account)
+{
+	return (struct allowance){
+		key_make(c->a, KEY_ORDERS, account, STR("retries")), 100, 6 * NS_PER_MINUTE,
+		"too many of the account's orders have failed, and it gets ten more each hour"
+	};
+}
+
 /* Without the Public Suffix List: the last two labels, or three for the likes of co.uk. */
 static struct str registered_domain(struct str name)
 {
@@ -321,10 +333,18 @@ static struct str registered_domain(struct str name)
 	return name;
 }
 
+/* The new certificates in the door's own domain that only accounts within their share can have. */
+static int64_t reserve_of(struct command_env *c)
+{
+	struct tenancy tenancy;
+
+	return tenancy_load(c, &tenancy, NULL) == 0 && tenancy.on ? 20 : 10;
+}
+
 /* Let's Encrypt issues 50 new certificates a week for a registered domain. The door leaves some to
  * the domain's other users, and an account some to other accounts. Returns how many apply. */
 static size_t issues_of(struct command_env *c, struct str account, struct str name,
-                        struct allowance out[2])
+                        struct allowance out[ISSUE_LIMITS])
 {
 	struct str domain = registered_domain(certificate_host(name));
 	struct door door = { 0 };
@@ -336,19 +356,28 @@ static size_t issues_of(struct command_env *c, struct str account, struct str na
 	out[1] = (struct allowance){ key_make(c->a, KEY_DOOR_ISSUED, domain), 40, WEEK / 40,
 		                     "this domain has had its 40 new certificates a week" };
 	txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, NULL);
-	return str_is(door.acme, ACME_DEFAULT) ? 2 : 0;
+	if (!str_is(door.acme, ACME_DEFAULT))
+		return 0;
+	if (!str_eq(domain, registered_domain(door.domain)))
+		return 2;
+	out[2] = (struct allowance){ key_make(c->a, KEY_ORDERS, account, STR("share")), 3, WEEK / 3,
+		                     "" };
+	if (allowance_due(c, out[2]) <= c->now_ns)
+		return 3;
+	out[1].burst -= reserve_of(c);
+	out[1].spent = "the account has had its share of this domain's new certificates, and the "
+		       "rest is kept for other accounts";
+	return 2;
 }
 
 /* For a name without a certificate. 1: the order may go ahead; 0: not before cert->next_order. */
 static int order_admit(struct command_env *c, const struct door_order *order,
                        struct certificate *cert, struct err *e)
 {
-	struct allowance all[3];
+	struct allowance all[ISSUE_LIMITS + 1];
 	size_t n = issues_of(c, order->account, order->name, all);
-	bool first = !cert->account.n; /* retries are free, since they back off */
 
-	if (first)
-		all[n++] = orders_of(c, order->account);
+	all[n++] = cert->account.n ? retries_of(c, order->account) : orders_of(c, order->account);
 	for (size_t i = 0; i < n; i++) {
 		cert->next_order.ns = allowance_due(c, all[i]);
 		if (cert->next_order.ns > c->now_ns) {
@@ -356,7 +385,7 @@ static int order_admit(struct command_env *c, const struct door_order *order,
 			return 0;
 		}
 	}
-	return first && allowance_take(c, all[n - 1], e) ? -1 : 1;
+	return allowance_take(c, all[n - 1], e) ? -1 : 1;
 }
 
 static int certificate_load(struct command_env *c, struct str name, struct certificate *out,
@@ -567,7 +596,7 @@ COMMAND(cmd_door_report)
 {
 	const struct door_report *report = in;
 	struct str error = str_head(report->error, DOOR_ERROR_MAX);
-	struct allowance issues[2];
+	struct allowance issues[ISSUE_LIMITS];
 	struct certificate cert;
 	size_t n;
 

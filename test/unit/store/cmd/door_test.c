@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "codec/crypto/pem.h"
 #include "codec/crypto/x509.h"
+#include "model/account/tenancy.h"
 #include "model/door/door.h"
 
 #include <errno.h>
@@ -114,6 +115,38 @@ TEST(accounts_share_what_lets_encrypt_issues_for_a_registered_domain)
 	CHECK_INT(issue_many("bob", "firm.uk", 1), 1);
 	f.now_ns += 61 * NS_PER_MINUTE;
 	CHECK(issue("eve", STR("eve.apps.firm.co.uk")));
+	fixture_close(&f);
+}
+
+TEST(greedy_accounts_leave_each_other_one_its_share_of_the_doors_domain)
+{
+	begin(ACME_DEFAULT);
+	put(KEY_DOOR, door_fields,
+	    &(struct door){ true, .domain = STR("apps.firm.test"), .acme = STR(ACME_DEFAULT) });
+	put(KEY_TENANCY, tenancy_fields, &(struct tenancy){ .on = true });
+	CHECK_INT(issue_many("ann", "ann.apps.firm.test", 30), 20);
+	CHECK_INT(issue_many("bob", "bob.apps.firm.test", 30), 3);
+	CHECK_INT(issue_many("eve", "her-own.test", 30), 30);
+	for (int day = 0; day < 14; day++) {
+		const char *modest = arena_printf(&f.a, "modest%d", day).p;
+
+		f.now_ns += NS_PER_DAY;
+		issue_many("ann", "ann.apps.firm.test", 10);
+		issue_many("bob", "bob.apps.firm.test", 10);
+		CHECK_INT(issue_many(modest, "modest.apps.firm.test", 3), 3);
+	}
+	fixture_close(&f);
+}
+
+TEST(failing_names_of_one_account_do_not_use_up_the_orders_of_all)
+{
+	int orders = 0;
+
+	begin(ACME_DEFAULT);
+	for (int minute = 0; minute < 60; minute += 2, f.now_ns += 2 * NS_PER_MINUTE)
+		for (int i = 0; i < 30; i++)
+			orders += order("ann", arena_printf(&f.a, "n%d.firm.test", i));
+	CHECK(orders > 130 && orders <= 140);
 	fixture_close(&f);
 }
 
