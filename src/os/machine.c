@@ -23,6 +23,7 @@
 
 static const struct { const char *path; int64_t least; } counts[] = {
 	{ FILES "aio-max-nr", 1 << 30 },                      /* events of all io_setup(2) */
+	{ FILES "fanotify/max_user_groups", INT32_MAX },      /* of root: each writable served mount of any account takes one */
 	{ FILES "file-max", INT64_MAX },
 	{ FILES "inotify/max_user_instances", INT32_MAX },    /* of root, whose are all user namespaces that we make */
 	{ FILES "inotify/max_user_watches", INT32_MAX },

@@ -178,6 +178,7 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 		[PLACE_ARCHITECTURE] = { "has another architecture", "have another architecture" },
 		[PLACE_PORT] = { "has its host port in use by another service", "have its host port in use by another service" },
 		[PLACE_NESTING] = { "cannot nest containers without cgroup v2", "cannot nest containers without cgroup v2" },
+		[PLACE_SHARE] = { "has as many containers of this account as it takes", "have as many containers of this account as they take" },
 		[PLACE_MEMORY] = { "has too little memory left", "have too little memory left" },
 		[PLACE_CPU] = { "has too little CPU left", "have too little CPU left" },
 		[PLACE_DISK_FULL] = { "has too little disk left", "have too little disk left" },

@@ -10,6 +10,7 @@
 #include "sched/place.h"
 #include "sched/rules.h"
 #include "sched/spread.h"
+#include "store/account/tenancy.h"
 #include "store/container/booking.h"
 #include "store/cmd.h"
 #include "store/image/image_choice.h"
@@ -459,6 +460,15 @@ static enum place_why fits_on(const struct search *s, struct node_room n)
 	return place_fits(&n, &s->need);
 }
 
+/* Stopped ones may reserve nothing, yet each takes one of the node's ranges of user ids. */
+static bool has_its_share(const struct search *s, struct str node)
+{
+	struct tenancy tenancy;
+
+	return siblings_on(s, node) >= NETWORK_PORTS_MAX && !(s->instead_of && str_eq(s->instead_of->node, node)) &&
+	       tenancy_load(s->c, &tenancy, NULL) == 0 && tenancy.on;
+}
+
 static enum place_why why(struct search *s, const struct node_room *n, int64_t *liking)
 {
 	enum place_why fits = fits_on(s, *n), rules;
@@ -473,6 +483,8 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 		return PLACE_REPLICAS;
 	if (strs_has(&s->port_taken, n->node))
 		return PLACE_PORT;
+	if (has_its_share(s, n->node))
+		return PLACE_SHARE;
 	if (s->pool.id.n && !pool_reaches(s->c, &s->pool, n->node))
 		return PLACE_POOL;
 	rules = by_rules(s, n->node, liking);

@@ -1,5 +1,6 @@
 /* Where containers go, and that the books are right whatever happens. */
 #include "model/volume/migration.h"
+#include "model/account/tenancy.h"
 #include "model/node/room.h"
 #include "sched/place.h"
 #include "sched/rules.h"
@@ -482,5 +483,20 @@ TEST_LIMIT(books_stay_right, 60)
 		gone(ids[--n]);
 	check_books(5);
 	CHECK_INT(fixture_count(&f, "S/"), 0);
+	fixture_close(&f);
+}
+
+TEST(a_tenant_leaves_half_of_a_nodes_user_ids_to_the_others)
+{
+	struct container c;
+	struct txn t;
+
+	open_nodes(1, 8);
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put_raw(&t, STR("S/alice/node1"), arena_printf(&f.a, "%d", NETWORK_PORTS_MAX), &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+	CHECK_OK(create(wish(0, NULL, NULL), &c), f.e);
+	fixture_put(&f, STR(KEY_TENANCY), tenancy_fields, &(struct tenancy){ .on = true });
+	CHECK(create(wish(0, NULL, NULL), &c) && strstr(f.e.msg, "as many containers of this account"));
 	fixture_close(&f);
 }
