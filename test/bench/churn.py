@@ -41,9 +41,12 @@ def start(link):
 
 
 def churn(enough):
-    """From another address than bob's, since handshakes take turns by address."""
+    """From another address than bob's, as on a machine of her own: her client leaves the CPUs to triton."""
+    os.nice(19)
     links = [http.client.HTTPSConnection("127.0.0.1", 2376, source_address=("127.0.0.2", 0), context=context, timeout=120)
              for _ in range(CONTAINERS)]
+    for link in links:
+        link.connect()
     with ThreadPoolExecutor(CONTAINERS) as pool:
         while not enough.is_set():
             began = time.monotonic()

@@ -13,8 +13,13 @@
 
 /* The kernel takes down a container's network after its end, and needs longer for each container
  * on the node (node/network/deferred_netns.h). Ends that come faster are taken down all at once. */
+#define REST_MIN_MS  15
 #define REST_US_EACH 200
 #define REST_MAX_MS  50
+
+/* An account that did not have to wait has the node to itself for about the life of a short
+ * container. Each of the others still has its turns after twice that time. */
+#define COURTESY_MS 50
 
 struct account_turns {
 	struct list holders, waiters; /* of struct local */
@@ -24,6 +29,10 @@ struct account_turns {
 
 static struct map accounts; /* login -> struct account_turns, while it is active */
 static int64_t settled_ms;
+static struct {
+	const struct account_turns *to; /* only compared */
+	int64_t until_ms;
+} courtesy;
 
 static bool is_shared(void)
 {
@@ -39,9 +48,12 @@ static bool has_room(const struct account_turns *of)
 	return of->held < (is_shared() ? MAX(cpus / 2, 1) : 4 * cpus);
 }
 
-static bool is_due(const struct account_turns *of)
+/* For its first waiter. */
+static int64_t due_ms(const struct account_turns *of)
 {
-	return has_room(of) && clock_mono_ms() >= of->rest_until_ms;
+	int64_t polite_ms = MIN(courtesy.until_ms, of->last_ms + 2 * COURTESY_MS);
+
+	return MAX(of->rest_until_ms, courtesy.to == of ? 0 : polite_ms);
 }
 
 static struct local *first_of(const struct list *locals)
@@ -51,14 +63,15 @@ static struct local *first_of(const struct list *locals)
 
 static void give(struct account_turns *of, struct local *l)
 {
+	int64_t rest_ms = REST_MIN_MS + (int64_t)l->n->locals.n * REST_US_EACH / 1000;
+
 	turn_leave(l);
 	list_add_tail(&of->holders, &l->turn.link);
 	l->turn.state = TURN_HELD;
 	l->turn.since_ms = of->last_ms = clock_mono_ms();
 	of->held++;
 	if (l->phase == RUNNING && is_shared())
-		of->rest_until_ms = of->last_ms +
-		                    MIN((int64_t)l->n->locals.n * REST_US_EACH / 1000, REST_MAX_MS);
+		of->rest_until_ms = of->last_ms + MIN(rest_ms, REST_MAX_MS);
 }
 
 bool turn_take(struct local *l)
@@ -75,8 +88,10 @@ bool turn_take(struct local *l)
 		list_init(&of->waiters);
 		map_put(&accounts, l->account, of);
 	}
-	if (list_empty(&of->waiters) && is_due(of)) {
+	if (list_empty(&of->waiters) && has_room(of) && clock_mono_ms() >= of->rest_until_ms) {
 		give(of, l);
+		courtesy.to = of;
+		courtesy.until_ms = of->last_ms + COURTESY_MS;
 		return true;
 	}
 	/* Ends go first, since they give room back. */
@@ -108,6 +123,7 @@ void turns_deal(void)
 
 	for (struct map_entry it = { 0 }; map_next_entry(&accounts, &it);) {
 		struct account_turns *of = it.val;
+		bool is_due = now_ms >= due_ms(of);
 
 		list_each(pos, tmp, &of->holders)
 		{
@@ -118,7 +134,8 @@ void turns_deal(void)
 		}
 		if (!list_empty(&of->waiters))
 			settled_ms = now_ms + SETTLE_MS;
-		while (!list_empty(&of->waiters) && is_due(of))
+		while (is_due && !list_empty(&of->waiters) && has_room(of) &&
+		       now_ms >= of->rest_until_ms)
 			give(of, first_of(&of->waiters));
 		if (!of->held && list_empty(&of->waiters) && now_ms - of->last_ms > ACTIVE_MS)
 			free(map_del(&accounts, it.key));
@@ -135,7 +152,7 @@ void turns_watch(struct node_role *n)
 		if (list_empty(&of->waiters))
 			continue;
 		if (has_room(of))
-			scan_within(n, MAX(of->rest_until_ms - now_ms, 0));
+			scan_within(n, MAX(due_ms(of) - now_ms, 0));
 		list_each(pos, tmp, &of->holders)
 			scan_within(n, ms_left(list_entry(pos, struct local, turn.link), now_ms));
 	}
