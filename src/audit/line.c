@@ -124,6 +124,21 @@ bool audit_time_of(struct str line, int64_t *wall_ns)
 	       clock_parse(time, wall_ns);
 }
 
+/* The search ends before the first nested object, whose members a client may name. */
+struct str audit_account_of(struct str line)
+{
+	const struct str member = STR(",\"account\":\"");
+	struct str head, rest;
+	ptrdiff_t at;
+
+	str_cut(str_drop(line, 1), '{', &head, &rest);
+	at = str_find_str(head, member);
+	if (at < 0)
+		return STR("");
+	str_cut(str_drop(head, (size_t)at + member.n), '"', &head, &rest);
+	return head;
+}
+
 bool audit_is_event(struct str word)
 {
 	return str_lists(STR("change exec attach copy export login refusal"), ' ', word);

@@ -39,6 +39,7 @@ void audit_encode(struct arena *a, const struct audit_line *entry, struct buf *l
 
 /* Of a line, without decoding the rest. */
 bool audit_time_of(struct str line, int64_t *wall_ns);
+struct str audit_account_of(struct str line); /* empty for a request without credentials */
 
 /* In place of an entry, at the end of a response: this node's lines are not all there. */
 struct audit_gap {

@@ -17,28 +17,12 @@ struct thinning {
 	int out;
 };
 
-/* Empty for a request without credentials. Decoding each line would be too slow for a flood. The
- * search ends before the first nested object, whose members a client may name. */
-static struct str account_of(struct str line)
-{
-	const struct str member = STR(",\"account\":\"");
-	struct str head, rest;
-	ptrdiff_t at;
-
-	str_cut(str_drop(line, 1), '{', &head, &rest);
-	at = str_find_str(head, member);
-	if (at < 0)
-		return STR("");
-	str_cut(str_drop(head, (size_t)at + member.n), '"', &head, &rest);
-	return head;
-}
-
 static int weigh(void *ctx, struct str line, struct err *e)
 {
 	struct thinning *t = ctx;
 
 	(void)e;
-	portion_add(&t->held, account_of(line), line.n + 1);
+	portion_add(&t->held, audit_account_of(line), line.n + 1);
 	return 0;
 }
 
@@ -54,7 +38,7 @@ static int keep(void *ctx, struct str line, struct err *e)
 {
 	struct thinning *t = ctx;
 
-	if (portion_take_above(&t->held, account_of(line), line.n + 1, t->level) ||
+	if (portion_take_above(&t->held, audit_account_of(line), line.n + 1, t->level) ||
 	    line.n >= AUDIT_LINE_MAX)
 		return 0;
 	buf_str(&t->pending, line);

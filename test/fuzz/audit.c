@@ -30,7 +30,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	     !(str_eq(seen.account, q.account) || str_eq(seen.owner, q.account))))
 		abort();
 	audit_encode(&a, &request, &line);
-	if (!audit_select(&q, buf_as_str(&line), &out))
+	if (!audit_select(&q, buf_as_str(&line), &out) ||
+	    !str_eq(audit_account_of(buf_as_str(&line)), q.account) ||
+	    audit_account_of(bytes).n > n)
 		abort();
 	return 0;
 }

@@ -15,6 +15,8 @@ left_out("PROJECTS_PER_ACCOUNT", "It takes a thousand deploys.")
 left_out("orders of certificates", "It needs a CA; see test/unit/store/cmd/door_test.c.")
 for limit in "containers behind the door", "DOOR_BACKENDS_PER_ACCOUNT":
     left_out(limit, "That many need nodes with 94 GiB of memory.")
+left_out("automatic retries", "It needs a CA; see the same file.")
+left_out("stored events", "Nothing is refused; see test/sim/year_shares.c.")
 left_out("new certificates", "It holds only for Let's Encrypt; see the same file.")
 
 

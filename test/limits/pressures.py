@@ -22,6 +22,8 @@ DOOR_CONNECTIONS = 400
 
 left_out("builds that send or copy files", "Each needs a client that speaks BuildKit's protocol, or a large context.")
 left_out("network setup on a node", "It takes containers on hundreds of networks, and so minutes.")
+left_out("starts, stops and removals", "It has a benchmark of its own: test/bench/accounts churn.")
+left_out("deleting files", "No request waits for it; see test/unit/runtime/trash_test.c.")
 left_out("DNS server", "bob's service looks up no names.")
 left_out("a busy link", "The tests' wire has no fixed rate; see test/bench/shares.sh.")
 left_out("NAT ports", "It needs a server outside; see test/e2e/56-attacks.sh.")
