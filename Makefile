@@ -269,13 +269,17 @@ HARNESS := build/harness/link build/harness/clients build/harness/check build/ha
 
 .SECONDARY: $(HARNESS:build/harness/%=build/obj/test/cluster/lib/%.o)
 
-harness: $(HARNESS) build/harness/judge build/triton-records-14 build/triton-clock
+harness: $(HARNESS) build/harness/judge build/harness/filters build/triton-records-14 build/triton-clock
 
 # The program with a wall clock that a test sets.
 build/triton-clock: build/obj/test/cluster/lib/clock.o build/triton.debug
 	$Q$(call LINK,$(OBJ) $< $(foreach f,wall_ns mono_ns mono_ms boot_ms,-Xlinker --wrap=clock_$f))
 
 build/harness/judge: $(patsubst %.c,build/obj/%.o,$(wildcard test/tracking/*.c)) build/libtriton.a | $(VENDOR)
+	@mkdir -p $(@D)
+	$Q$(call LINK,$(filter %.o,$^) build/obj/src/base/relro.o build/libtriton.a $$(nm $(filter %.o,$^) | sed -n 's/.* T __wrap_/-Xlinker --wrap=/p'))
+
+build/harness/filters: build/obj/test/debian13/filters.o build/libtriton.a | $(VENDOR)
 	@mkdir -p $(@D)
 	$Q$(call LINK,$(filter %.o,$^) build/obj/src/base/relro.o build/libtriton.a $$(nm $(filter %.o,$^) | sed -n 's/.* T __wrap_/-Xlinker --wrap=/p'))
 

@@ -115,7 +115,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/networks",                   admin_pool_add,        ADMIN, "" },
 	{ GET,    "/triton/v1/networks/{name}",            admin_pool_show,       ADMIN, "" },
 	{ DELETE, "/triton/v1/networks/{name}",            admin_pool_remove,     ADMIN, "" },
-	{ GET,    "/triton/v1/addresses/{address}",        admin_address_uses,    ADMIN, "at" },
+	{ GET,    "/triton/v1/addresses/{address}",        admin_address_uses,    ADMIN, "at port" },
 	{ GET,    "/triton/v1/authority",                  admin_authority_show,  ADMIN, "" },
 	{ POST,   "/triton/v1/authority/rotate",           admin_authority_rotate, ADMIN, "" },
 	{ POST,   "/triton/v1/authority/reseal",           admin_authority_reseal, ADMIN, "" },

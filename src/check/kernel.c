@@ -93,7 +93,7 @@ static int try_network(int vxlan, struct err *e)
 		return -1;
 	cidr_parse(STR(OVERLAY_UPLINKS), &node.pool);
 	rules_node(&nft, &node);
-	rules_network_bridge(&nft, (struct ip){ .family = 4 }, false);
+	rules_network_bridge(&nft, &(struct overlay_network){ .gateway.family = 4 }, false);
 	return nft_commit(&nft, e);
 }
 

@@ -39,6 +39,7 @@
 #include "model/node/room.h"
 #include "model/object/s3_setting.h"
 #include "model/network/pool.h"
+#include "model/network/port_block.h"
 #include "model/account/rbac.h"
 #include "model/volume/removed_volume.h"
 #include "model/account/sealed_credential.h"
@@ -416,6 +417,8 @@ DECLARE(CMD_POOL_ADD, 67, "pool.add", pool, cmd_pool_add, 0)
 DECLARE(CMD_POOL_REMOVE, 68, "pool.remove", by_name, cmd_pool_remove, 0)
 /* pool_report, from a node */
 DECLARE(CMD_POOL_REPORT, 69, "pool.report", pool_report, cmd_pool_report, FROM_NODE | WORKER_MAY)
+/* port_request, from a node: it learns from the records what it has got. With `tenants` off, all its blocks end */
+DECLARE(CMD_PORT_BLOCKS, 217, "port.blocks", port_request, cmd_port_blocks, FROM_NODE | WORKER_MAY)
 
 /* object_change -> object: an object or a directory */
 DECLARE(CMD_OBJECT_PUT, 160, "object.put", object_change, cmd_object_put, 0)

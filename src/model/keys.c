@@ -4,6 +4,7 @@
 #include "model/account/account.h"
 #include "model/intent.h"
 #include "model/network/address_use.h"
+#include "model/network/port_block.h"
 #include "model/alert.h"
 #include "model/node/authority.h"
 #include "model/backup/backup.h"
@@ -116,6 +117,8 @@ const struct key_kind key_kinds[] = {
 	{ "J/", "pool-link",       pool_link_fields,   sizeof(struct pool_link), 0 },
 	{ "j/", "foreign-address", NULL, 0, 0 },
 	{ KEY_ADDRESS_USE "/", "address-use", address_use_fields, sizeof(struct address_use), 0 },
+	{ KEY_PORT_BLOCK "/", "port-block", port_use_fields, sizeof(struct port_use), 0 },
+	{ KEY_PORT_USE "/", "port-use", port_use_fields, sizeof(struct port_use), 0 },
 	{ "M/", "mac",             NULL, 0, 0 },
 	{ "P/", "port",            NULL, 0, 0 },
 	{ "u/", "uid-range",       NULL, 0, 0 },

@@ -168,7 +168,7 @@ static void on_events(struct loop_watch *w, uint32_t ready)
 		look_within(SETTLE_MS);
 	if (!(events & NET_TABLE_DELETED) || self.n->stopping)
 		return;
-	if (overlay_sync_some(self.n->overlay, 0, &e) < 0)
+	if (overlay_sync_tables(self.n->overlay, &e))
 		log_failed("the node's nftables rules could not be restored", &e);
 	addresses_repair_tables();
 }

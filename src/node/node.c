@@ -31,6 +31,8 @@
 #include "model/network/outgoing.h"
 #include "node/network/net.h"
 #include "node/network/outgoing.h"
+#include "node/network/port_blocks.h"
+#include "node/container/bpf_room.h"
 #include "store/account/tenancy.h"
 #include "node/container/pool.h"
 #include "node/recover.h"
@@ -57,6 +59,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -69,8 +72,8 @@
 
 #define VIEW_TIMEOUT_MS 30000
 #define SWEEP_MS        20000                         /* housekeeping */
-#define NETS_AT_ONCE    1                             /* networks that are looked at in one go: several ms each, more while others are taken down */
-#define NETS_PUT_OFF_S  60                            /* at most, while containers come and go in bursts */
+#define NET_CHECK_MS    4000                          /* at least, between two networks that nothing has touched: each takes several ms */
+#define NETS_PUT_OFF_MS 60000                         /* at most, while containers come and go in bursts */
 
 static void begin(struct node_role *n);
 
@@ -282,6 +285,7 @@ void node_record_refresh(struct node_role *n, struct view_txn *t)
 		return;
 	if (balance_taken_ports_are(told.taken_ports) && full_quotas_are(told.full_quotas) && door_dns_is_registered(&told) &&
 	    (str_is(tenancy_block(&tenancy), OUTGOING_NONE) || strs_eq(&subnets, &told.subnets)) &&
+	    (!tenancy.on || strs_eq(&ips, &told.other_ips)) && /* they are recorded with its blocks of ports */
 	    (n->alone ? any_is_ipv6(&ips) == any_is_ipv6(&told.other_ips) /* only its new networks care */
 	              : strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
 		return;
@@ -400,23 +404,44 @@ static void scan(struct loop_timer *t)
 	shutdown_advance(n);
 }
 
-/* Each is looked at every SWEEP_MS. */
+/* Returns how many networks take turns. While the node stops they go, and must not be made again. */
+static int net_check(struct node_role *n, int (*sync)(struct overlay *o, struct err *e), int64_t *last_ms)
+{
+	struct err e;
+	int count;
+
+	if (n->stopping || (turns_are_busy() && clock_mono_ms() - *last_ms < NETS_PUT_OFF_MS)) /* each question would wait for the lock of all networks */
+		return 0;
+	*last_ms = clock_mono_ms();
+	count = sync(n->overlay, &e);
+	if (count < 0)
+		log_failed("networks could not be checked", &e);
+	if (overlay_uplinks_moved(n->overlay)) {
+		port_blocks_network_gone();
+		scan_within(n, 0);
+	}
+	net_udp(n);
+	return count;
+}
+
+/* A few networks are all checked within SWEEP_MS. More of them take longer, and cost no more. */
 static void nets_look(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, nets_timer);
-	struct err e;
-	static int put_off;
-	int count = 0;
+	static int64_t last_ms;
+	int count = net_check(n, overlay_sync_next, &last_ms);
 
-	if (turns_are_busy() && put_off++ < NETS_PUT_OFF_S) { /* each question to the kernel would wait for the lock of all networks */
-		loop_after(&n->loop, t, 1000);
-		return;
-	}
-	put_off = 0;
-	if (!n->stopping && (count = overlay_sync_some(n->overlay, NETS_AT_ONCE, &e)) < 0) /* then they go, and must not be made again */
-		log_failed("networks could not be checked", &e);
-	net_udp(n);
-	loop_after(&n->loop, t, count > NETS_AT_ONCE ? SWEEP_MS * NETS_AT_ONCE / count : SWEEP_MS);
+	loop_after(&n->loop, t, count > 0 ? MAX(SWEEP_MS / count, NET_CHECK_MS) : SWEEP_MS);
+}
+
+/* Those in which something has happened are all checked within SWEEP_MS, however many they are. */
+static void touched_nets_look(struct loop_timer *t)
+{
+	struct node_role *n = NODE_OF(t, touched_nets_timer);
+	static int64_t last_ms;
+	int count = net_check(n, overlay_sync_touched, &last_ms);
+
+	loop_after(&n->loop, t, count > 0 ? SWEEP_MS / count : NET_CHECK_MS);
 }
 
 static _Noreturn void sweep_child(struct runtime *rt)
@@ -435,12 +460,15 @@ static void sweep(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, sweep);
 	auto_view now = { 0 };
+	static int64_t checked_ms;
 	struct err e;
 
+	net_check(n, overlay_sync_node, &checked_ms);
 	if (n->registered && view_begin(n->view, &now, &e) == 0) {
 		recover_sweep(n, &now);
 		firewall_sweep(n, &now);
 		outgoing_sweep(n, &now);
+		port_blocks_sweep(n, &now);
 		balance_sweep(n);
 		copies_sweep(n, &now);
 		tidy_sweep(n, &now);
@@ -584,6 +612,7 @@ static int node_run(struct node_role *n, struct err *e)
 	n->scan.fire = scan;
 	n->sweep.fire = sweep;
 	n->nets_timer.fire = nets_look;
+	n->touched_nets_timer.fire = touched_nets_look;
 	n->flows_timer.fire = net_flows;
 	n->udp.rest.fire = net_udp_rested;
 	n->report_timer.fire = report_later;
@@ -601,12 +630,14 @@ static int node_run(struct node_role *n, struct err *e)
 		return -1;
 	loop_after(&n->loop, &n->sweep, 2000);
 	loop_after(&n->loop, &n->nets_timer, 2000);
+	loop_after(&n->loop, &n->touched_nets_timer, NET_CHECK_MS);
 	loop_after(&n->loop, &n->flows_timer, 2000);
 	disk_report_start(n);
 	cpusets_open(n);
 	link_shares_open(n, n->link_speed);
 	lease_open(n);
 	interrupted_load(n);
+	bpf_room_open(n);
 	audit_syslog_open(n);
 	audit_kept_open(n);
 	eviction_open(n, n->low_memory);

@@ -26,7 +26,7 @@
 struct node_role {
 	struct loop     loop;
 	struct loop_watch signals, images_watch;
-	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer;
+	struct loop_timer scan, sweep, nets_timer, touched_nets_timer, report_timer, room_timer, flows_timer;
 	int64_t         introduced_ms;                /* clock_boot_ms: when it told the state who it is */
 	struct ipc_chan *serve, *state, *api, *peer, *dns, *scheduler;
 	struct view    *view;
@@ -166,6 +166,7 @@ struct local {
 	struct unpack_progress unpack;
 	struct turn    turn;
 	struct eviction_cause evicted;                /* all 0 unless this run was killed for that */
+	bool           took_bpf_room;                 /* this run was killed for that (node/container/bpf_room.h) */
 	struct lingering linger;                       /* all 0 until this run is to stop */
 	struct activity activity;                     /* of this run */
 	int            execs_in_flight;

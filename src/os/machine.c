@@ -128,25 +128,55 @@ uint32_t machine_kernel(void)
 	return major << 16 | minor;
 }
 
+/* Opening a file below /proc/sys/net takes time with the number of network namespaces, so those that are read each second stay open. */
+static int64_t number_at(int *kept, const char *path)
+{
+	int64_t number;
+
+	if (*kept < 0)
+		*kept = open(path, O_RDONLY | O_CLOEXEC);
+	return numbers_in(*kept, &number, 1) ? number : -1;
+}
+
+static bool is_above(int64_t now, int64_t most, int percent)
+{
+	return most > 0 && now >= most / 100 * percent;
+}
+
 bool machine_flows_above(int percent)
 {
-	auto_fd max = open(FLOWS "max", O_RDONLY | O_CLOEXEC), count = open(FLOWS "count", O_RDONLY | O_CLOEXEC);
-	int64_t most, now;
+	auto_fd max = -1;
 
-	return numbers_in(max, &most, 1) && most > 0 && numbers_in(count, &now, 1) && now >= most / 100 * percent;
+	return is_above(machine_flows(), number_at(&max, FLOWS "max"), percent);
 }
 
 bool machine_flows_crowded(void)
 {
-	return machine_flows_above(75);
+	static int max = -1;
+
+	return is_above(machine_node_flows(), number_at(&max, FLOWS "max"), 75);
 }
 
 int64_t machine_flows(void)
 {
-	auto_fd count = open(FLOWS "count", O_RDONLY | O_CLOEXEC);
-	int64_t now;
+	auto_fd count = -1;
 
-	return numbers_in(count, &now, 1) ? now : -1;
+	return number_at(&count, FLOWS "count");
+}
+
+int64_t machine_node_flows(void)
+{
+	static int count = -1;
+
+	return number_at(&count, FLOWS "count");
+}
+
+int64_t machine_bpf_limit(void)
+{
+	static int limit = -1;
+	int64_t bytes = number_at(&limit, "/proc/sys/net/core/bpf_jit_limit");
+
+	return MAX(bytes, 0);
 }
 
 /* One for the description: a process's own would go with any such descriptor that it closes (fcntl(2)). */
@@ -172,14 +202,26 @@ int machine_anon_lock_of(pid_t pid)
 	return -1;
 }
 
-int64_t machine_memory_available(void)
+/* -1: no line has that name. */
+static int64_t meminfo_bytes(const char *name)
 {
-	static const char name[] = "\nMemAvailable:";
 	auto_fd fd = open("/proc/meminfo", O_RDONLY | O_CLOEXEC);
-	char text[256] = "";
+	char text[2048] = "";
 	const char *at = fd >= 0 && read(fd, text, sizeof text - 1) > 0 ? strstr(text, name) : NULL;
 
-	return at ? MAX(strtoll(at + sizeof name - 1, NULL, 10) * 1024, 1) : 0;
+	return at ? strtoll(at + strlen(name), NULL, 10) * 1024 : -1;
+}
+
+int64_t machine_memory_available(void)
+{
+	int64_t bytes = meminfo_bytes("\nMemAvailable:");
+
+	return bytes < 0 ? 0 : MAX(bytes, 1);
+}
+
+int64_t machine_vmalloc_used(void)
+{
+	return meminfo_bytes("\nVmallocUsed:");
 }
 
 int64_t machine_memory(void)

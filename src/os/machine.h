@@ -14,6 +14,8 @@ uint32_t machine_kernel(void);                        /* its release: major << 1
 int64_t machine_memory_available(void);
 int64_t machine_memory(void);                         /* bytes, as the next */
 int64_t machine_swap_free(void);
+int64_t machine_vmalloc_used(void);                   /* bytes, of which compiled BPF programs are a part */
+int64_t machine_bpf_limit(void);                      /* bytes of those for all who are not privileged; 0: unknown */
 int64_t machine_tasks_max(void);                      /* processes and threads that the kernel allows; 0: unknown */
 
 /* Raise the ends of those counts that one container could take up for all others, by default with a single call. What a container takes of them
@@ -29,6 +31,8 @@ double machine_cpu_load(struct cpu_ticks ticks[CPUS_MAX], double load[CPUS_MAX])
 bool machine_flows_crowded(void);
 bool machine_flows_above(int percent);                /* of its limit, in the caller's network namespace */
 int64_t machine_flows(void);                          /* entries there; -1: not known */
+/* In the namespace of the first call. This, machine_flows_crowded() and machine_bpf_limit() keep a descriptor, so they are not for a forked child. */
+int64_t machine_node_flows(void);
 
 /* All eventfd, epoll, timerfd, signalfd and inotify descriptors of a machine have one inode, and each close(2) of one walks the locks on that. No
  * program has a use for them, but anybody may make millions. Not while `fd`, an eventfd, has locked it in both ways, which lasts until its last

@@ -475,7 +475,19 @@ int seccomp_refused(const struct sock_fprog *p, struct err *e)
 	if (errno != NOT_COMPILED)
 		return err_sys(e, "install a system call filter of %u instructions", p->len);
 	return err_set(e, ENOMEM, "this node's kernel has no room for another system call filter (net.core.bpf_jit_limit): "
-		       "the operator has to stop the container that has taken it");
+		       "a container has taken it. Try again in a few seconds; with cgroup v1, the operator has to stop that container");
+}
+
+/* The limit does not hold for a process with CAP_BPF or CAP_SYS_ADMIN. */
+bool seccomp_room_is_used_up(void)
+{
+	static struct sock_filter code[BPF_MAXINSNS];
+	struct sock_fprog p = { BPF_MAXINSNS, code };
+
+	for (size_t i = 0; i < BPF_MAXINSNS; i++)
+		code[i] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
+	return caps_set(&(struct caps){ 0 }, NULL) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+	       syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &p) < 0 && errno == NOT_COMPILED;
 }
 
 int seccomp_install(const struct sock_fprog *p, unsigned flags, struct err *e)

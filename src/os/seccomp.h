@@ -63,6 +63,8 @@ int seccomp_names_program(struct arena *a, const char *const *names, uint32_t ot
 /* `flags`: SECCOMP_FILTER_FLAG_..., 0 for this thread only, TSYNC for all. Needs no_new_privs or CAP_SYS_ADMIN in the user
  * namespace. */
 int seccomp_install(const struct sock_fprog *p, unsigned flags, struct err *e);
+/* Whether the kernel refuses a filter as large as a container's for want of room. For a child: it gives up its capabilities. */
+bool seccomp_room_is_used_up(void);
 int seccomp_refused(const struct sock_fprog *p, struct err *e); /* the errno of seccomp(2) as a sentence; -1 */
 
 #define SYSCALL_OTHER_ARCH -1

@@ -8,6 +8,7 @@
 #include "overlay/door_source.h"
 #include "overlay/fast_path.h"
 #include "overlay/outgoing.h"
+#include "overlay/port_blocks.h"
 #include "overlay/state.h"
 #include "overlay/transit.h"
 
@@ -307,6 +308,8 @@ void overlay_close(struct overlay *o)
 	nft_elems_release(&o->node_ips[0]);
 	nft_elems_release(&o->node_ips[1]);
 	nft_elems_release(&o->peers);
+	block_maps_release(&o->blocks.maps[0]);
+	block_maps_release(&o->blocks.maps[1]);
 	nft_elems_release(&o->stores[0]);
 	nft_elems_release(&o->stores[1]);
 	fd_close(&o->transit_map);
@@ -512,7 +515,8 @@ int overlay_remove_all(struct overlay *o, struct err *e)
 	while (o->nnet)
 		if (overlay_network_remove(o, str_of(o->net[0].id), e))
 			return -1;
-	if (fast_path_remove(o, e) || transit_remove(o, e) || overlay_outgoing_set(o, &(struct overlay_outgoing){ 0 }, true, e))
+	if (fast_path_remove(o, e) || transit_remove(o, e) || overlay_outgoing_set(o, &(struct overlay_outgoing){ 0 }, true, e) ||
+	    overlay_port_blocks_set(o, NULL, e))
 		return -1;
 	if (unlinkat(o->dir, FORWARD_MARK, 0) && errno != ENOENT)
 		return err_sys(e, "remove netns/" FORWARD_MARK);

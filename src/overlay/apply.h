@@ -109,9 +109,13 @@ int overlay_dns_sockets(struct overlay *o, struct str network, int *udp, int *tc
 /* Forget what dead containers left in the networks' tables (set elements of ports that are gone), repair what others changed
  * (sysctls, a deleted table). For now and then, and after a restart. */
 int overlay_sync(struct overlay *o, struct err *e);
-/* The same in parts, for a loop that has other things to do: a network takes some milliseconds, and there may be a thousand. Looks at `most` of them, the
- * next ones each time. Returns how many there are, or -1: one could not be repaired, the next time goes on behind it. */
-int overlay_sync_some(struct overlay *o, size_t most, struct err *e);
+/* The same in parts, for a loop that has other things to do: a network takes some milliseconds, and there may be a thousand. */
+int overlay_sync_tables(struct overlay *o, struct err *e); /* the node's own, and its sysctls */
+int overlay_sync_node(struct overlay *o, struct err *e);   /* also its links; touches the networks whose uplink is gone or down */
+int overlay_sync_next(struct overlay *o, struct err *e);   /* one network, each in its turn. Returns how many there are */
+int overlay_sync_touched(struct overlay *o, struct err *e); /* likewise, among those that have been touched */
+bool overlay_uplinks_moved(struct overlay *o);             /* a repair has given one another address since the last call */
+void overlay_network_touch(struct overlay *o, struct str id); /* a container has come or gone */
 
 /* The node's table of connections is nearly full: forget those of the account that has most, unless that is next to nothing: then the node's
  * own programs fill it. `owners`: networks and their accounts. Takes seconds. Returns how many. */

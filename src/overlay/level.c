@@ -257,6 +257,9 @@ int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t
 
 /* --- the broom ---------------------------------------------------------------------------------------- */
 
+#define LINKS_PER_SYNC     50                         /* with more uplinks, the node's links are not listed each time */
+#define CHECKS_AFTER_TOUCH 2                          /* at the first, the link of a container that has ended may still be there */
+
 /* 1, 0 or -1. Its name has its index (attach.c), and asking by that takes no lock. */
 static int port_exists(struct netlink *nl, const char *name, struct err *e)
 {
@@ -320,21 +323,13 @@ static int tables_repair(struct net *n, struct err *e)
 	return net_tables(n, e);
 }
 
-int overlay_sync(struct overlay *o, struct err *e)
+int overlay_sync_tables(struct overlay *o, struct err *e)
 {
-	o->next = 0;
-	return overlay_sync_some(o, SIZE_MAX, e) < 0 ? -1 : 0;
-}
-
-int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
-{
-	bool lost;
-	size_t i;
-
-	if (nft_again(&o->nft, o->netns, e) || netns_sysctl("ipv4/ip_forward", "1", false, e) ||
+	/* The blocks first: without them, the node's table would let connections leave from any port. */
+	if (nft_again(&o->nft, o->netns, e) || port_blocks_repair(o, e) || netns_sysctl("ipv4/ip_forward", "1", false, e) ||
 	    (o->v6 && netns_sysctl("ipv6/conf/all/forwarding", "1", false, e)))
 		return -1;
-	for (i = 0; i < (o->v6 ? 2 : 1); i++) {
+	for (size_t i = 0; i < (o->v6 ? 2 : 1); i++) {
 		int found = nft_table_exists(&o->nft, families[i].nft, o->table, e);
 
 		if (found < 0 || (!found && node_table(o, families[i].nft, e)))
@@ -346,25 +341,108 @@ int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 	}
 	if (!o->nodes_known && nodes_apply(o, e))
 		return -1;
-	if (o->next == 0)
-		fast_path_repair(o);
-	lost = !o->published.seen;
-	for (i = 0; i < most && o->next < o->nnet; i++) {
-		struct net *n = &o->net[o->next++];
-		uint64_t transit_changes = n->transit.changes;
+	return o->published.seen ? 0 : ports_apply(o, e);
+}
 
-		n->remotes.unchecked = true;
-		if (n->ensured && tables_repair(n, e))
-			return err_wrap(e, "network %.12s", n->id);
-		lost = lost || !n->published.seen;
-		if (n->ensured && net_build(o, n, e))
-			return err_wrap(e, "network %.12s", n->id);
-		if (n->ensured && (sweep_senders(n, RULES_SENDERS, e) || (n->v6 && sweep_senders(n, RULES_SENDERS6, e)) || sweep_transit(o, n, e)))
-			return err_wrap(e, "network %.12s", n->id);
-		lost = lost || n->transit.changes != transit_changes;
+/* The node's ends of the uplinks are all that the host's programs see of the networks, and so all that they are likely to change. */
+static int uplinks_check(struct overlay *o, struct err *e)
+{
+	auto_netlink nl = NETLINK_INIT;
+	auto_arena a = ARENA_INIT;
+	auto_map addressed = { 0 };
+	struct addr_infos addrs;
+	struct link_infos links;
+	auto_map up = { 0 };
+
+	if (netlink_open(&nl, o->netns, e) || link_list(&nl, &a, &links, e) || addr_list(&nl, &a, &addrs, e))
+		return -1;
+	for (size_t i = 0; i < links.n; i++)
+		if (links.v[i].up)
+			map_put(&up, str_make(&links.v[i].index, sizeof links.v[i].index), o);
+	for (size_t i = 0; i < addrs.n; i++)
+		if (map_get(&up, str_make(&addrs.v[i].index, sizeof addrs.v[i].index)))
+			map_put(&addressed, str_make(&addrs.v[i].cidr.ip, sizeof(struct ip)), o);
+	for (struct net *n = o->net; n < o->net + o->nnet; n++)
+		if (n->ensured && !n->checks_due && !map_get(&addressed, str_make(&n->uplink_node, sizeof(struct ip))))
+			n->checks_due = 1;
+	return 0;
+}
+
+int overlay_sync_node(struct overlay *o, struct err *e)
+{
+	if (overlay_sync_tables(o, e))
+		return -1;
+	o->links_credit += LINKS_PER_SYNC;
+	if (o->links_credit < o->nnet)
+		return 0;
+	o->links_credit = 0;
+	fast_path_repair(o);
+	return uplinks_check(o, e);
+}
+
+static int net_sync(struct overlay *o, struct net *n, struct err *e)
+{
+	uint64_t transit_changes = n->transit.changes;
+	int64_t slot = n->slot;
+
+	n->remotes.unchecked = true;
+	if (!n->ensured)
+		return 0;
+	if (tables_repair(n, e) || net_build(o, n, e) || sweep_senders(n, RULES_SENDERS, e) || (n->v6 && sweep_senders(n, RULES_SENDERS6, e)) ||
+	    sweep_transit(o, n, e))
+		return err_wrap(e, "network %.12s", n->id);
+	return n->published.seen && n->transit.changes == transit_changes && n->slot == slot ? 0 : ports_apply(o, e);
+}
+
+int overlay_sync(struct overlay *o, struct err *e)
+{
+	if (overlay_sync_node(o, e))
+		return -1;
+	for (size_t i = 0; i < o->nnet; i++)
+		if (net_sync(o, &o->net[i], e))
+			return -1;
+	return 0;
+}
+
+int overlay_sync_next(struct overlay *o, struct err *e)
+{
+	o->next = o->next + 1 < o->nnet ? o->next + 1 : 0;
+	return o->nnet && net_sync(o, &o->net[o->next], e) ? -1 : (int)o->nnet;
+}
+
+bool overlay_uplinks_moved(struct overlay *o)
+{
+	bool moved = o->uplinks_moved;
+
+	o->uplinks_moved = false;
+	return moved;
+}
+
+void overlay_network_touch(struct overlay *o, struct str id)
+{
+	struct net *n = net_get(o, id);
+
+	if (n)
+		n->checks_due = CHECKS_AFTER_TOUCH;
+}
+
+int overlay_sync_touched(struct overlay *o, struct err *e)
+{
+	struct net *n;
+
+	while (o->next_touched < o->nnet && !o->net[o->next_touched].checks_due)
+		o->next_touched++;
+	if (o->next_touched >= o->nnet || !o->touched) {
+		o->touched = 0;
+		for (size_t i = o->nnet; i-- > 0;)
+			if (o->net[i].checks_due) {
+				o->next_touched = i;
+				o->touched++;
+			}
 	}
-	if (o->next < o->nnet && !lost)
-		return (int)o->nnet;
-	o->next = o->next < o->nnet ? o->next : 0;
-	return ports_apply(o, e) ? -1 : (int)o->nnet;
+	if (!o->touched)
+		return 0;
+	n = &o->net[o->next_touched++];
+	n->checks_due--;
+	return net_sync(o, n, e) ? -1 : o->touched;
 }

@@ -52,6 +52,7 @@ static int uplink(struct overlay *o, struct net *n, struct netlink *inside, bool
 		there = false;
 	}
 	if (n->slot < 0 || !there) {
+		o->uplinks_moved |= n->slot >= 0;
 		if (transit_reset(o, n, e) || link_list(&outside, &a, &links, e) || free_slot(o, &links, n, e))
 			return -1;
 	}
@@ -220,7 +221,7 @@ static int replace_tables(struct net *n, struct err *e)
 		if (families[i].ip == 4)
 			transit_put(n);
 	}
-	rules_network_bridge(t, n->want.gateway, n->v6);
+	rules_network_bridge(t, &n->want, n->v6);
 	relay_bridge_rules(t, &n->want);
 	mtu_bridge_rules(t, n);
 	kept_put(t, bridge, 1 + count);

@@ -26,6 +26,9 @@
 #define OVERLAY_UPLINKS_1 "100.127.0.0/16"            /* of older builds */
 #define OVERLAY_UPLINKS6  "fd74:7269:746f:6e00::"     /* with an uplink's IPv4 address at its end (plan_uplink6): private (RFC 4193) */
 
+/* What one container may send each second; 0: the default of rules.c. */
+struct link_rates { uint32_t packets, connections; };
+
 struct overlay_network {
 	struct str  id;                               /* 64 hex digits (any file name) */
 	struct cidr subnet;                           /* "172.17.0.0/16" */
@@ -39,6 +42,7 @@ struct overlay_network {
 	                                                 is on another node; family 0: none */
 	struct cidr subnet6;                          /* family 0: no IPv6 */
 	struct ip   gateway6, self6;
+	struct link_rates rates;
 };
 
 struct overlay_port {                                 /* one published port */

@@ -22,11 +22,17 @@
 #define FLOOD_PACKETS 1000
 #define FLOOD_BYTES   (1 << 20)
 
+/* What one container may send each second. The flow cache's packets pass no rule, and do not count. At this rate of connections, the last quarter of
+ * the smallest usual conntrack table lasts until the node has noticed (overlay/flows.c). */
+#define LINK_PACKETS     500000
+#define LINK_CONNECTIONS 50000
+#define LINK_METER       "rates"
+
 /* ICMPv6 (RFC 4443, RFC 4861) */
 enum { ICMP6_PING = 128, ROUTER_ADVERT = 134, NEIGHBOUR_SOLICIT = 135, NEIGHBOUR_ADVERT = 136, REDIRECT = 137 };
 
 /* Priorities of nf_tables' own words: raw, dstnat, filter, srcnat. */
-enum { RAW = -300, DSTNAT = -100, FILTER = 0, SRCNAT = 100, BRIDGE_EARLY = -300 };
+enum { RAW = -300, FIRST_NAT = -199, DSTNAT = -100, FILTER = 0, SRCNAT = 100, BRIDGE_EARLY = -300 };
 
 static const enum nft_key port_key[] = { NFT_KEY_PROTO, NFT_KEY_PORT, NFT_KEY_END };
 static const enum nft_key sender[] = { NFT_KEY_IFNAME, NFT_KEY_MAC, NFT_KEY_IP, NFT_KEY_END };
@@ -139,20 +145,15 @@ static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_dnat_map(n, RULES_PORTS_ANY, false);
 }
 
-/* Towards a door, containers get only the ports that no program of the node chooses, by which the door tells them from it (door/haproxy.cfg).
- * A confined account gets half of those. */
+/* Towards a door, containers get only the ports that no program of the node chooses, by which the door tells them from it (door/haproxy.cfg). */
 static void door_snat(struct nft *n, const struct rules_node *r, uint16_t port)
 {
-	for (int confined = 1; confined >= 0; confined--) {
-		nft_rule(n, "postrouting");
-		nft_saddr(n, NFT_IS, r->pool);
-		if (confined)
-			nft_saddr_in(n, NFT_IS, RULES_CONFINED);
-		nft_service_in(n, RULES_STORES);
-		nft_l4proto(n, IPPROTO_TCP);
-		nft_dport(n, port);
-		nft_masquerade_ports(n, 1024, confined ? RULES_NAT_LAST / 2 : RULES_NAT_LAST);
-	}
+	nft_rule(n, "postrouting");
+	nft_saddr(n, NFT_IS, r->pool);
+	nft_service_in(n, RULES_STORES);
+	nft_l4proto(n, IPPROTO_TCP);
+	nft_dport(n, port);
+	nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 }
 
 /* Out to the world: the node's address instead of the uplink's. Into a network: clients keep their address, but for those that a
@@ -175,10 +176,6 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 		nft_saddr(n, NFT_IS, r->pool);
 		nft_l4proto(n, dns_protos[i]);
 		nft_dport(n, DNS_PORT);
-		nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
-		nft_rule(n, "postrouting");
-		nft_saddr_in(n, NFT_IS, RULES_CONFINED);
-		nft_l4proto(n, dns_protos[i]);
 		nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 	}
 	nft_rule(n, "postrouting");
@@ -324,7 +321,6 @@ void rules_node(struct nft *n, const struct rules_node *r)
 	nft_set(n, RULES_PORTS_ANY, port_key, s->target);
 	nft_set(n, RULES_PORTS_IP, s->port_ip, s->target);
 	nft_set(n, RULES_NODES, s->address, NULL);
-	nft_set(n, RULES_CONFINED, s->address, NULL);
 	nft_set(n, RULES_STORES, s->port_ip, NULL);
 	nft_set(n, RULES_PEERS, s->address, NULL);
 	if (r->closed.n)
@@ -468,6 +464,18 @@ static void network_forward(struct nft *n, const struct side *s, const struct ov
 	nft_reject_tcp(n);
 }
 
+/* Only a connection's first packet passes a chain of NAT, and conntrack keeps nothing of one that is dropped there. This chain is the first of them. */
+static void connections_limit(struct nft *n, const struct overlay_network *net)
+{
+	nft_meter(n, LINK_METER);
+	nft_chain(n, "limit", NFT_NAT, NFT_PREROUTING, FIRST_NAT, NFT_ACCEPT);
+	nft_rule(n, "limit");
+	nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
+	nft_sender_over_rate(n, LINK_METER, net->rates.connections ?: LINK_CONNECTIONS);
+	nft_counter(n);
+	nft_verdict(n, NFT_DROP);
+}
+
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net)
 {
 	const struct side *s = side_of(f);
@@ -475,6 +483,7 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 	nft_table_replace(n, f, OVERLAY_NET_TABLE);
 	nft_set(n, RULES_NET_PORTS, port_key, s->target);
 	nft_set(n, RULES_REMOTE, s->address, NULL);
+	connections_limit(n, net);
 	nft_chain(n, "prerouting", NFT_NAT, NFT_PREROUTING, DSTNAT, NFT_ACCEPT);
 	nft_rule(n, "prerouting");
 	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
@@ -614,13 +623,18 @@ static void no_foreign_gateway(struct nft *n, struct ip gateway)
 /* Every frame of a container's port must name its own MAC and address, ARP in frame and body alike. Nothing else passes:
  * no IPv6 where the network has none, no VLAN tags, no other protocols, no DHCP. What comes from other nodes was checked there; neighbours
  * are not looked for across nodes. */
-void rules_network_bridge(struct nft *n, struct ip gateway, bool v6)
+void rules_network_bridge(struct nft *n, const struct overlay_network *net, bool v6)
 {
 	nft_table_replace(n, NFT_BRIDGE, OVERLAY_NET_TABLE);
 	nft_set(n, RULES_SENDERS, sender, NULL);
 	if (v6)
 		nft_set(n, RULES_SENDERS6, sender6, NULL);
 	nft_chain(n, "prerouting", NFT_FILTER, NFT_PREROUTING, BRIDGE_EARLY, NFT_DROP);
+	nft_meter(n, LINK_METER);
+	nft_rule(n, "prerouting");
+	nft_iif_index_from(n, OVERLAY_PORT_INDEX);
+	nft_sender_over_rate(n, LINK_METER, net->rates.packets ?: LINK_PACKETS);
+	drop(n);
 	bridge_tcp(n);
 	nft_rule(n, "prerouting");                        /* checked where it entered the other bridge */
 	nft_iif(n, NFT_IS, LEAF_TRUNKS);
@@ -632,7 +646,7 @@ void rules_network_bridge(struct nft *n, struct ip gateway, bool v6)
 	nft_ether_type(n, ETHER_IPV4);
 	nft_in_set_ip(n, RULES_SENDERS);
 	nft_verdict(n, NFT_ACCEPT);
-	no_foreign_gateway(n, gateway);
+	no_foreign_gateway(n, net->gateway);
 	nft_rule(n, "prerouting");
 	nft_iif(n, NFT_IS, OVERLAY_VXLAN);
 	nft_verdict(n, NFT_ACCEPT);

@@ -13,8 +13,7 @@
 #define RULES_CLOSED    "closed"                      /* interfaces: see rules_node.closed */
 #define RULES_NODES     "nodes"                       /* all addresses of other nodes */
 #define RULES_PEERS     "peers"                       /* those of them that may send VXLAN */
-#define RULES_CONFINED  "confined"                    /* uplink addresses of accounts that have had their share of NAT ports */
-#define RULES_NAT_LAST  32767                         /* theirs end here, below the ports that programs choose */
+#define RULES_NAT_LAST  32767                         /* containers' ports towards a door or a name server end here, below those that programs choose */
 #define RULES_STORES    "stores"                      /* proto . address . port of the other nodes' object stores, and of all doors */
 
 /* In a network's tables, all called OVERLAY_NET_TABLE (one for each family, one bridge). */
@@ -45,7 +44,7 @@ void rules_node(struct nft *n, const struct rules_node *r);
 
 /* The tables of the network's own namespace. */
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net);
-void rules_network_bridge(struct nft *n, struct ip gateway, bool v6);
+void rules_network_bridge(struct nft *n, const struct overlay_network *net, bool v6);
 
 /* Elements. */
 struct nft_tuple rules_port(uint8_t proto, struct ip on, uint16_t port); /* key of the maps of ports; `on` has a family in RULES_PORTS_IP only */

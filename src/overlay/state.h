@@ -38,6 +38,11 @@ struct net_transit {
 	uint64_t changes;                             /* of where the node must send published ports */
 };
 
+/* The elements of one table of source ports (port_blocks.c). */
+#define BLOCK_MAPS 3
+struct block_maps { struct nft_elems of[BLOCK_MAPS]; };
+void block_maps_release(struct block_maps *m);
+
 struct net {
 	char        id[128];
 	int         netns;                            /* descriptor */
@@ -50,6 +55,7 @@ struct net {
 	bool        fast;                             /* this process has given it the flow cache (fast_path.h) */
 	bool        tells_mtu;                        /* and its VXLAN port the program of os/net/too_big.h */
 	bool        v6;                               /* it has IPv6; its uplink's addresses follow from the IPv4 ones (plan_uplink6) */
+	int         checks_due;                       /* overlay_network_touch() */
 	int         vxlan_room;                       /* the overlay's */
 	int         leaf;                             /* where the next container is attached (leaf.h); 0: the bridge itself */
 	uint64_t    leaves_made;                      /* a bit for each, by this process */
@@ -83,9 +89,12 @@ struct overlay {
 	int         transit_map;                      /* os/net/static_nat.h; -1: none yet */
 	bool        cache_node;                       /* overlay_config's */
 	struct tc_programs on_lan, on_uplink;         /* of the node's namespace (fast_path.c); 0: not loaded */
+	bool        uplinks_moved;                    /* overlay_uplinks_moved() */
 	bool        cache_failed;                     /* and the log says so */
 	struct net *net;
-	size_t      nnet, next;                       /* next: that overlay_sync_some() looks at */
+	size_t      nnet, next, next_touched;         /* that overlay_sync_next() and overlay_sync_touched() look at */
+	int         touched;                          /* networks, when the present round of the latter began */
+	size_t      links_credit;                     /* overlay_sync_node() */
 	struct overlay_port *ports;                   /* last list given, to repair with; ids point to port_ids */
 	size_t      nports;
 	struct plan_ports planned;                    /* of these */
@@ -99,6 +108,7 @@ struct overlay {
 	struct nft_elems stores[2];                   /* and in RULES_STORES */
 	bool        nodes_known;                      /* they hold those and no others */
 	struct { bool known, is_private; } door_source; /* door_source.h */
+	struct { bool on, known[2]; struct block_maps maps[2]; } blocks; /* port_blocks.c; by families[] */
 	uint64_t    outgoing_seen;                    /* digest of what outgoing.c has applied; 0: not known */
 };
 
@@ -128,6 +138,8 @@ int net_build(struct overlay *o, struct net *n, struct err *e);
 int net_redirect_gateway(struct net *n, struct err *e); /* its last step. redirect.c */
 
 int overlay_bridge_filter_load(struct overlay *o, struct err *e); /* firewall.c */
+
+int port_blocks_repair(struct overlay *o, struct err *e); /* its tables, if they are gone. port_blocks.c */
 
 void published_release(struct published *p);
 

@@ -9,12 +9,12 @@
 #include "model/network/cns.h"
 #include "model/node/listeners.h"
 #include "model/image/image.h"
+#include "os/net/netlink.h"
 #include "overlay/plan.h"
 #include "web/certificate.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
 #include <stddef.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -226,29 +226,27 @@ int host_port_resolve(const char *flag, const char *text, char host[256], int64_
 }
 
 /* Older releases left out all links named tr*. Those come last, so that an upgrade keeps the first address. */
-static void add_addresses(struct arena *a, struct strs *out, const struct ifaddrs *all, bool named_tr)
+static void add_addresses(struct arena *a, struct strs *out, struct addr_infos all, bool named_tr)
 {
-	char text[64];
+	char text[IP_TEXT_MAX];
 
-	for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
-		if (!i->ifa_addr || i->ifa_addr->sa_family != AF_INET || (strncmp(i->ifa_name, "tr", 2) == 0) != named_tr ||
-		    plan_is_uplink(i->ifa_name) || strcmp(i->ifa_name, HOST_FIREWALL_LINK) == 0)
+	for (const struct addr_info *i = all.v; i < all.v + all.n; i++) {
+		if (i->cidr.ip.family != 4 || (strncmp(i->label, "tr", 2) == 0) != named_tr ||
+		    plan_is_uplink(i->label) || strcmp(i->label, HOST_FIREWALL_LINK) == 0)
 			continue;
-		inet_ntop(AF_INET, &((struct sockaddr_in *)i->ifa_addr)->sin_addr, text, sizeof(text));
-		if (!strs_has(out, str_of(text)))
+		if (!strs_has(out, ip_format(i->cidr.ip, text)))
 			strs_add(a, out, arena_str(a, str_of(text)));
 	}
 }
 
-static void add_addresses6(struct arena *a, struct strs *out, const struct ifaddrs *all)
+static void add_addresses6(struct arena *a, struct strs *out, struct addr_infos all)
 {
-	char text[64];
+	char text[IP_TEXT_MAX];
 
-	for (const struct ifaddrs *i = all; i && out->n < HOSTS_WITH_IPV6_MAX; i = i->ifa_next) {
-		if (!i->ifa_addr || i->ifa_addr->sa_family != AF_INET6 || address_class_of(i->ifa_addr) == ADDRESS_FORBIDDEN)
+	for (const struct addr_info *i = all.v; i < all.v + all.n && out->n < HOSTS_WITH_IPV6_MAX; i++) {
+		if (i->cidr.ip.family != 6 || address_class_of_ip(i->cidr.ip) == ADDRESS_FORBIDDEN)
 			continue;
-		inet_ntop(AF_INET6, &((struct sockaddr_in6 *)i->ifa_addr)->sin6_addr, text, sizeof(text));
-		if (!strs_has(out, str_of(text)))
+		if (!strs_has(out, ip_format(i->cidr.ip, text)))
 			strs_add(a, out, arena_str(a, str_of(text)));
 	}
 }
@@ -257,7 +255,9 @@ struct strs serve_hosts(const struct serve_options *o, struct arena *a)
 {
 	struct strs out = { 0 };
 	struct str rest = str_of(o->hosts), one;
-	struct ifaddrs *all = NULL;
+	auto_netlink nl = NETLINK_INIT;
+	auto_arena listing = ARENA_INIT;
+	struct addr_infos all = { 0 };
 	char name[256] = "";
 	const char *flags[] = { o->docker, o->cloudapi, o->manta ?: "" };
 
@@ -273,11 +273,11 @@ struct strs serve_hosts(const struct serve_options *o, struct arena *a)
 		    !strs_has(&out, str_of(host)))
 			strs_add(a, &out, arena_str(a, str_of(host)));
 	}
-	getifaddrs(&all);
+	if (netlink_open(&nl, -1, NULL) == 0)         /* getifaddrs(3) would also list all links, which takes long with many networks */
+		addr_list(&nl, &listing, &all, NULL);
 	add_addresses(a, &out, all, false);
 	add_addresses(a, &out, all, true);
 	add_addresses6(a, &out, all);
-	freeifaddrs(all);
 	while (str_next(&rest, ',', &one))
 		if (one.n && !strs_has(&out, one))
 			strs_add(a, &out, one);

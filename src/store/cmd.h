@@ -61,6 +61,7 @@ int attributes_check(const char *what, const struct pairs *l, struct err *e);
 int network_find(struct command_env *c, struct str account, struct str name, struct network *out, struct err *e);
 int network_drop(struct command_env *c, const struct network *n, struct err *e); /* with all addresses there; nobody uses it any more */
 int network_forget_node(struct command_env *c, struct str node, struct err *e); /* the addresses that it had for itself */
+int port_blocks_end_all(struct command_env *c, struct str node, struct err *e);
 /* The account's default network, with a fresh id and vni. */
 int network_make_bridge(struct command_env *c, struct str account, struct err *e);
 /* Checks the VLAN and the provision range of a new network. */

@@ -20,7 +20,7 @@ struct admin {                                        /* zeroed */
 	bool        operator_, force;                 /* --operator, --force, likewise */
 	bool        defaults;                         /* --default of `account limit` */
 	bool        yes;                              /* --yes of `account rm` */
-	const char *at;                               /* of `network who` */
+	const char *at, *port;                        /* of `network who` */
 	bool        all;                              /* --all, likewise */
 	bool        log;                              /* --log of `triton fwrule add` */
 	bool        move_data;                        /* --move-data, likewise */

@@ -13,7 +13,7 @@ import sys
 import time
 from statistics import median
 
-CONNECTIONS = 500
+CONNECTIONS = int(os.environ.get("CONNECTIONS", 500))
 RESET = struct.pack("ii", 1, 0)  # for SO_LINGER: no port stays in TIME_WAIT
 LIBC = ctypes.CDLL(None)
 

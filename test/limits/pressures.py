@@ -26,7 +26,7 @@ left_out("starts, stops and removals", "It has a benchmark of its own: test/benc
 left_out("deleting files", "No request waits for it; see test/unit/runtime/trash_test.c.")
 left_out("DNS server", "bob's service looks up no names.")
 left_out("a busy link", "The tests' wire has no fixed rate; see test/bench/shares.sh.")
-left_out("NAT ports", "It needs a server outside; see test/e2e/56-attacks.sh.")
+left_out("a node's source ports", "It needs a server outside; see test/cluster/813-source-ports.sh.")
 
 
 def idle():

@@ -38,6 +38,8 @@ static const struct {
 	  "they need the keys of a CA, which this data center does not have" },
 	{ "door.order door.renew door.report ",
 	  "they follow the orders of certificates, and no service here has a host name" },
+	{ "port.blocks ", "only a node's NAT reads the blocks; the unit tests of store/network "
+	                  "play them from seeds" },
 	{ "tunnel.report ", "it advances the encryption between nodes, which stays off" },
 	{ "usage.put billing.currency billing.close ",
 	  "they write only usage and the bills' settings, on which no placement or removal "

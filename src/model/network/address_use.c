@@ -10,5 +10,6 @@ const struct field address_use_fields[] = {
 	FIELD(7, address_use, id, "id", FIELD_OMIT_EMPTY),
 	FIELD(8, address_use, since, "since", 0),
 	FIELD(9, address_use, until, "until", FIELD_OMIT_EMPTY),
+	FIELD(10, address_use, node, "node", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -23,6 +23,7 @@ struct address_use {
 	struct str kind;                /* "container" or "service"; empty: several */
 	struct str name, id;            /* a service has no id here */
 	struct field_time since, until; /* until 0: it lasts */
+	struct str node; /* only in an answer, with the kind "ports" and a name like "1024-1039" */
 };
 extern const struct field address_use_fields[];
 DEFINE_LIST(address_uses, struct address_use);

@@ -5,6 +5,7 @@
 #include "base/map_values.h"
 #include "model/container/oom.h"
 #include "node/child.h"
+#include "node/container/bpf_room.h"
 #include "node/container/stop.h"
 #include "node/offer.h"
 #include "os/fd.h"
@@ -207,11 +208,11 @@ static int container_dir(const struct local *l)
 struct str eviction_exit_reason(struct arena *a, const struct local *l,
                                 const struct runtime_event *exit)
 {
-	if (l->evicted.limit) {
+	if (l->evicted.limit || l->took_bpf_room) {
 		auto_fd dir = container_dir(l);
 
 		unlinkat(dir, RUNTIME_KILL_NOTICE, 0); /* if it came too late for the shim */
-		return reason_of(a, l);
+		return l->took_bpf_room ? STR(BPF_ROOM_REASON) : reason_of(a, l);
 	}
 	if (exit->node_was_short)
 		return STR(OOM_NODE_WAS_SHORT);

@@ -24,6 +24,7 @@
 #include "node/lease.h"
 #include "node/network/net.h"
 #include "node/network/outgoing.h"
+#include "node/network/port_blocks.h"
 #include "node/container/pool.h"
 #include "node/recover.h"
 #include "node/network/remotes.h"
@@ -116,6 +117,7 @@ static void count_as_member(struct local *l, int by)
 		struct str network = l->rec.endpoints.v[i].network_id;
 
 		map_count_set(&l->n->members, network, map_count(&l->n->members, network) + (size_t)by);
+		overlay_network_touch(l->n->overlay, network);
 	}
 }
 
@@ -211,7 +213,7 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 {
 	auto_arena a = ARENA_INIT;
 	struct node_report r = { .id = l->id, .account = l->account, .exited = true, .gen = ev->gen, .exit_code = ev->exit_code,
-		.oom_killed = ev->oom_killed || l->evicted.limit, .error = eviction_exit_reason(&a, l, ev), .overdue = l->overdue, .unseen = !seen, .finished = ev->time };
+		.oom_killed = ev->oom_killed || l->evicted.limit || l->took_bpf_room, .error = eviction_exit_reason(&a, l, ev), .overdue = l->overdue, .unseen = !seen, .finished = ev->time };
 
 	l->phase = ENDING;
 	list_remove(&l->not_running);
@@ -676,6 +678,7 @@ void life_scan(struct node_role *n)
 		return;
 	firewall_sync(n, &t);
 	outgoing_sync(n, &t);
+	port_blocks_sync(n, &t);
 	watchdog_sync(n, &t);
 	cloudapi_port_sync(n, &t);
 	door_dns_sync(n, &t);

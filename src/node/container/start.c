@@ -227,6 +227,7 @@ void start_begin(struct local *l, struct view_txn *t)
 	l->phase = STARTING;
 	l->stop_sent = l->kill_sent = l->overdue = false;
 	l->linger = (struct lingering){ 0 };
+	l->took_bpf_room = false;
 	l->activity = (struct activity){ 0 };
 	l->evicted = (struct eviction_cause){ 0 };
 	l->shim = SHIM_HERE;

@@ -9,16 +9,20 @@
 #include "overlay/lan.h"
 #include "overlay/link_shares.h"
 
-#define SAMPLE_MS      1000
-#define SEARCH_MS      30000
-#define LINKS_MAX      32
-#define BYTES_PER_MBIT 125000
+#include <sys/param.h>
+
+#define SAMPLE_MS          1000
+#define SEARCH_MS          30000
+#define SEARCH_MS_PER_LINK 400 /* each network has an uplink, and listing them takes time */
+#define LINKS_MAX          32
+#define BYTES_PER_MBIT     125000
 
 static struct {
 	struct node_role *node;
 	struct loop_timer timer;
 	struct netlink nl;
 	int64_t peer_mbit, searched_ms;
+	int64_t seen; /* links of all kinds, at that time */
 	struct watched {
 		struct shared_link link;
 		char name[16];
@@ -71,6 +75,7 @@ static void search(void)
 
 	if (link_list(&links.nl, &a, &all, NULL))
 		return;
+	links.seen = (int64_t)all.n;
 	for (size_t i = 0; i < all.n && count < LINKS_MAX; i++) {
 		uint64_t rate = rate_of(&all.v[i], peer);
 
@@ -127,7 +132,8 @@ static void on_timer(struct loop_timer *t)
 	int64_t now = clock_mono_ms();
 	uint64_t sent;
 
-	if (!links.searched_ms || now - links.searched_ms >= SEARCH_MS) {
+	if (!links.searched_ms ||
+	    now - links.searched_ms >= MAX(SEARCH_MS, links.seen * SEARCH_MS_PER_LINK)) {
 		links.searched_ms = now;
 		netlink_close(&links.nl); /* a request that failed may have spoiled it */
 		if (netlink_open(&links.nl, -1, NULL) == 0)

@@ -1,9 +1,11 @@
 /* Networks of this node's containers: made when a container needs them, wired in the operation child. */
 #include "node/network/net.h"
 #include "node/network/outgoing.h"
+#include "node/network/port_blocks.h"
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "ipc/rundir.h"
 #include "model/project/project.h"
@@ -18,7 +20,7 @@
 #include "os/machine.h"
 #include "overlay/attach.h"
 #include "overlay/leaf.h"
-#include "overlay/nat_ports.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -28,7 +30,6 @@
 #include <unistd.h>
 
 #define FLOWS_MS 1000
-#define NAT_PORTS_MS 10000
 #define BUSY_PORTS_MAX 256                            /* random ports that one start passes over */
 #define UDP_REST 4                                    /* times as long as the last child took: an account may change its ports all the time */
 
@@ -40,6 +41,7 @@ void net_gone(struct node_role *n, struct str id)
 		return;
 	if (n->dns)
 		ipc_chan_event(n->dns, OP_DNS_CLOSE, by_id_fields, &(struct by_id){ id }, NULL, 0);
+	port_blocks_network_gone();
 	if (overlay_network_remove(n->overlay, id, &e))
 		log_failed("a network could not be removed from this node", &e, L("network", id));
 }
@@ -61,19 +63,29 @@ static void network_to_dns(struct node_role *n, struct str id, struct str accoun
 	close(fds[1]);
 }
 
-/* The networks that are here, and their accounts. */
+static struct map networks_here(struct node_role *n)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs ids = overlay_network_list(n->overlay, &a);
+	struct map here = { 0 };
+
+	for (size_t i = 0; i < ids.n; i++)
+		map_put(&here, ids.v[i], n);
+	return here;
+}
+
+/* The networks that are here, and their accounts. Their keys tell both. */
 int net_owners(struct node_role *n, struct view_txn *t, struct arena *a, struct pairs *out)
 {
-	struct { struct network *v; size_t n; } all = { 0 };
-	struct err ignored;
+	auto_records all = view_keys(t, STR(KEY_NETWORK "/"), NULL);
+	auto_map here = networks_here(n);
+	struct str account, id;
 
 	*out = (struct pairs){ 0 };
-	if (view_list(t, a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &ignored))
-		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		if (overlay_network_has(n->overlay, all.v[i].id))
-			pairs_add(a, out, all.v[i].id, all.v[i].account);
-	return 0;
+	while (out->n < here.n && view_keys_next(&all))
+		if (str_cut(all.name, '/', &account, &id) && map_get(&here, id))
+			pairs_add(a, out, arena_str(a, id), arena_str(a, account));
+	return all.failed ? -1 : 0;
 }
 
 /* All networks that are here, to a dns role that is new, or has missed one. */
@@ -93,21 +105,6 @@ void life_networks_to_dns(struct node_role *n)
 		renameat(n->rt.run, DNS_NEXT_FILE, n->rt.run, DNS_TERM_FILE); /* ENOENT from the second time on */
 }
 
-/* While the table has enough entries for an account to hold many ports, and once more after that to free it. */
-static bool nat_ports_due(void)
-{
-	static int64_t next_ms;
-	static bool were_many;
-	bool due = were_many;
-
-	if (clock_mono_ms() < next_ms)
-		return false;
-	were_many = machine_flows() >= (int64_t)NAT_LIMITS.many;
-	if (due || were_many)
-		next_ms = clock_mono_ms() + NAT_PORTS_MS;
-	return due || were_many;
-}
-
 /* A container can fill the table of connections in a minute, and then nobody reaches this machine or leaves it. */
 void net_flows(struct loop_timer *t)
 {
@@ -117,26 +114,18 @@ void net_flows(struct loop_timer *t)
 	static pid_t child;
 	struct pairs owners;
 	struct err e;
-	bool crowded;
 
 	loop_after(&n->loop, t, FLOWS_MS);
 	if (child > 0 && waitpid(child, NULL, WNOHANG) == 0) /* a large table takes long */
 		return;
 	child = 0;
-	crowded = machine_flows_crowded();
-	if (!n->overlay || !(crowded || nat_ports_due()) || view_begin(n->view, &v, &e) || net_owners(n, &v, &a, &owners))
+	if (!n->overlay || !machine_flows_crowded() || view_begin(n->view, &v, &e) || net_owners(n, &v, &a, &owners))
 		return;
-	if (crowded) {
-		log_warn("the table of connections is nearly full: closed ones go, then those of an account that fills it");
-		loop_after(&n->loop, t, 5 * FLOWS_MS);
-	}
+	log_warn("the table of connections is nearly full: closed ones go, then those of an account that fills it");
+	loop_after(&n->loop, t, 5 * FLOWS_MS);
 	if ((child = fork()) == 0) {
 		fd_close_others(NULL, 0);             /* clients' streams must not wait for it */
-		if (crowded)
-			_exit(overlay_flows_drop(n->overlay, &owners, &e) < 0 ? 1 : 0);
-		if (overlay_nat_ports_share(n->overlay, &owners, NAT_LIMITS, &e) > 0)
-			log_warn("an account held most NAT ports towards one server, and lost those above its share");
-		_exit(0);
+		_exit(overlay_flows_drop(n->overlay, &owners, &e) < 0 ? 1 : 0);
 	}
 }
 
@@ -221,6 +210,7 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 	rc = overlay_network_ensure(n->overlay, &o, e);
 	if (!had && overlay_network_ensured(n->overlay, id)) { /* also when only its ports failed: nobody comes here again */
 		outgoing_network_added();
+		port_blocks_network_added(net.account);
 		network_to_dns(n, net.id, net.account);
 		net_changed(n, net.account);
 		balance_network_added();
@@ -242,7 +232,7 @@ int net_prepare(struct node_role *n, struct view_txn *t, const struct container 
 		if (overlay_bridge_choose(n->overlay, c->endpoints.v[i].network_id, map_count(&n->members, c->endpoints.v[i].network_id) + deferred_netns_count(), e))
 			return -1;
 	}
-	return outgoing_prepare(n, t, e);
+	return outgoing_prepare(n, t, e) ?: port_blocks_prepare(n, t, c, e);
 }
 
 static int plan_endpoint(const struct container *c, const struct endpoint_settings *from, char ifname[16], struct overlay_endpoint *ep,
@@ -393,20 +383,16 @@ int net_change(struct node_role *n, const struct container *c, int netns, size_t
 void net_sweep(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
-	struct { struct network *v; size_t n; } all = { 0 };
-	struct strs here = overlay_network_list(n->overlay, &a);
-	struct err e;
+	auto_records any = view_keys(t, STR(KEY_NETWORK "/"), NULL);
+	auto_map unknown = networks_here(n);
+	struct pairs known;
 
-	if (!here.n || view_list(t, &a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &e) || !all.n)
+	if (!view_keys_next(&any) || net_owners(n, t, &a, &known))
 		return;                               /* every account has one: without any, this is no state to go by */
-	for (size_t i = 0; i < here.n; i++) {
-		bool known = false;
-
-		for (size_t k = 0; k < all.n && !known; k++)
-			known = str_eq(all.v[k].id, here.v[i]);
-		if (!known)
-			net_gone(n, here.v[i]);
-	}
+	for (size_t i = 0; i < known.n; i++)
+		map_del(&unknown, known.v[i].key);
+	for (struct map_entry it = { 0 }; map_next_entry(&unknown, &it);)
+		net_gone(n, it.key);
 }
 
 /* --- published ports ------------------------------------------------------------------------------------ */

@@ -8,6 +8,7 @@
 #include "image/address.h"
 #include "node/network/door.h"
 #include "node/network/net.h"
+#include "node/network/port_blocks.h"
 #include "node/network/sync.h"
 #include "node/report.h"
 #include "store/service/routes.h"
@@ -136,7 +137,7 @@ bool net_later(struct node_role *n, struct view_txn *t, const struct container *
 	for (size_t i = 0; i < c->endpoints.n; i++)
 		if (!made_in_turn(n, t, c->account, c->endpoints.v[i].network_id))
 			return true;
-	return firewall_later(n, t, c->account);
+	return firewall_later(n, t, c->account) || port_blocks_later(n, t, c);
 }
 
 /* --- containers on other nodes --------------------------------------------------------------------------- */

@@ -59,6 +59,7 @@ struct cgroup_stats {
 	cpu_set_t cpus;                               /* that the group may run on; empty: not known */
 	uint64_t memory, memory_max, memory_limit;    /* limit: UINT64_MAX none */
 	uint64_t anon, file, shmem, mapped, slab, dirty, writeback; /* parts of memory; v1 does not tell slab */
+	uint64_t vmalloc;                             /* likewise, and not v1: mostly BPF programs */
 	uint64_t active_anon, inactive_anon, active_file, inactive_file, unevictable;
 	bool     swap_known;                          /* the kernel accounts swap */
 	uint64_t swap, swap_limit;                    /* on top of memory */

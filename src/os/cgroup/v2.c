@@ -184,6 +184,7 @@ static void read_memory(int dir, struct cgroup_stats *s)
 		s->shmem = cgroup_find_u64(text, "shmem");
 		s->mapped = cgroup_find_u64(text, "file_mapped");
 		s->slab = cgroup_find_u64(text, "slab");
+		s->vmalloc = cgroup_find_u64(text, "vmalloc");
 		s->dirty = cgroup_find_u64(text, "file_dirty");
 		s->writeback = cgroup_find_u64(text, "file_writeback");
 		s->active_anon = cgroup_find_u64(text, "active_anon");

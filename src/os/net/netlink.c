@@ -607,16 +607,18 @@ bool link_name(const struct netlink *nl, int index, char out[16])
 
 static void addr_one(void *ctx, struct nlmsghdr *h)
 {
-	struct nlattr *tb[IFA_LOCAL + 1] = { 0 };
+	struct nlattr *tb[IFA_LABEL + 1] = { 0 };
 	const struct ifaddrmsg *m = NLMSG_DATA(h);
 	struct addr_info *i;
 
-	if (h->nlmsg_type != RTM_NEWADDR || nlmsg_parse(h, sizeof *m, tb, IFA_LOCAL, NULL))
+	if (h->nlmsg_type != RTM_NEWADDR || nlmsg_parse(h, sizeof *m, tb, IFA_LABEL, NULL))
 		return;
 	i = listing_add(ctx);
 	i->index = (int)m->ifa_index;
 	i->cidr.bits = m->ifa_prefixlen;
 	get_ip(tb[IFA_LOCAL] ? tb[IFA_LOCAL] : tb[IFA_ADDRESS], &i->cidr.ip);
+	if (tb[IFA_LABEL])
+		snprintf(i->label, sizeof i->label, "%.*s", nla_len(tb[IFA_LABEL]), (const char *)nla_data(tb[IFA_LABEL]));
 }
 
 int addr_list(struct netlink *nl, struct arena *a, struct addr_infos *out, struct err *e)

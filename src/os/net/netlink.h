@@ -150,7 +150,7 @@ int link_wait(struct netlink *nl, int index, int timeout_ms, struct err *e);
 int link_index(const struct netlink *nl, const char *name); /* by ioctl: cheaper; 0 absent */
 bool link_name(const struct netlink *nl, int index, char out[16]);
 
-struct addr_info { int index; struct cidr cidr; };
+struct addr_info { int index; struct cidr cidr; char label[16]; }; /* label: of IPv4, usually the link's name */
 struct addr_infos { struct addr_info *v; size_t n; };
 int addr_list(struct netlink *nl, struct arena *a, struct addr_infos *out, struct err *e);
 

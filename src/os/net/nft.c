@@ -175,6 +175,14 @@ void nft_set(struct nft *n, const char *name, const enum nft_key *key, const enu
 	be32(n, NFTA_SET_ID, ++n->set_id);
 }
 
+void nft_set_counted(struct nft *n)
+{
+	struct nlattr *counter = nest(n, NFTA_SET_EXPR);
+
+	string(n, NFTA_EXPR_NAME, "counter");
+	nest_end(n, counter);
+}
+
 void nft_elem(struct nft *n, const char *set, const struct nft_tuple *key, const struct nft_tuple *data)
 {
 	elem(n, NFT_MSG_NEWSETELEM, NLM_F_CREATE, set, key, data);
@@ -468,15 +476,31 @@ void nft_reject_tcp(struct nft *n)
 	expr_end(n);
 }
 
-void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last)
+/* To the ports from the first register to the second. */
+static void masquerade_range(struct nft *n)
 {
-	immediate(n, SLOT(0), (uint8_t[]){ first >> 8, first & 255 }, 2);
-	immediate(n, SLOT(1), (uint8_t[]){ last >> 8, last & 255 }, 2);
 	expr(n, "masq");
 	be32(n, NFTA_MASQ_FLAGS, NF_NAT_RANGE_PROTO_SPECIFIED);
 	be32(n, NFTA_MASQ_REG_PROTO_MIN, SLOT(0));
 	be32(n, NFTA_MASQ_REG_PROTO_MAX, SLOT(1));
 	expr_end(n);
+}
+
+void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last)
+{
+	immediate(n, SLOT(0), (uint8_t[]){ first >> 8, first & 255 }, 2);
+	immediate(n, SLOT(1), (uint8_t[]){ last >> 8, last & 255 }, 2);
+	masquerade_range(n);
+}
+
+void nft_masquerade_by_source(struct nft *n, const char *map, uint32_t draws)
+{
+	uint32_t words = source(n, 0) / 4;
+
+	if (draws)
+		draw(n, words, 0, draws);
+	lookup(n, NFT_IS, map, true);
+	masquerade_range(n);
 }
 
 void nft_masquerade(struct nft *n)
@@ -575,6 +599,7 @@ static void list_elem(struct listing *l, struct nlattr *elem)
 	p = &l->out.v[l->out.n++];
 	tuple_get(tb[NFTA_SET_ELEM_KEY], &p->key);
 	tuple_get(tb[NFTA_SET_ELEM_DATA], &p->data);
+	p->packets = element_packets(elem);
 }
 
 static void list_one(void *ctx, struct nlmsghdr *h)

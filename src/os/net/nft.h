@@ -69,6 +69,7 @@ void nft_chain(struct nft *n, const char *name, enum nft_type t, enum nft_hook h
 
 /* A set, or with data types a map. Type lists end with NFT_KEY_END. */
 void nft_set(struct nft *n, const char *name, const enum nft_key *key, const enum nft_key *data);
+void nft_set_counted(struct nft *n);                             /* right after nft_set(): each element counts the packets that find it */
 void nft_elem(struct nft *n, const char *set, const struct nft_tuple *key, const struct nft_tuple *data); /* data NULL: a set */
 void nft_elem_del(struct nft *n, const char *set, const struct nft_tuple *key);
 void nft_set_flush(struct nft *n, const char *set);
@@ -105,6 +106,10 @@ void nft_ct_daddr_in(struct nft *n, const char *set);            /* the IPv4 des
 void nft_ether_type(struct nft *n, uint16_t type);
 void nft_ether_multicast(struct nft *n, enum nft_cmp c);         /* the destination; broadcast too */
 void nft_over_rate(struct nft *n, uint64_t per_second, bool bytes); /* packets or bytes; a second's worth may come at once */
+/* The same in packets, for each sender: in a bridge's table that is a port, elsewhere a MAC. A meter is a set, and is made outside of a rule. */
+void nft_meter(struct nft *n, const char *name);
+void nft_sender_over_rate(struct nft *n, const char *meter, uint32_t per_second);
+void nft_iif_index_from(struct nft *n, uint32_t least);          /* a power of two */
 void nft_arp_ethernet_ipv4(struct nft *n);                       /* well-formed: hardware 1/6 bytes, protocol 0x0800/4 bytes */
 void nft_arp_sender(struct nft *n, struct ip ip);                /* in a bridge's table, after nft_ether_type */
 void nft_arp_request_for(struct nft *n, struct cidr net);        /* these two in a table of NFT_ARP */
@@ -156,6 +161,8 @@ void nft_reject(struct nft *n);                                  /* ICMP port un
 void nft_reject_tcp(struct nft *n);                              /* a reset; after nft_l4proto(TCP) */
 void nft_masquerade(struct nft *n);
 void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these; after nft_l4proto */
+/* By a map to a first and a last port. Its key is the source address and, unless `draws` is 0, a random NUMBER below that. Not in the map: go on. */
+void nft_masquerade_by_source(struct nft *n, const char *map, uint32_t draws);
 void nft_snat(struct nft *n, struct ip to);
 void nft_snat_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these, and keeps the address; after nft_l4proto */
 void nft_snat_map(struct nft *n, const char *map);               /* IPv4: from the source's (PROTO, IP, PORT) to (IP, PORT). Not in the map: go on */
@@ -171,7 +178,7 @@ void nft_dnat_drawn(struct nft *n, const char *map, bool by_port, uint32_t first
 
 /* --- asked at once ------------------------------------------------------------------------------------ */
 
-struct nft_pair { struct nft_tuple key, data; };
+struct nft_pair { struct nft_tuple key, data; uint64_t packets; }; /* packets: with nft_set_counted() */
 struct nft_pairs { struct nft_pair *v; size_t n; };
 /* All elements of a set of the table in use (data empty) or a map. Nothing may be queued. A set that is not there is empty. */
 int nft_list(struct nft *n, struct arena *a, const char *set, struct nft_pairs *out, struct err *e);

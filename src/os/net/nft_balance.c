@@ -17,12 +17,7 @@ void nft_dnat_drawn(struct nft *n, const char *map, bool by_port, uint32_t first
 	slot += words;
 	if (by_port)
 		payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, SLOT(slot++));
-	expr(n, "numgen");
-	be32(n, NFTA_NG_DREG, SLOT(slot));
-	be32(n, NFTA_NG_TYPE, NFT_NG_RANDOM);
-	be32(n, NFTA_NG_MODULUS, count);
-	be32(n, NFTA_NG_OFFSET, first);
-	expr_end(n);
+	draw(n, slot, first, count);
 	lookup(n, NFT_IS, map, true);
 	expr(n, "nat");
 	be32(n, NFTA_NAT_TYPE, NFT_NAT_DNAT);

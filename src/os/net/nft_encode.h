@@ -253,4 +253,34 @@ static inline void immediate(struct nft *n, uint32_t to, const void *p, size_t s
 	expr_end(n);
 }
 
+/* One of `count` numbers from `first` on, at random. */
+static inline void draw(struct nft *n, uint32_t slot, uint32_t first, uint32_t count)
+{
+	expr(n, "numgen");
+	be32(n, NFTA_NG_DREG, SLOT(slot));
+	be32(n, NFTA_NG_TYPE, NFT_NG_RANDOM);
+	be32(n, NFTA_NG_MODULUS, count);
+	be32(n, NFTA_NG_OFFSET, first);
+	expr_end(n);
+}
+
+static inline struct nlattr *attribute_of(struct nlattr *parent, int type)
+{
+	return parent ? nla_find(nla_data(parent), nla_len(parent), type) : NULL;
+}
+
+static inline uint64_t attribute_u64(struct nlattr *a)
+{
+	return a && nla_len(a) == sizeof(uint64_t) ? be64toh(nla_get_u64(a)) : 0;
+}
+
+/* Of a set's element with a counter; else 0. */
+static inline uint64_t element_packets(struct nlattr *element)
+{
+	struct nlattr *data =
+		attribute_of(attribute_of(element, NFTA_SET_ELEM_EXPR), NFTA_EXPR_DATA);
+
+	return attribute_u64(attribute_of(data, NFTA_COUNTER_PACKETS));
+}
+
 #endif

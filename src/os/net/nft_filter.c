@@ -115,15 +115,3 @@ void nft_ether_multicast(struct nft *n, enum nft_cmp c)
 	mask(n, &group, 1);
 	cmp(n, c, &group, 1);
 }
-
-/* The kernel's bucket holds `burst` packets, but a second's bytes plus `burst`. */
-void nft_over_rate(struct nft *n, uint64_t per_second, bool bytes)
-{
-	expr(n, "limit");
-	be64(n, NFTA_LIMIT_RATE, per_second);
-	be64(n, NFTA_LIMIT_UNIT, 1);
-	be32(n, NFTA_LIMIT_BURST, bytes ? 0 : (uint32_t)per_second);
-	be32(n, NFTA_LIMIT_TYPE, bytes ? NFT_LIMIT_PKT_BYTES : NFT_LIMIT_PKTS);
-	be32(n, NFTA_LIMIT_FLAGS, NFT_LIMIT_F_INV);
-	expr_end(n);
-}

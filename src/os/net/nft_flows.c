@@ -92,16 +92,6 @@ struct listing {
 	struct nft_flows *out;
 };
 
-static struct nlattr *child(struct nlattr *parent, int type)
-{
-	return parent ? nla_find(nla_data(parent), nla_len(parent), type) : NULL;
-}
-
-static uint64_t number_of(struct nlattr *a)
-{
-	return a && nla_len(a) == sizeof(uint64_t) ? be64toh(nla_get_u64(a)) : 0;
-}
-
 static const uint8_t *address_read(const struct nft *n, const uint8_t *p, struct ip *out)
 {
 	out->family = n->family == NFT_IPV6 ? 6 : 4;
@@ -111,11 +101,11 @@ static const uint8_t *address_read(const struct nft *n, const uint8_t *p, struct
 
 static void flow_read(const struct listing *l, struct nlattr *element)
 {
-	struct nlattr *key = child(child(element, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
-	struct nlattr *counted = child(child(element, NFTA_SET_ELEM_EXPR), NFTA_EXPR_DATA);
+	struct nlattr *key =
+		attribute_of(attribute_of(element, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
 	struct nft_flow flow = {
-		.packets = number_of(child(counted, NFTA_COUNTER_PACKETS)),
-		.left_ms = number_of(child(element, NFTA_SET_ELEM_EXPIRATION)),
+		.packets = element_packets(element),
+		.left_ms = attribute_u64(attribute_of(element, NFTA_SET_ELEM_EXPIRATION)),
 	};
 	const uint8_t *p;
 

@@ -260,7 +260,8 @@ COMMAND(cmd_node_remove)
 	       txn_del_all(c->t, key_prefix(c->a, KEY_HOSTED, n.id, STR_NONE), e) ||
 	       txn_del_all(c->t, key_prefix(c->a, KEY_COMMIT_PERMIT, n.id, STR_NONE), e) ||
 	       txn_del_all(c->t, key_prefix(c->a, KEY_DRBD_DISCARD, n.id, STR_NONE), e) ||
-	       migrations_forget_node(c, n.id, e) || network_forget_node(c, n.id, e) || pools_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
+	       migrations_forget_node(c, n.id, e) || network_forget_node(c, n.id, e) || pools_forget_node(c, n.id, e) ||
+	       port_blocks_end_all(c, n.id, e) || place_node_removed(c, n.id, e) ||
 	       txn_del(c->t, key_make(c->a, KEY_AUTHORITY_KEYS, n.id, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, KEY_SERVICE_LOAD, n.id), e) ||
 	       txn_del(c->t, key_make(c->a, KEY_TASK_RELEASE, n.id, STR_NONE, STR_NONE), e) ||

@@ -7,6 +7,7 @@
 #include "codec/rec.h"
 #include "model/billing/usage.h"
 #include "model/container/instance.h"
+#include "model/network/port_block.h"
 #include "model/node/failover.h"
 #include "model/node/node_kind.h"
 #include "model/volume/migration.h"
@@ -283,6 +284,26 @@ int worker_hosts(struct command_env *c, struct str node, struct str account, str
 	return !is_worker(c, node) || txn_has(c->t, key) ? 0 : txn_put_raw(c->t, key, STR(""), e);
 }
 
+static bool has_hosted(struct command_env *c, struct str account)
+{
+	return txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, account)) ||
+	       txn_has(c->t, key_make(c->a, KEY_SPREAD, account, c->node));
+}
+
+/* Or it could put the blame for its connections on any account. */
+static int hosted_ports(struct command_env *c, void *in, struct err *e)
+{
+	struct port_uses *wanted = &((struct port_request *)in)->wanted;
+	size_t kept = 0;
+
+	(void)e;
+	for (size_t i = 0; i < wanted->n; i++)
+		if (has_hosted(c, wanted->v[i].account))
+			wanted->v[kept++] = wanted->v[i];
+	wanted->n = kept;
+	return 1;
+}
+
 /* Usage is reported after a container has gone, too. */
 static int hosted_usage(struct command_env *c, void *in, struct err *e)
 {
@@ -291,8 +312,7 @@ static int hosted_usage(struct command_env *c, void *in, struct err *e)
 
 	(void)e;
 	for (const struct usage_row *row = rows->v; row < rows->v + rows->n; row++)
-		if (txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, row->account)) ||
-		    txn_has(c->t, key_make(c->a, KEY_SPREAD, row->account, c->node)))
+		if (has_hosted(c, row->account))
 			rows->v[kept++] = *row;
 	rows->n = kept;
 	return 1;
@@ -325,6 +345,7 @@ static const struct {
 	{ CMD_BLOB_ADOPT, found_blob },
 	{ CMD_NODE_REGISTER, own_record },
 	{ CMD_USAGE_PUT, hosted_usage },
+	{ CMD_PORT_BLOCKS, hosted_ports },
 };
 
 int worker_command_check(struct command_env *c, const struct command_def *d, void *in,

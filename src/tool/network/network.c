@@ -24,7 +24,7 @@ const char network_usage[] =
 	"       triton network list\n"
 	"       triton network show NAME\n"
 	"       triton network remove NAME\n"
-	"       triton network who ADDRESS [--at TIME]   the accounts and containers that had it\n"
+	"       triton network who ADDRESS [--port PORT] [--at TIME]   the accounts that had it\n"
 	"\n"
 	"With an address pool, each new container that publishes a port gets its own\n"
 	"address on the LAN.\n"
@@ -38,6 +38,9 @@ const char network_usage[] =
 #define AT_OPTION(type, at)                               \
 	OPTION_VALUE_OF("who", type, at, "at", 0, "TIME", \
 	                "who: at 2027-01-05T09:30:00Z, or 2h for two hours ago")
+#define PORT_OPTION(type, port)                               \
+	OPTION_VALUE_OF("who", type, port, "port", 0, "PORT", \
+	                "who: the source port, for a node's address")
 
 const struct option network_options[] = {
 	ADD_VALUE(subnet, "CIDR", "the LAN, such as 192.0.2.0/24"),
@@ -54,6 +57,7 @@ const struct option network_options[] = {
 	              "add: on no LAN; only one node reaches it"),
 	OPTION_SWITCH(network_flags, add.is_default, "default", 0,
 	              "add: prefer it to earlier pools"),
+	PORT_OPTION(network_flags, admin.port),
 	AT_OPTION(network_flags, admin.at),
 	ADMIN_TARGET_OPTIONS(network_flags),
 	OPTION_SWITCH(network_flags, admin.json, "json", 0, "print JSON"),
@@ -172,18 +176,28 @@ static int network_who(struct admin *c, char **word, struct err *e)
 	struct str target = admin_path(c, "/triton/v1/addresses/", word[0], "");
 	struct address_uses all = { 0 };
 
+	if (c->port)
+		target = admin_query(c, target, "port", c->port);
 	if (admin_get_list(c, c->at ? admin_query(c, target, "at", c->at) : target,
 	                   address_use_fields, &all, e))
 		return -1;
 	if (!all.n && !c->json)
-		return err_set(e, ENOENT,
-		               "no account is known to have had %s%s; only the addresses of pools "
-		               "are recorded, for %d days",
-		               word[0], c->at ? " at that time" : "", ADDRESS_USE_DAYS);
+		return err_set(
+			e, ENOENT,
+			"no account is known to have had %s%s%s%s; %s. Records are kept for %d "
+		        "days",
+			word[0], c->port ? " port " : "", c->port ?: "",
+			c->at ? " at that time" : "",
+			c->port ? "with tenants on, only the node's own programs use other ports"
+				: "for a node's address, give the source port with --port",
+			ADDRESS_USE_DAYS);
 	for (const struct address_use *use = all.v; use < all.v + all.n; use++) {
 		struct str holder = arena_printf(&c->arena, "%.*s %.*s", STR_ARG(use->kind),
 		                                 STR_ARG(use->name));
 
+		if (use->node.n)
+			holder =
+				arena_printf(&c->arena, "%s of %.*s", holder.p, STR_ARG(use->node));
 		table_row(&t, use->account, use->kind.n ? holder : STR("several"),
 		          table_time(&c->arena, use->since.ns),
 		          or_else(table_time(&c->arena, use->until.ns), "now"), use->account_id);
@@ -273,7 +287,8 @@ static int network_add(struct network_flags *f, const char *name, struct err *e)
 
 int tool_network(int argc, char **argv)
 {
-	static const struct option plain[] = { AT_OPTION(admin, at), ADMIN_OPTIONS, OPTION_END };
+	static const struct option plain[] = { PORT_OPTION(admin, port), AT_OPTION(admin, at),
+		                               ADMIN_OPTIONS, OPTION_END };
 	static const struct admin_verb verbs[] = {
 		{ "list", 0, network_list, 0 },
 		{ "show", 1, network_show, 0 },
@@ -291,8 +306,8 @@ int tool_network(int argc, char **argv)
 	words = options_parse(network_options, "network", argc, word, &f, &e);
 	if (words == 0 || (words > 0 && strcmp(word[1], "add") != 0))
 		return admin_verbs("network", plain, verbs, argc, argv);
-	if (words == 2 && f.admin.at)
-		return usage_error("network", "add takes no --at");
+	if (words == 2 && (f.admin.at || f.admin.port))
+		return usage_error("network", "add takes no --at or --port");
 	if (words == 2)
 		return admin_finish(&f.admin, "network", network_add(&f, word[2], &e), &e);
 	return admin_misuse("network", e.msg);

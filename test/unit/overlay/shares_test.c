@@ -1,4 +1,4 @@
-/* Shares of a link and of the NAT ports. */
+/* Shares of a link and of the source ports. */
 #include "unit/overlay/nets.h"
 
 #include "base/fd.h"
@@ -6,7 +6,7 @@
 #include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/link_shares.h"
-#include "overlay/nat_ports.h"
+#include "overlay/port_blocks.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -107,36 +107,88 @@ TEST(a_flood_keeps_neither_a_neighbour_nor_the_node_waiting)
 		next(sink, NULL);
 }
 
-TEST(an_account_that_holds_many_nat_ports_is_confined)
+static struct port_owner mallory, alice;
+static struct port_owners owners = { (struct port_owner *[]){ &mallory, &alice }, 2 };
+static int senders[3], sink;
+
+/* The first two networks are mallory's. */
+static void owners_begin(void)
 {
-	const struct nat_limits limits = { .many = 10, .full = 20 };
-	auto_arena a = ARENA_INIT;
-	struct pairs owners = { 0 };
-	int sink, ns[3];
-	uint16_t port, from = 40000;
+	static struct str ids[3];
 
 	setup();
 	for (int i = 0; i < 3; i++) {
-		const char *id = (const char *[]){ "one", "two", "three" }[i];
-
-		ensure(id, "172.17.0.0/16");
-		ns[i] = container(id, "172.17.0.2/16");
-		pairs_add(&a, &owners, str_of(id), i < 2 ? STR("mallory") : STR("alice"));
+		ids[i] = str_of((const char *[]){ "one", "two", "three" }[i]);
+		ensure(ids[i].p, "172.17.0.0/16");
+		senders[i] = container(ids[i].p, "172.17.0.2/16");
 	}
+	mallory = (struct port_owner){ { ids, 2 }, .first = { 1024 } };
+	alice = (struct port_owner){ { ids + 2, 1 }, .first = { 1040 } };
 	sink = udp_socket(outside, OUTSIDE, 9);
-	for (int i = 0; i < 15; i++) { /* five from each network */
-		send_many(udp_socket(ns[i % 3], "0.0.0.0", from++), 'x', 1);
-		next(sink, NULL);
-	}
-	CHECK_INT(overlay_nat_ports_share(o, &owners, limits, &e), 0);
-	for (int i = 0; i < 6; i++) {
-		send_many(udp_socket(ns[i % 3], "0.0.0.0", from++), 'x', 1);
+}
+
+/* The port that the sink sees; 0: the packet was dropped. */
+static int leaves_from(int sender, uint16_t from)
+{
+	auto_fd s = udp_socket(senders[sender], "0.0.0.0", from);
+	uint16_t port = 0;
+
+	send_many(s, 'x', 1);
+	if (poll(&(struct pollfd){ sink, POLLIN, 0 }, 1, 200) == 1)
 		next(sink, &port);
-		CHECK_INT(port > 32767, i % 3 == 2);
-	}
-	CHECK_INT(overlay_nat_ports_share(o, &owners, limits, &e), 10); /* mallory's first ones */
-	CHECK_INT(overlay_nat_ports_share(o, &owners, limits, &e), 0);
-	send_many(udp_socket(ns[0], "0.0.0.0", from), 'x', 1);
-	next(sink, &port);
-	CHECK_INT(port, from);
+	return port;
+}
+
+TEST(an_account_has_only_the_ports_of_its_block)
+{
+	struct port_census census;
+	int listener;
+
+	owners_begin();
+	alice.size = -1;
+	REQUIRE_OK(overlay_port_blocks_set(o, &owners, &e), e);
+	CHECK_INT(leaves_from(2, 1040), 0);
+	alice.size = 0;
+	REQUIRE_OK(overlay_port_blocks_set(o, &owners, &e), e);
+	for (int i = 0; i < 16; i++)
+		CHECK_INT(leaves_from(i % 2, (uint16_t)(1040 + i)) / 16, 1024 / 16);
+	CHECK_INT(leaves_from(0, 40000), 0);
+	CHECK_INT(leaves_from(2, 1024) / 16, 1040 / 16);
+	REQUIRE_OK(overlay_port_blocks_count(o, &owners, &e), e);
+	CHECK(mallory.opened == 17 && alice.opened == 1);
+
+	mallory.first[mallory.size = 1] = 2048;
+	REQUIRE_OK(overlay_port_blocks_set(o, &owners, &e), e);
+	CHECK_INT(leaves_from(0, 40000) / 64, 2048 / 64);
+	CHECK_INT(leaves_from(0, 1040) / 16, 1024 / 16); /* it keeps its port */
+	REQUIRE_OK(overlay_port_blocks_census(o, &owners, &census, &e), e);
+	CHECK_INT(census.load[1024 / PORT_UNIT].open, 16);
+	CHECK_INT(census.load[1040 / PORT_UNIT].open, 1);
+	CHECK_INT(census.load[2048 / PORT_UNIT].open, 1);
+
+	mallory.churns = true;
+	REQUIRE_OK(overlay_port_blocks_set(o, &owners, &e), e);
+	listener = serve(outside, OUTSIDE, 80);
+	for (int i = 0; i < 10; i++)
+		CHECK_INT(reach(senders[i % 2], OUTSIDE, 80, listener, (char[IP_TEXT_MAX]){ 0 }),
+		          0);
+	REQUIRE_OK(overlay_port_blocks_census(o, &owners, &census, &e), e);
+	CHECK(census.load[2048 / PORT_UNIT].all >= 5); /* some have taken a closed one's port */
+
+	REQUIRE_OK(overlay_port_blocks_set(o, NULL, &e), e);
+	CHECK_INT(leaves_from(0, 40001), 40001);
+}
+
+TEST(no_flow_stays_in_the_block_of_another_account)
+{
+	struct port_census census;
+
+	owners_begin();
+	CHECK_INT(leaves_from(0, 1040), 1040);
+	CHECK_INT(leaves_from(0, 5000), 5000);
+	REQUIRE_OK(overlay_port_blocks_set(o, &owners, &e), e);
+	REQUIRE_OK(overlay_port_blocks_census(o, &owners, &census, &e), e);
+	CHECK(census.has_strays);
+	CHECK_INT(leaves_from(0, 1040) / 16, 1024 / 16);
+	CHECK_INT(leaves_from(0, 5000), 5000);
 }

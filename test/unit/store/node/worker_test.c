@@ -140,6 +140,7 @@ TEST(a_worker_may_send_only_these_commands)
 		CMD_BLOB_ADOPT,
 		CMD_NODE_REGISTER,
 		CMD_USAGE_PUT,
+		CMD_PORT_BLOCKS,
 		/* they compare the record's node with the sender */
 		CMD_NODE_REPORT,
 		CMD_TASK_LISTENS,
