@@ -72,7 +72,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/tokens",                     admin_token_add,       ADMIN, "" },
 	{ GET,    "/triton/v1/volumes",                    admin_volumes,         0, "account all", "listvolumes" },
 	{ POST,   "/triton/v1/volumes/{name}/move",        admin_volume_move,     0, "account node alone" },
-	{ POST,   "/triton/v1/volumes/{name}/schedule",    admin_volume_set,      0, "account snapshot keep keep-hourly keep-daily failover" },
+	{ POST,   "/triton/v1/volumes/{name}/schedule",    admin_volume_set,      0, "account snapshot keep keep-hourly keep-daily failover size" },
 	{ POST,   "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot, 0, "account name alone", "createvolumesnapshot" },
 	{ GET,    "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot_status, 0, "account name", "createvolumesnapshot" },
 	{ POST,   "/triton/v1/volumes/{name}/restore",     admin_volume_restore,  0, "account snapshot if_down" },

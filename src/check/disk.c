@@ -109,7 +109,7 @@ void check_quotas(struct checker *c, const char *path)
 		remedy = "unmount it, run tune2fs -O project -Q prjquota DEVICE, and mount it with "
 			 "-o prjquota";
 	check_add(c, "quotas", CHECK_WARNING, remedy,
-	          "no project quotas: a container can fill the disk");
+	          "no project quotas: disk limits hold only by pausing containers");
 }
 
 /* A file system that cannot clone says so before it looks at the files, which may thus be empty. */

@@ -496,7 +496,7 @@ static void usage_containers(struct req *r, const struct disk_usage *u, struct b
 	struct err ignored;
 
 	for (size_t i = 0; i < u->containers.n; i++)
-		sizes[i] = (struct size_query){ u->containers.v[i].node, u->containers.v[i].id, -1 };
+		sizes[i] = (struct size_query){ u->containers.v[i].node, u->containers.v[i].id, .bytes = -1 };
 	api_container_sizes(r, sizes, u->containers.n);
 	buf_char(b, '[');
 	for (size_t i = 0, shown = 0; i < u->containers.n; i++) {

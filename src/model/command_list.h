@@ -20,6 +20,7 @@
 #include "model/door/door.h"
 #include "model/intent.h"
 #include "model/network/fabric.h"
+#include "model/node/disk_holding.h"
 #include "model/node/failover.h"
 #include "model/network/firewall.h"
 #include "model/account/grant.h"
@@ -233,6 +234,8 @@ DECLARE(CMD_NODE_REGISTER, 31, "node.register", node, cmd_node_register, FROM_NO
 DECLARE(CMD_NODE_TIDY, 188, "node.tidy", tidy, cmd_node_tidy, FROM_NODE | WORKER_MAY)
 /* disk_report, about the sender's own disk */
 DECLARE(CMD_NODE_DISK, 189, "node.disk", disk_report, cmd_node_disk, FROM_NODE | WORKER_MAY)
+/* disk_holdings_report, about the accounts on the sender's own disk */
+DECLARE(CMD_DISK_HOLDINGS, 215, "node.holdings", disk_holdings_report, cmd_disk_holdings, FROM_NODE | WORKER_MAY)
 /* tunnel_report, of the sending node. May take encryption to its next stage. EEXIST: another node has that key */
 DECLARE(CMD_TUNNEL_REPORT, 91, "tunnel.report", tunnel_report, cmd_tunnel_report, FROM_NODE | WORKER_MAY)
 

@@ -12,6 +12,7 @@
 #include "model/object/bucket.h"
 #include "model/door/door.h"
 #include "model/network/fabric.h"
+#include "model/node/disk_holding.h"
 #include "model/node/failover.h"
 #include "model/network/firewall.h"
 #include "model/container/health.h"
@@ -128,6 +129,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_HOSTED "/", "hosted", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_COMMIT_PERMIT "/", "commit-permit", commit_permit_fields, sizeof(struct commit_permit), KIND_NOT_RESTORED },
 	{ "R/", "room",            node_room_fields,   sizeof(struct node_room), 0 },
+	{ KEY_DISK_HOLDING "/", "disk-holding", disk_holding_fields, sizeof(struct disk_holding), KIND_OF_ACCOUNT | KIND_NOT_RESTORED },
 	{ "F/", "room-order",      NULL, 0, KIND_NOT_RESTORED },
 	{ "S/", "spread",          NULL, 0, 0 },
 	{ "Z/", "node-address",    NULL, 0, 0 },

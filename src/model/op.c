@@ -305,6 +305,7 @@ const struct field sizes_call_fields[] = {
 	FIELD(1, sizes_call, account, "account", 0),
 	FIELD(2, sizes_call, volumes, "volumes", 0),
 	FIELD(3, sizes_call, names,   "names",   0),
+	FIELD(4, sizes_call, with_logs, "with_logs", 0),
 	FIELD_END
 };
 

@@ -221,7 +221,7 @@ struct image_call { struct str account, image; };     /* image: its id */
 extern const struct field image_call_fields[];
 struct volume_call { struct str account, name; };
 extern const struct field volume_call_fields[];
-struct sizes_call { struct str account; bool volumes; struct strs names; }; /* names: of volumes, or ids of containers */
+struct sizes_call { struct str account; bool volumes, with_logs; struct strs names; }; /* names: of volumes, or ids of containers */
 extern const struct field sizes_call_fields[];
 struct save_call { struct str account; struct strs refs, omit; }; /* omit: blobs of layers that the reader has */
 extern const struct field save_call_fields[];

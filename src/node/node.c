@@ -19,7 +19,7 @@
 #include "node/image/copies.h"
 #include "node/image/parts.h"
 #include "node/disk_report.h"
-#include "node/volume/full_quotas.h"
+#include "node/volume/disk_holders.h"
 #include "node/telemetry/log_senders.h"
 #include "node/container/guest_sockets.h"
 #include "node/handlers.h"
@@ -241,7 +241,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	in.subnets = own_subnets(&a);
 	in.unreachable = connectivity_unreachable(&a);
 	in.taken_ports = balance_taken_ports();
-	in.full_quotas = full_quotas_found();
+	in.full_quotas = full_quotas_found(&a);
 	in.nests = cgroups_can_delegate(&n->rt.cgroups);
 	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
@@ -472,7 +472,6 @@ static void sweep(struct loop_timer *t)
 		balance_sweep(n);
 		copies_sweep(n, &now);
 		tidy_sweep(n, &now);
-		full_quotas_sweep(n);
 		node_record_refresh(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
 		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {
@@ -633,6 +632,7 @@ static int node_run(struct node_role *n, struct err *e)
 	loop_after(&n->loop, &n->touched_nets_timer, NET_CHECK_MS);
 	loop_after(&n->loop, &n->flows_timer, 2000);
 	disk_report_start(n);
+	disk_holders_open(n);
 	cpusets_open(n);
 	link_shares_open(n, n->link_speed);
 	lease_open(n);

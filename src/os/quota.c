@@ -7,6 +7,7 @@
 #include <linux/fs.h>
 #include <linux/quota.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
@@ -15,6 +16,7 @@
 #define SYS_quotactl_fd 443
 #endif
 #define BLOCK 1024                                    /* what limits are counted in, whatever the file system's blocks (quotactl(2)) */
+#define PAGE  4096                                    /* a file system rounds a limit up to this, and 0 would be none */
 #define OURS  0x40000000u                             /* far from what an administrator gives by hand */
 #define STRIDE 0x278dde6du                            /* to the next number tried: 2^30 over the golden ratio, far from other inodes' */
 
@@ -122,34 +124,31 @@ int quota_limit_tree(int dir, int64_t bytes, int64_t files, struct err *e)
 	return -1;
 }
 
-/* False if the tree has no limit. */
-static bool quota_read(int dir, struct if_dqblk *q)
+bool quota_get(int dir, struct quota *out)
 {
 	uint32_t project = quota_project(dir);
+	struct if_dqblk q = { 0 };
 
-	return project && control(dir, Q_GETQUOTA, project, q) == 0 && q->dqb_bhardlimit;
+	if (!project || control(dir, Q_GETQUOTA, project, &q) || !q.dqb_bhardlimit)
+		return false;
+	*out = (struct quota){ (int64_t)q.dqb_curspace, (int64_t)q.dqb_curinodes, (int64_t)q.dqb_bhardlimit * BLOCK, (int64_t)q.dqb_ihardlimit };
+	return true;
 }
 
 void quota_usage_of(int dir, int64_t *used, int64_t *limit)
 {
-	struct if_dqblk q = { 0 };
+	struct quota q = { 0 };
 
-	*used = *limit = 0;
-	if (!quota_read(dir, &q))
-		return;
-	*used = (int64_t)q.dqb_curspace;
-	*limit = (int64_t)q.dqb_bhardlimit * BLOCK;
+	quota_get(dir, &q);
+	*used = q.bytes;
+	*limit = q.max_bytes;
 }
 
-bool quota_is_used(int dir, unsigned percent, int64_t *limit, bool *of_files)
+int64_t quota_with_room(int64_t ceiling, int64_t used, int64_t room, int64_t least)
 {
-	struct if_dqblk q = { 0 };
+	int64_t bytes = room < ceiling - used ? MAX(used + room, least) / PAGE * PAGE : ceiling;
 
-	if (!quota_read(dir, &q))
-		return false;
-	*limit = (int64_t)q.dqb_bhardlimit * BLOCK;
-	*of_files = q.dqb_curspace < (uint64_t)*limit / 100 * percent;
-	return !*of_files || (q.dqb_ihardlimit && q.dqb_curinodes * 100 >= q.dqb_ihardlimit * percent);
+	return MIN(MAX(bytes, PAGE), ceiling);
 }
 
 bool quota_limit_of(int dir, int64_t *bytes)

@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define QUOTA_BYTES_PER_FILE 16384                    /* as mke2fs has it */
+
 /* Are project quotas enforced where `dir` lies (mounted with prjquota)? */
 bool quota_is_on(int dir);
 
@@ -31,8 +33,11 @@ bool quota_limit_of(int dir, int64_t *bytes);
 /* The same with what it holds now. Both 0: nothing limits it. */
 void quota_usage_of(int dir, int64_t *used, int64_t *limit);
 
-/* Whether its tree has at least `percent` of the bytes, or else of the files, that it may have. `limit` is in bytes. */
-bool quota_is_used(int dir, unsigned percent, int64_t *limit, bool *of_files);
+struct quota { int64_t bytes, files, max_bytes, max_files; };
+bool quota_get(int dir, struct quota *out);           /* false: nothing limits it */
+
+/* The limit that lets a tree grow by `room`, or to `least`, but not beyond `ceiling`. */
+int64_t quota_with_room(int64_t ceiling, int64_t used, int64_t room, int64_t least);
 
 /* After its tree is gone: the project may be given to another one. `dir`: any directory of the file system. */
 void quota_forget(int dir, uint32_t project);

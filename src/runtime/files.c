@@ -4,6 +4,7 @@
 #include "codec/crypto/sha256.h"
 #include "os/path.h"
 #include "os/quota.h"
+#include "runtime/jsonlog.h"
 #include "runtime/shim/call.h"
 
 #include <errno.h>
@@ -73,8 +74,7 @@ static int check_id(struct str id, struct err *e)
 	return 0;
 }
 
-#define BYTES_PER_FILE 16384
-#define LOAN           (4 << 20)
+#define LOAN (4 << 20)
 
 /* The tree of `path` may hold `disk` bytes; never less than before with `grow`. */
 static int limit_disk(struct runtime *rt, const char *path, int64_t disk, bool grow, struct err *e)
@@ -89,7 +89,25 @@ static int limit_disk(struct runtime *rt, const char *path, int64_t disk, bool g
 		return -1;
 	if (quota_limit_of(dir, &had) && (had == disk || (grow && had > disk)))
 		return 0;                             /* to write it down takes the disk's journal */
-	return quota_limit_tree(dir, disk, disk / BYTES_PER_FILE, e);
+	return quota_limit_tree(dir, disk, disk / QUOTA_BYTES_PER_FILE, e);
+}
+
+static void confine(struct runtime *rt, const char *path, int64_t room, int64_t least)
+{
+	auto_fd dir = room && rt->quotas ? path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, NULL) : -1;
+	struct quota q;
+
+	if (dir >= 0 && quota_get(dir, &q) && quota_with_room(q.max_bytes, q.bytes, room, least) < q.max_bytes)
+		quota_limit_tree(dir, quota_with_room(q.max_bytes, q.bytes, room, least), q.max_files, NULL);
+}
+
+void runtime_container_confine(struct runtime *rt, const struct runtime_spec *s)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd logs = path_open(rt->data, arena_printf(&a, "containers/%.*s", STR_ARG(s->id)).p, O_PATH | O_DIRECTORY, 0, NULL);
+
+	jsonlog_set_room(logs, s->disk_room ? jsonlog_bytes(logs) : 0, s->disk_room ?: INT64_MAX);
+	confine(rt, arena_printf(&a, "fs/containers/%.*s", STR_ARG(s->id)).p, s->disk_room, CONTAINER_DISK_MIN);
 }
 
 int runtime_limit_tree(struct runtime *rt, const char *path, int64_t disk, struct err *e)
@@ -133,10 +151,10 @@ bool runtime_disk_lend(struct runtime *rt, struct str id)
 	int64_t used, disk;
 	struct statvfs left;                          /* of the project */
 
-	if (fstatvfs(dir, &left) || (left.f_bavail * left.f_frsize >= LOAN && left.f_ffree >= LOAN / BYTES_PER_FILE))
+	if (fstatvfs(dir, &left) || (left.f_bavail * left.f_frsize >= LOAN && left.f_ffree >= LOAN / QUOTA_BYTES_PER_FILE))
 		return false;
 	quota_usage_of(dir, &used, &disk);
-	return disk && quota_limit_tree(dir, MAX(used, disk) + LOAN, (MAX(used, disk) + LOAN) / BYTES_PER_FILE, NULL) == 0;
+	return disk && quota_limit_tree(dir, MAX(used, disk) + LOAN, (MAX(used, disk) + LOAN) / QUOTA_BYTES_PER_FILE, NULL) == 0;
 }
 
 int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct err *e)
@@ -325,6 +343,25 @@ int runtime_volume_create(struct runtime *rt, struct str account, struct str nam
 	if (mkdirat(d, "_data", 0755))                /* one that is there has the mode that its containers gave it */
 		return errno == EEXIST ? 0 : err_sys(e, "make volume");
 	return fchmodat(d, "_data", 0755, 0) ? err_sys(e, "make volume") : 0;
+}
+
+void runtime_volume_confine(struct runtime *rt, struct str account, struct str name, int64_t room)
+{
+	char path[640];
+
+	if (volume_path(path, account, name, NULL) == 0)
+		confine(rt, path, room, 0);
+}
+
+int runtime_volume_prepare(struct runtime *rt, const struct runtime_spec *s, const struct runtime_mount *m, struct err *e)
+{
+	struct str account, name;
+
+	str_cut(m->source, '/', &account, &name);
+	if (runtime_volume_create(rt, account, name, m->created_ns, m->tmpfs_size ? m->tmpfs_size : s->disk, e))
+		return -1;
+	runtime_volume_confine(rt, account, name, s->disk_room);
+	return 0;
 }
 
 int runtime_volume_open(struct runtime *rt, struct str account, struct str name, struct err *e)

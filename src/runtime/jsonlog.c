@@ -1,14 +1,18 @@
 #include "runtime/jsonlog.h"
 #include "base/clock.h"
 #include "codec/hex.h"
+#include "model/container/container.h"
 #include "os/fd.h"
 #include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define OUT_MAX (512 << 10)
+#define LIMIT_FILE  "limit"                           /* beside the log: the bytes that all its files may have, in decimal */
+#define CHECK_BYTES (512 << 10)                       /* between looks at it */
 
 /* 0: as it is. Else the letter after the backslash, or 'u'. What Docker's encoder escapes, ours does too. */
 static const char escapes[256] = {
@@ -143,12 +147,72 @@ static void rotate(struct jsonlog *l)
 	l->size = 0;
 }
 
+/* Returns their number, with the current one. */
+static int files_measure(int dir, int64_t *bytes)
+{
+	char name[32] = "log";
+	struct stat st;
+	int n = 0;
+
+	for (*bytes = 0; fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0; snprintf(name, sizeof name, "log.%d", ++n))
+		*bytes += st.st_size;
+	return n;
+}
+
+int64_t jsonlog_bytes(int dir)
+{
+	int64_t bytes;
+
+	files_measure(dir, &bytes);
+	return bytes;
+}
+
+static bool limit_read(int dir, int64_t *limit)
+{
+	auto_arena a = ARENA_INIT;
+	struct str text;
+
+	return path_read(&a, dir, LIMIT_FILE, 32, &text, NULL) == 0 && str_to_i64(text, limit);
+}
+
+void jsonlog_set_room(int dir, int64_t bytes, int64_t room)
+{
+	char text[32];
+	int64_t had;
+
+	if (room >= LOG_TOTAL_MAX)
+		unlinkat(dir, LIMIT_FILE, 0);
+	else if (!limit_read(dir, &had) || llabs(had - bytes - room) > room / 8 + CHECK_BYTES)
+		path_write(dir, LIMIT_FILE, str_make(text, (size_t)snprintf(text, sizeof text, "%lld", (long long)(bytes + room))), 0600, false, NULL);
+}
+
+/* The current file is only rotated, so the newest lines stay until the next look. */
+static void keep_within_limit(struct jsonlog *l)
+{
+	int64_t limit, bytes;
+	char oldest[32];
+	struct stat st;
+
+	l->unchecked = 0;
+	if (!limit_read(l->dir, &limit))
+		return;
+	for (int n = files_measure(l->dir, &bytes); n > 1 && bytes > limit; n--) {
+		snprintf(oldest, sizeof oldest, "log.%d", n - 1);
+		if (fstatat(l->dir, oldest, &st, AT_SYMLINK_NOFOLLOW) == 0 && unlinkat(l->dir, oldest, 0) == 0)
+			bytes -= st.st_size;
+	}
+	if (bytes > limit || (l->max_file > 1 && l->size > limit / 2))
+		rotate(l);
+}
+
 static void put_out(struct jsonlog *l)
 {
 	struct stat st;
 
 	if (l->out.n == 0)
 		return;
+	if ((l->unchecked += (int64_t)l->out.n) >= CHECK_BYTES)
+		keep_within_limit(l);
 	if (l->max_size > 0 && l->size > 0 && l->size + (int64_t)l->out.n > l->max_size)
 		rotate(l);
 	if (l->torn && fd_write_all(l->fd, "\n", 1) == 0)

@@ -12,6 +12,7 @@ struct jsonlog {
 	int     dir, fd;                              /* -1: nothing is logged */
 	int64_t size, max_size;                       /* 0: no limit */
 	int     max_file;                             /* 1: the file is emptied when it is full */
+	int64_t unchecked;                            /* bytes written since its room was looked at */
 	bool    torn;                                 /* the disk was full in the middle of a line, which has no end yet */
 	struct buf partial[2];                        /* stdout, stderr: an unfinished line */
 	struct buf out;
@@ -24,6 +25,10 @@ int jsonlog_open(struct jsonlog *l, int dir, int64_t max_size, int max_file, str
 void jsonlog_write(struct jsonlog *l, int stream, const char *p, size_t n);
 void jsonlog_flush(struct jsonlog *l);                /* unfinished lines too: at the end of output */
 void jsonlog_close(struct jsonlog *l);
+
+/* For the node: the bytes of all files of the log in `dir`, and by how much they may grow. Beyond that the oldest lines go. */
+int64_t jsonlog_bytes(int dir);
+void    jsonlog_set_room(int dir, int64_t bytes, int64_t room);
 
 /* How many of the JSONLOG_LINE_MAX bytes at `p` make a piece. */
 size_t jsonlog_piece_bytes(const char *p);

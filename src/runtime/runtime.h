@@ -125,6 +125,7 @@ struct runtime_spec {
 	struct str  oom_notice;                       /* the last output for attached clients, if it fails for memory */
 	int64_t     cpu_quota_us, cpu_period_us, cpu_shares, cpu_rt_runtime_us, cpu_rt_period_us, pids, io_weight;
 	int64_t     disk;                             /* bytes of the writable layer, 0 no limit */
+	int64_t     disk_room;                        /* bytes by which that, each volume and the log may still grow; 0 no limit */
 	struct runtime_ios io;
 	struct str  cpuset_cpus, cpuset_mems;
 	struct runtime_devices devices;
@@ -262,6 +263,10 @@ void net_dev_parse(struct arena *a, struct str text, struct net_stats_list *out)
  * limit. Such a disk has room for a file every 16 KiB, as mke2fs makes them. */
 int runtime_create(struct runtime *rt, struct str id, int64_t disk, struct err *e);
 int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct err *e); /* of one that runs: never less than before */
+#define CONTAINER_DISK_MIN (1 << 20)                  /* that any container may hold, so that one can be started to delete files */
+void runtime_container_confine(struct runtime *rt, const struct runtime_spec *s); /* holds its layer and its log to s->disk_room */
+void runtime_volume_confine(struct runtime *rt, struct str account, struct str name, int64_t room);
+int runtime_volume_prepare(struct runtime *rt, const struct runtime_spec *s, const struct runtime_mount *m, struct err *e); /* creates and confines it */
 /* Gives a disk that is nearly full the room that a start takes, until the next runtime_create(): XFS holds root to quotas too. True: it did. */
 bool runtime_disk_lend(struct runtime *rt, struct str id);
 int runtime_limit_tree(struct runtime *rt, const char *path, int64_t disk, struct err *e); /* the same for any directory below the data directory */

@@ -7,6 +7,7 @@
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/archive_parts.h"
+#include "runtime/jsonlog.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,25 +33,67 @@ static int64_t bytes_of(int dir, const struct sizes_call *q, struct str name)
 	return changes_tree_bytes(tree, &e);
 }
 
-static int count_all(struct runtime *rt, const struct sizes_call *q, int dir, int out,
-                     struct err *e)
+static int confine(struct runtime *rt, struct str account, int dir, int out, struct err *e)
 {
 	static const char *const calls[] = { "@base",      "openat",     "openat2",
 		                             "newfstatat", "getdents64", NULL };
 	auto_arena a = ARENA_INIT;
-	auto_buf lines = BUF_INIT((q->names.n + 1) * LINE_MAX_BYTES);
 	const struct sandbox box = {
 		.caps = CAP_BIT(DAC_READ_SEARCH),
 		.root = dir < 0 ? "" : arena_printf(&a, "/proc/self/fd/%d", dir).p,
 		.syscalls = calls,
 	};
 
-	if (errand_begin(&rt->cgroups, q->account, "triton-size", (int[]){ dir, out }, 2, e) ||
-	    sandbox_enter(&box, e))
+	return errand_begin(&rt->cgroups, account, "triton-size", (int[]){ dir, out }, 2, e)
+	               ?: sandbox_enter(&box, e);
+}
+
+static int64_t log_bytes_of(struct runtime *rt, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd dir = path_open(rt->data, arena_printf(&a, "containers/%.*s", STR_ARG(id)).p,
+	                        O_PATH | O_DIRECTORY, 0, NULL);
+
+	return str_is_hex(id, 64) ? jsonlog_bytes(dir) : 0;
+}
+
+static int count_all(struct runtime *rt, const struct sizes_call *q, int dir, int out,
+                     struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_buf lines = BUF_INIT((q->names.n + 1) * LINE_MAX_BYTES);
+	int64_t *logs = arena_new_n(&a, int64_t, q->names.n + 1);
+
+	for (size_t i = 0; q->with_logs && i < q->names.n; i++)
+		logs[i] = log_bytes_of(rt, q->names.v[i]);
+	if (confine(rt, q->account, dir, out, e))
 		return -1;
-	for (size_t i = 0; i < q->names.n; i++)
-		buf_printf(&lines, "%lld\n", (long long)bytes_of(dir, q, q->names.v[i]));
+	for (size_t i = 0; i < q->names.n; i++) {
+		int64_t bytes = bytes_of(dir, q, q->names.v[i]);
+
+		buf_printf(&lines, "%lld\n", (long long)(bytes < 0 ? bytes : bytes + logs[i]));
+	}
 	return fd_write_all(out, lines.p, lines.n) ? err_sys(e, "write the sizes") : 0;
+}
+
+void sizes_count_allocated(struct runtime *rt, struct str account, const struct strs *paths,
+                           int out)
+{
+	int fs = path_open(rt->data, "fs", O_RDONLY | O_DIRECTORY, 0, NULL);
+	struct err e;
+
+	if (fs < 0 || confine(rt, account, fs, out, &e))
+		return;
+	for (size_t i = 0; i < paths->n; i++) {
+		auto_fd tree =
+			path_open(fs, paths->v[i].p + strlen("fs/"), O_RDONLY | O_DIRECTORY, 0, &e);
+		int64_t bytes = tree >= 0          ? changes_tree_allocated(tree, &e)
+		                : e.code == ENOENT ? 0
+		                                   : -1;
+
+		if (fd_write_all(out, &bytes, sizeof bytes))
+			return;
+	}
 }
 
 int sizes_count(struct runtime *rt, const struct sizes_call *q, int out, struct err *e)

@@ -77,7 +77,7 @@ const struct field runtime_spec_fields[] = {
 	SPEC(61, cpu_view), SPEC(62, cpu_rt_runtime_us), SPEC(63, cpu_rt_period_us),
 	FIELD_LIST(64, runtime_spec, io, "io", 0, io_fields, struct runtime_io), SPEC(65, no_shm), SPEC(66, health_args),
 	FIELD_OBJ(67, runtime_spec, health, "health", 0, healthcheck_fields), SPEC(124, health_eager_ms),
-	FIELD_OBJ(68, runtime_spec, profile, "profile", 0, seccomp_profile_fields), SPEC(69, disk), SPEC(70, net_id),
+	FIELD_OBJ(68, runtime_spec, profile, "profile", 0, seccomp_profile_fields), SPEC(69, disk), SPEC(280, disk_room), SPEC(70, net_id),
 	SPEC(71, ipc_id), SPEC(72, pid_id), SPEC(73, last_started_ns), SPEC(74, account), SPEC(75, net_plan),
 	FIELD_END
 };

@@ -239,7 +239,7 @@ static int add_mount(struct birth *b, const struct runtime_mount *m, int userns,
 		return 0;
 	}
 	if (m->kind == MOUNT_VOLUME && (!str_cut(m->source, '/', &account, &name) ||
-	    runtime_volume_create(b->rt, account, name, m->created_ns, m->tmpfs_size ? m->tmpfs_size : b->s->disk, e) ||
+	    runtime_volume_prepare(b->rt, b->s, m, e) ||
 	    lock_volume(b, account, name, e)))
 		return err_wrap(e, "volume %.*s", STR_ARG(str_head(m->source, 300)));
 	return add_fd(mount_source(b->rt, b->arena, m, userns, e), fds, n);
@@ -412,6 +412,7 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 		return -1;
 	if (lent && runtime_create(b->rt, b->s->id, b->s->disk, e))
 		return -1;
+	runtime_container_confine(b->rt, b->s);
 	fd_close(&b->volumes);
 	if (b->s->tty) {
 		if (nfds != 1)

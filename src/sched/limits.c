@@ -2,7 +2,6 @@
 
 #include "codec/rec.h"
 #include "model/container/sizing.h"
-#include "model/node/failover.h"
 #include "model/image/image.h"
 #include "model/volume/drbd_volume.h"
 #include "model/service/service_endpoint.h"
@@ -50,7 +49,6 @@ static int container_count(struct holdings *h, int sign, struct arena *a, struct
 	if (c.own.pool.n)
 		address_count(h, sign, c.own.ip);
 	add(&h->memory, sign, limits_memory_of(&c));
-	add(&h->disk, sign, c.disk_most > c.resources.disk ? c.disk_most : c.resources.disk);
 	return 0;
 }
 
@@ -71,13 +69,7 @@ static int volume_count(struct holdings *h, int sign, struct arena *a, struct st
 
 	if (rec_decode(a, record, volume_size_fields, &v, e))
 		return -1;
-	add(&h->disk, sign, volume_quota(&v));
-	if (volume_has_two_copies(&v.options))
-		add(&h->disk, sign, volume_quota(&v));
-	if (volume_fails_over(&v.options)) {
-		add(&h->disk, sign, volume_quota(&v));
-		add(&h->standbys, sign, volume_quota(&v));
-	}
+	add(&h->disk, sign, volume_booked_bytes(&v));
 	return 0;
 }
 
@@ -144,11 +136,6 @@ struct limits holdings_sum(const struct holdings *h)
 	return (struct limits){ h->containers, capped(h->memory), capped(h->disk), h->addresses, 0, 0 };
 }
 
-int64_t holdings_disk_without_standbys(const struct holdings *h)
-{
-	return capped(h->disk - h->standbys);
-}
-
 bool limits_any(const struct limits *l)
 {
 	return l->containers || l->memory || l->disk || l->addresses;
@@ -178,7 +165,7 @@ int limits_check(const struct account *a, const struct limits *before, const str
 		return err_set(e, EPERM, "account %.*s would have %lld MiB of memory, with the stopped containers that keep theirs, and its limit is %lld MiB: "
 		               "use a smaller -m, remove containers, or ask the operator for more", STR_ARG(a->login), mib(after->memory), mib(l->memory));
 	if (exceeds(l->disk, before->disk, after->disk))
-		return err_set(e, EPERM, "account %.*s would have %lld MiB of disk in images and quotas of containers, volumes and their standbys, and its limit is %lld MiB: "
-		               "use a smaller -m or size=, remove some, or ask the operator for more", STR_ARG(a->login), mib(after->disk), mib(l->disk));
+		return err_set(e, EPERM, "account %.*s would store %lld MiB in images, containers, volumes and logs, and its limit is %lld MiB: "
+		               "remove some, or ask the operator for more", STR_ARG(a->login), mib(after->disk), mib(l->disk));
 	return 0;
 }

@@ -1,8 +1,8 @@
 /* What an account holds in the whole data center, against the limits that an operator gave it. Added up from its records, in any order.
  * Pure: the caller reads the state.
  *
- * A container counts from create until it is removed, as in the books of its node. Of disk, what may be written counts, not what was: a quota
- * cannot be taken back from files that are there. */
+ * A container counts from create until it is removed, as in the books of its node. Of disk, only images and volume_booked_bytes() are here. The nodes
+ * measure the rest (model/node/disk_holding.h). */
 #ifndef SCHED_LIMITS_H
 #define SCHED_LIMITS_H
 
@@ -15,7 +15,6 @@
 struct holdings {                                     /* all 0 at first */
 	int64_t    containers, addresses;
 	__int128   memory, disk;                      /* bytes; a volume's size is the client's to say */
-	__int128   standbys;                          /* the part of `disk` that those of volumes take */
 	struct map own;                               /* how many containers have each address */
 	struct map layers;                            /* how often images have each */
 };
@@ -26,7 +25,6 @@ void holdings_release(struct holdings *h);
 int holdings_add(struct holdings *h, char kind, struct str record, struct err *e);
 int holdings_remove(struct holdings *h, char kind, struct str record, struct err *e);
 struct limits holdings_sum(const struct holdings *h); /* stops at INT64_MAX */
-int64_t holdings_disk_without_standbys(const struct holdings *h);
 
 struct container;
 int64_t limits_memory_of(const struct container *c);  /* its package's, unless it is firm and has given that back */

@@ -5,9 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-/* A standard package has 2 GiB for each CPU and 25 bytes of disk for each byte of memory. */
+/* A standard package has 2 GiB for each CPU. */
 #define CPU_MEMORY (2ll << 30)
-#define DISK_RATIO 25
 #define NANO       1000000000ll
 #define ROOM_MAX   (1ll << 60)
 
@@ -60,15 +59,13 @@ static int64_t left(int64_t has, int64_t times, int64_t promised)
 static struct amounts left_in_full(const struct node_room *n)
 {
 	return (struct amounts){ left(n->has.memory, 1, n->kept.memory + n->elastic.memory),
-		left(n->has.nano_cpus, PLACE_CPUS, n->kept.nano_cpus + n->elastic.nano_cpus),
-		left(n->has.disk, PLACE_DISK, n->kept.disk + n->elastic.disk) };
+		.nano_cpus = left(n->has.nano_cpus, PLACE_CPUS, n->kept.nano_cpus + n->elastic.nano_cpus) };
 }
 
 static struct amounts left_for_sure(const struct node_room *n)
 {
 	return (struct amounts){ left(n->has.memory, 1, n->kept.memory + n->elastic.memory / PLACE_ELASTIC),
-		left(n->has.nano_cpus, PLACE_CPUS, n->kept.nano_cpus + n->elastic.nano_cpus / PLACE_ELASTIC),
-		left(n->has.disk, PLACE_DISK, n->kept.disk + n->elastic.disk / PLACE_ELASTIC) };
+		.nano_cpus = left(n->has.nano_cpus, PLACE_CPUS, n->kept.nano_cpus + n->elastic.nano_cpus / PLACE_ELASTIC) };
 }
 
 static int64_t cpus_as_memory(int64_t nano_cpus)
@@ -78,10 +75,9 @@ static int64_t cpus_as_memory(int64_t nano_cpus)
 
 static int64_t least_of(const struct amounts *a)
 {
-	int64_t cpus = cpus_as_memory(a->nano_cpus), disk = a->disk >= ROOM_MAX ? ROOM_MAX : a->disk / DISK_RATIO;
-	int64_t least = a->memory < cpus ? a->memory : cpus;
+	int64_t cpus = cpus_as_memory(a->nano_cpus);
 
-	return least < disk ? least : disk;
+	return a->memory < cpus ? a->memory : cpus;
 }
 
 int64_t room_left(const struct node_room *n)
@@ -119,16 +115,14 @@ enum place_why place_fits(const struct node_room *n, const struct place_need *ne
 		return PLACE_DRAINED;
 	if (lacks(need->size.memory / part, sure.memory))
 		return PLACE_MEMORY;
-	if (lacks(need->size.nano_cpus / part, sure.nano_cpus))
-		return PLACE_CPU;
-	return lacks(need->size.disk / part, sure.disk) ? PLACE_DISK_FULL : PLACE_OK;
+	return lacks(need->size.nano_cpus / part, sure.nano_cpus) ? PLACE_CPU : PLACE_OK;
 }
 
 bool place_in_full(const struct node_room *n, const struct place_need *need)
 {
 	struct amounts full = left_in_full(n);
 
-	return need->size.memory <= full.memory && need->size.nano_cpus <= full.nano_cpus && need->size.disk <= full.disk;
+	return need->size.memory <= full.memory && need->size.nano_cpus <= full.nano_cpus;
 }
 
 /* --- choosing --- */
@@ -181,7 +175,6 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 		[PLACE_SHARE] = { "has as many containers of this account as it takes", "have as many containers of this account as they take" },
 		[PLACE_MEMORY] = { "has too little memory left", "have too little memory left" },
 		[PLACE_CPU] = { "has too little CPU left", "have too little CPU left" },
-		[PLACE_DISK_FULL] = { "has too little disk left", "have too little disk left" },
 	};
 	char text[512] = "";
 	int64_t all = 0;
@@ -194,7 +187,7 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 			at += (size_t)snprintf(text + at, sizeof(text) - at, "%s%lld %s", at ? ", " : "", (long long)t->n[i], words[i][t->n[i] > 1]);
 	if (!all)
 		return err_set(e, ENOSPC, "no node can take this container: there is no node");
-	if (!t->n[PLACE_MEMORY] && !t->n[PLACE_CPU] && !t->n[PLACE_DISK_FULL])
+	if (!t->n[PLACE_MEMORY] && !t->n[PLACE_CPU])
 		return err_set(e, ENOSPC, "no node can take this container: of %lld %s %s", (long long)all, all > 1 ? "nodes" : "node", text);
 	return err_set(e, ENOSPC, "no node has room for this container (%lld MiB): of %lld %s %s", (long long)(need->size.memory >> 20),
 	               (long long)all, all > 1 ? "nodes" : "node", text);

@@ -3,8 +3,8 @@
  *
  * What is never overbooked is memory that somebody asked for (-m, or a package by its label), and that of a firm container
  * (store/container/booking.h). Any other gets the default package, and counts fully while nodes are chosen, but a node that is full of such
- * promises takes more of them until a PLACE_ELASTIC-th of each is all that is left. CPUs are weights and disks are
- * thin, so of both a node promises several times what it has.
+ * promises takes more of them until a PLACE_ELASTIC-th of each is all that is left. CPUs are weights, so a node promises
+ * several times what it has. A package's disk is a ceiling, and reserves nothing.
  *
  * A container that overcommits (model/container/sizing.h) needs only its stated reservation, and goes where the least memory is really used. */
 #ifndef SCHED_PLACE_H
@@ -14,8 +14,7 @@
 #include "model/node/room.h"
 
 #define PLACE_ELASTIC 64                              /* a default package is sure of this part of its size */
-#define PLACE_CPUS    16                              /* times its CPUs, and ... */
-#define PLACE_DISK    16                              /* ... times its disk, that a node promises */
+#define PLACE_CPUS    16                              /* times its CPUs that a node promises */
 
 struct place_need {
 	struct amounts size;
@@ -31,14 +30,14 @@ bool room_open(const struct node_room *n);            /* neither drained nor los
 /* Bytes of memory that are neither reserved nor in use. */
 int64_t room_memory_left(const struct node_room *n);
 
-/* Where a node stands in the order of candidates: what is not promised, as memory, CPUs and disk by the measure of a
+/* Where a node stands in the order of candidates: what is not promised, as memory and CPUs by the measure of a
  * standard package; negative when more is promised than there is. A node of which less than place_least() is left cannot
  * take it in full. */
 int64_t room_left(const struct node_room *n);
 int64_t place_least(const struct place_need *need);
 
 enum place_why {                                      /* why a node does not take a container */
-	PLACE_OK, PLACE_LOST, PLACE_DRAINED, PLACE_PINNED, PLACE_CONSTRAINT, PLACE_AFFINITY, PLACE_MEMORY, PLACE_CPU, PLACE_DISK_FULL,
+	PLACE_OK, PLACE_LOST, PLACE_DRAINED, PLACE_PINNED, PLACE_CONSTRAINT, PLACE_AFFINITY, PLACE_MEMORY, PLACE_CPU,
 	PLACE_POOL, PLACE_REPLICAS, PLACE_ARCHITECTURE, PLACE_PORT, PLACE_NESTING, PLACE_SHARE, PLACE_WHYS,
 };
 /* By state and size only; the other reasons are the caller's. */

@@ -119,10 +119,3 @@ int books_read(struct txn *t, struct str account, struct limits *out, struct err
 	*out = holdings_sum(&b->h);
 	return 0;
 }
-
-int64_t books_disk_without_standbys(struct txn *t, struct str account)
-{
-	const struct book *b = map_get(&t->db->books, account);
-
-	return holdings_disk_without_standbys(&b->h);
-}

@@ -10,7 +10,6 @@
 
 /* Errors: EINPROGRESS (not all is counted yet: ask again, in this transaction or a later one), EBADMSG, EIO. */
 int books_read(struct txn *t, struct str account, struct limits *out, struct err *e);
-int64_t books_disk_without_standbys(struct txn *t, struct str account); /* only right after a books_read() that has succeeded */
 
 /* For txn.c and who else changes the database. `was`, `is`: STR_NONE when absent. */
 bool books_cover(const struct db *db, struct str key);

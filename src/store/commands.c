@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "sched/limits.h"
 #include "store/account/account_limits.h"
+#include "store/account/disk_holdings.h"
 #include "store/books.h"
 #include "model/volume/volume_restore.h"
 #include "store/cmd.h"
@@ -81,6 +82,8 @@ static int run_through_gate(struct command_env *c, const struct account *a, cons
 	if (!c->nested && (gate_check_rights(&inner, d, mark, e) || gate_follow_roles(&inner, mark, e)))
 		return -1;
 	if (!c->nested && gate_record_losses(c, d->cmd, in, mark, e))
+		return -1;
+	if (!c->nested && disk_holdings_follow_books(c, c->account, e))
 		return -1;
 	return d->flags & FROM_NODE ? 0 : routes_check_limits(c->t, mark, e);
 }

@@ -4,6 +4,9 @@
 
 #include "object/tree.h"
 
+struct view_txn;
+struct object_tree object_tree_of(struct view_txn *t, struct arena *a);
+
 struct state_walk {
 	struct object_tree state;
 	struct str prefix;

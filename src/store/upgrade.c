@@ -2,9 +2,11 @@
 
 #include "base/version.h"
 #include "model/container/sizing.h"
+#include "model/node/disk_holding.h"
 #include "model/project/compose_rules.h"
 #include "store/account/tenancy.h"
 #include "store/billing/ledger.h"
+#include "store/container/booking.h"
 #include "store/project/mixed.h"
 #include "store/project/project.h"
 #include "store/service/endpoint.h"
@@ -148,13 +150,22 @@ static int own_containers_mark(struct command_env *c, struct err *e)
 	return all.rc;
 }
 
+static int bytes_begin_to_count(struct command_env *c, struct err *e)
+{
+	return number_put(c, STR(KEY_BYTES_COUNT_SINCE), c->now_ns, e) ?: place_order_rebuild(c, e);
+}
+
 static const struct migration_step {
 	int64_t format; /* the first that has had it */
 	int (*run)(struct command_env *c, struct err *e);
 } steps[] = {
-	{ RECORDS_0_8, rooms_recount },       { RECORDS_0_8, services_complete },
-	{ RECORDS_0_9, remnants_end },        { RECORDS_0_9, tenancy_close_private },
-	{ RECORDS_0_9, own_containers_mark }, { 0, NULL },
+	{ RECORDS_0_8, rooms_recount },
+	{ RECORDS_0_8, services_complete },
+	{ RECORDS_0_9, remnants_end },
+	{ RECORDS_0_9, tenancy_close_private },
+	{ RECORDS_0_9, own_containers_mark },
+	{ RECORDS_0_9, bytes_begin_to_count },
+	{ 0, NULL },
 };
 
 int records_upgrade(struct command_env *c, int64_t from, int64_t to, struct err *e)

@@ -182,9 +182,8 @@ test_on_one_server_they_keep_to_their_share_and_give_way() {
 		bb:1 sh -c 'echo litter >/litter'
 	until_is 30 2 eval 'ann ps -aq -f status=exited | wc -l'
 	leave_free 1 45
-	until_is 40 0 stored_kib
-	kill -USR1 "$(role_pid 1 node)"
-	until_ok 30 says "its node needed the room" eval 'ann cp "$(ann ps -aq | tail -n 1):/litter" - | cat -v'
+	until_ok 30 says "its node needed the room" eval 'sweep_now; ann cp "$(ann ps -aq | tail -n 1):/litter" - | cat -v'
+	is "$(count small)" 1 "the newest snapshot stays"
 }
 
 test_the_largest_account_gives_way_first() {

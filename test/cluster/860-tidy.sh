@@ -92,7 +92,7 @@ test_the_remedy_for_a_full_disk_finds_a_tasks_own_files() {
 	rm "$C/3/data/ballast"
 }
 
-test_removed_volumes_and_old_copies_go_first_when_the_disk_is_short() {
+test_removed_volumes_and_old_copies_go_when_the_disk_is_short() {
 	local volume
 	names() { laptop volume list --removed --json | jq -r '.[] | "\(.name) \(.state)"' | grep -E "^(older|newer|moving) " | xargs; }
 	tidy_begin
@@ -119,13 +119,14 @@ test_a_node_that_is_short_of_space_promises_to_keep_nothing() {
 	laptop volume snapshot diary s1
 	# Less than a sixth is free, and more than the 15 % at which a warning begins.
 	fallocate -l $(($(stat -f -c '(%a - %b * 16 / 100) * %S' "$C/3/data"))) "$C/3/data/ballast"
-	until_ok 20 says "n3.*deletes removed volumes early" operator status
+	until_ok 20 says "n3.*lose their removed volumes" operator status
+	until_ok 20 says '"pays": *true' operator state dump --json held/ann/
 	said=$(laptop volume restore diary s1 2>&1)
 	has "$said" "will not be kept: node n3 has less than a sixth of its disk free"
 	has "$said" "The files that it had are not kept"
 	is "$(laptop volume list --removed --json | jq '[.[] | select(.node == "n3").expires | values] | length')" 0
 	until_is 30 0 eval 'laptop volume list --removed | grep -c ^diary || true'
-	refused "because their node had less than a sixth" laptop volume undelete diary --replace
+	refused "because their node was short of disk space" laptop volume undelete diary --replace
 	rm "$C/3/data/ballast"
 
 	operator datacenter set keep-removed off

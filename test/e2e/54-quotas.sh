@@ -217,15 +217,10 @@ test_an_account_has_no_more_disk_than_its_limit() {
 	local image
 	small_account --disk 10g
 	image=$(holds disk)
-	refused "its limit is 10240 MiB" docker volume create -o size=1t large
-	refused "its limit is 10240 MiB" docker create -m 128m -v /a -v /b -v /c busybox # each volume has the package's 3 GiB
-	is "$(docker volume ls -q)" ""
-	docker run --name one -m 128m -v data:/data busybox touch /file
-	is "$(holds disk)" $(((6 << 30) + image))
-	refused "its limit is 10240 MiB" docker update -m 256m --memory-swap 1g one      # the volume would grow with it
+	docker run --name one -m 128m -v /a -v /b -v /c -v data:/data busybox touch /file # each may hold 3 GiB
 	docker commit one two >/dev/null
-	is "$(holds disk)" $(((6 << 30) + image)) "bytes with a second image of the same layer"
-	docker rm one >/dev/null
+	is "$(($(holds disk) >> 20))" $((image >> 20)) "MiB with a second image of the same layer"
+	docker rm -v one >/dev/null
 	docker volume rm data >/dev/null
 	account limit small --disk 20m >/dev/null
 	head -c 30m /dev/urandom >"$TMP/file"
@@ -233,7 +228,7 @@ test_an_account_has_no_more_disk_than_its_limit() {
 	refused "its limit is 20 MiB" docker import "$TMP/large.tar" large
 	sweep_now
 	wait_for 30 eval '[ -z "$(find_data -name file -size +20M)" ]'
-	is "$(holds disk)" "$image"
+	is "$(($(holds disk) >> 20))" $((image >> 20))
 }
 
 # In the order of their coming the neighbour would wait for 32 of them each time. A measure of time would be one of the machine.

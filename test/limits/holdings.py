@@ -1,7 +1,9 @@
 """What an account keeps, each up to its limit."""
+import io
 import json
 import os
 import subprocess
+import tarfile
 from pathlib import Path
 
 from account import LOGIN, STORE_PORT, Client, Refused, at_once, fill, operator, until_refused
@@ -125,13 +127,23 @@ def limit_reach(what, room, words, take):
     operator("account", "limit", LOGIN, "--" + what, "none")
 
 
+def image_import(ann, content):
+    archive, member = io.BytesIO(), tarfile.TarInfo("file")
+    member.size = len(content)
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        tar.addfile(member, io.BytesIO(content))
+    ann.http.request("POST", "/images/create?fromSrc=-", archive.getvalue(), ann.headers)
+    progress = ann.http.getresponse().read().decode()
+    if '"error"' in progress:
+        raise Refused(progress)
+
+
 @holds("--containers", "--memory", "--disk", "--addresses", "--storage", "--objects", "OBJECTS_PER_ACCOUNT")
 def operators_limits(ann):
     store = Client(STORE_PORT)
     limit_reach("containers", 3, "containers, stopped ones included", lambda n: ann.container())
     limit_reach("memory", 1 << 30, "MiB of memory", lambda n: ann.container())
-    limit_reach("disk", 10 << 30, "MiB of disk", lambda n: ann.call("POST", "/volumes/create", {
-        "DriverOpts": {"size": "1g", "snapshot": "1h", "failover": "snapshot"}}))
+    limit_reach("disk", 4 << 20, "would store", lambda n: image_import(ann, os.urandom(1 << 20)))
     limit_reach("addresses", 2, "own addresses", lambda n: ann.container(PortBindings={
         "80/tcp": [{"HostIp": f"10.77.0.{100 + n}", "HostPort": "80"}]}))
     limit_reach("storage", 4 << 20, "limit", lambda n: store.call("PUT", f"/{LOGIN}/stor/large{n}", bytes(1 << 19)))

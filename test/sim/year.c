@@ -508,6 +508,13 @@ static void run_with_tenants(const void *unused)
 	check_neighbours();
 }
 
+static void run_with_full_disk(const void *unused)
+{
+	(void)unused;
+	world_begin("with a full disk");
+	check_disks();
+}
+
 bool year_run_seed(uint64_t seed)
 {
 	arena_keep_blocks(true);
@@ -518,6 +525,8 @@ bool year_run_seed(uint64_t seed)
 		arena_printf(&year.lasting, "%s/%llu", getenv("SIM_DIR"), (unsigned long long)seed);
 	mkdir(self.directory.p, 0700);
 	if (seed % 4 == 3 && !passes_in_child(run_with_tenants, NULL))
+		return false;
+	if (seed % 8 == 1 && !passes_in_child(run_with_full_disk, NULL))
 		return false;
 	return passes_with_and_without_sleep() && replays_pass();
 }

@@ -16,6 +16,7 @@
  *
  *   year_check.c      limits always hold, services spread, and removed ones leave nothing
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
+ *   year_disks.c      whoever fills a disk pays for it, and a small account loses nothing
  *   year_losses.c     the removal of a node loses no more than it has announced, and whatever
  *                     is lost without its owner's command has a loss record
  *   year_neighbours.c in a history of its own, tenants get the memory that they have reserved,
@@ -323,6 +324,10 @@ void check_volumes(void); /* none with wanted data has gone since the last call 
 void check_data_of_sleepers(void);
 struct outcome data_outcome(void);
 void check_same_data(struct outcome with_sleep, struct outcome without);
+
+/* --- year_disks.c --- */
+
+void check_disks(void);
 
 /* --- year_losses.c --- */
 

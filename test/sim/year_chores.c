@@ -100,8 +100,11 @@ static void publish_image(struct target at)
 
 static void tidy_disk(struct target at)
 {
+	struct str payer = STR(OWNER);
+
 	if (host_is_working(at.host))
-		told(AS_OPERATOR(at.host, CMD_REMOVED_TIDY, tidy, { .bytes = INT64_MAX }));
+		told(AS_OPERATOR(at.host, CMD_REMOVED_TIDY, tidy,
+		                 { .bytes = INT64_MAX, .payers = { &payer, 1 } }));
 	for (int64_t stage = 0; stage < TIDY_STAGES && host_is_working(at.host); stage++)
 		told(AS_OWNER(at.host, CMD_NODE_TIDY, tidy,
 		              { .stage = stage, .bytes = INT64_MAX }));

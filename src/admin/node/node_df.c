@@ -29,7 +29,7 @@ static int containers_add(struct req *r, struct str node, struct disk_uses *out,
 	sizes = arena_new_n(&r->arena, struct size_query, all.n);
 	for (size_t i = 0; i < all.n; i++)
 		if (str_eq(all.v[i].node, node))
-			sizes[i] = (struct size_query){ node, all.v[i].id, -1 };
+			sizes[i] = (struct size_query){ node, all.v[i].id, -1, true };
 	api_container_sizes(r, sizes, all.n);
 	for (size_t i = 0; i < all.n; i++) {
 		struct str kind = all.v[i].task.id.n ? STR("task") : STR("container");

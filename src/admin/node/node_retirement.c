@@ -33,7 +33,7 @@ static int64_t container_bytes(const struct removal_plan *p, const struct contai
 {
 	struct principal owner = *who(p->r);
 	struct req r = { .listener = p->r->listener, .principal = &owner };
-	struct size_query q = { c->node, c->id, -1 };
+	struct size_query q = { c->node, c->id, .bytes = -1 };
 
 	owner.login = c->account;
 	api_container_sizes(&r, &q, 1);

@@ -53,8 +53,6 @@ static int describe(struct req *r, const struct removed_volumes *all, struct rem
 static void mark_at_risk(struct req *r, const struct removed_volumes *all,
                          struct removed_listings *shown)
 {
-	struct strs asked = { 0 }, short_of_room = { 0 };
-
 	for (size_t i = 0; i < all->n; i++) {
 		struct removed_listing *it = &shown->v[i];
 		struct str node = all->v[i].node;
@@ -62,12 +60,7 @@ static void mark_at_risk(struct req *r, const struct removed_volumes *all,
 		if ((!str_is(it->state, "kept") && !str_is(it->state, "pending")) ||
 		    removed_volume_is_pinned(&all->v[i]))
 			continue;
-		if (!strs_has(&asked, node)) {
-			strs_add(&r->arena, &asked, node);
-			if (api_node_is_short(r, node))
-				strs_add(&r->arena, &short_of_room, node);
-		}
-		if (strs_has(&short_of_room, node)) {
+		if (api_pays_for_room(r, all->v[i].volume.account, node)) {
 			it->state = STR(REMOVED_AT_RISK);
 			it->expires.ns = 0;
 		}

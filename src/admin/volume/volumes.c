@@ -23,6 +23,7 @@
 #include "store/volume/volume_copy.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 int admin_choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e)
 {
@@ -251,6 +252,22 @@ int admin_move_act(struct req *r, struct err *e)
 	return reply(r, 200, migration_fields, &m, e);
 }
 
+/* Only its node knows what it holds. */
+static int size_check(struct req *r, const struct volume *v, struct str text, struct err *e)
+{
+	int64_t size, used;
+
+	if (volume_size_parse(text, &size, e))
+		return -1;
+	used = size < volume_quota(v) ? api_volume_sizes(r, v, 1)->bytes : 0;
+	if (used > size)
+		return err_set(
+			e, EINVAL,
+			"volume %.*s holds %lld MiB, which is more than %.*s; delete files first",
+			STR_ARG(v->name), (long long)howmany(used, 1 << 20), STR_ARG(text));
+	return 0;
+}
+
 int admin_volume_set(struct req *r, struct err *e)
 {
 	const struct pair given[] = {
@@ -259,10 +276,12 @@ int admin_volume_set(struct req *r, struct err *e)
 		{ STR("keep-hourly"), req_query(r, "keep-hourly") },
 		{ STR("keep-daily"), req_query(r, "keep-daily") },
 		{ STR("failover"), req_query(r, "failover") },
+		{ STR("size"), req_query(r, "size") },
 	};
 	struct volume v = { 0 }, change = { 0 }, now = { 0 };
 
-	if (volume_of(r, &v, e))
+	if (volume_of(r, &v, e) ||
+	    (req_query(r, "size").n && size_check(r, &v, req_query(r, "size"), e)))
 		return -1;
 	change.name = v.name;
 	for (size_t i = 0; i < sizeof given / sizeof *given; i++)

@@ -5,7 +5,11 @@
 #include "api/handler.h"
 #include "model/object/object.h"
 #include "sched/limits.h"
+#include "store/account/disk_holdings.h"
+#include "store/state_walk.h"
 #include "store/view_records.h"
+
+#include <sys/param.h>
 
 bool account_is_suspended_in(struct view_txn *t, struct str login)
 {
@@ -40,10 +44,13 @@ int holdings_read(struct req *r, struct view_txn *t, struct str login, struct li
 {
 	struct str key = key_make(&r->arena, KEY_STORED, login);
 	struct object_usage stored = { 0 };
+	int64_t files;
 
 	if (holdings_read_kinds(r, t, login, HOLDINGS_KINDS, out, e) ||
 	    view_get(t, &r->arena, key, object_usage_fields, &stored, e) < 0)
 		return -1;
+	files = disk_held_read(object_tree_of(t, &r->arena), login, STR_NONE).on_nodes;
+	out->disk = MIN(out->disk, INT64_MAX - files) + files;
 	out->storage = stored.bytes;
 	out->objects = stored.objects;
 	return 0;

@@ -4,7 +4,6 @@
 #include "base/budget.h"
 #include "os/fd.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #define BATCH_MAX       512 /* names in one message */
@@ -32,24 +31,12 @@ bool api_node_is_lost(struct req *r, struct str node)
 	       node_is_lost(node_seen(r, &t, &(struct nodes_seen){ 0 }, node));
 }
 
-/* For a node whose build has no OP_SIZES. */
-static void count_singly(struct req *r, bool volumes, struct size_query *q)
-{
-	struct volume_call volume = { who(r)->login, q->name };
-	struct by_id container = { q->name };
-	struct err ignored;
-
-	if (volumes)
-		api_count(r, q->node, OP_VOLUME_SIZE, volume_call_fields, &volume, &q->bytes,
-		          &ignored);
-	else
-		api_count(r, q->node, OP_SIZE, by_id_fields, &container, &q->bytes, &ignored);
-}
-
 /* Asks for as many of the first queries as make one batch. */
 static struct batch batch_start(struct req *r, bool volumes, struct size_query **v, size_t n)
 {
-	struct sizes_call call = { .account = who(r)->login, .volumes = volumes };
+	struct sizes_call call = { .account = who(r)->login,
+		                   .volumes = volumes,
+		                   .with_logs = v[0]->with_log };
 	struct batch b = { .v = v, .fd = -1 };
 	struct err e;
 
@@ -58,9 +45,6 @@ static struct batch batch_start(struct req *r, bool volumes, struct size_query *
 	if (api_node_is_lost(r, v[0]->node))
 		return b;
 	b.fd = api_stream(r, v[0]->node, OP_SIZES, sizes_call_fields, &call, NODE_TIMEOUT_MS, &e);
-	if (b.fd < 0 && e.code == ENOSYS)
-		for (size_t i = 0; i < b.n; i++)
-			count_singly(r, volumes, v[i]);
 	return b;
 }
 

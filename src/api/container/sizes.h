@@ -9,6 +9,7 @@ struct size_query {
 	struct str node; /* empty: skip it */
 	struct str name; /* a container's id or a volume's name */
 	int64_t bytes;   /* set where the node answers; -1: unknown */
+	bool with_log;   /* the same for all of a call */
 };
 
 void api_container_sizes(struct req *r, struct size_query *v, size_t n);

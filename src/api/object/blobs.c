@@ -12,23 +12,6 @@
 
 #define COMMAND_MS 30000
 
-static int tree_get(void *txn, struct arena *a, struct str key, const struct field *f, void *out,
-                    struct err *e)
-{
-	return view_get(txn, a, key, f, out, e);
-}
-
-static int tree_first(void *txn, struct str prefix, struct str from, struct pair *out,
-                      struct err *e)
-{
-	return view_first(txn, prefix, from, out, e);
-}
-
-struct object_tree object_tree_of(struct view_txn *t, struct arena *a)
-{
-	return (struct object_tree){ tree_get, tree_first, t, a, t->silent };
-}
-
 static int holder_read(struct view_txn *t, struct arena *a, const struct storage *settings,
                        struct holder *h, struct err *e)
 {

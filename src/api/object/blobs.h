@@ -8,6 +8,7 @@
 #include "object/frame.h"
 #include "object/keys.h"
 #include "object/placement.h"
+#include "store/state_walk.h"
 
 /* --- sessions (blob_session.c) --- */
 
@@ -73,7 +74,6 @@ struct storage_view {
 	struct str generation;
 };
 
-struct object_tree object_tree_of(struct view_txn *t, struct arena *a);
 int storage_view_read(struct view_txn *t, struct arena *a, struct storage_view *out, struct err *e);
 int blob_groups_read(struct view_txn *t, struct arena *a, struct blob_groups *out, struct err *e);
 /* These have a transaction of their own. */

@@ -6,6 +6,7 @@
 #include "base/rand.h"
 #include "codec/base64.h"
 #include "object/bucket.h"
+#include "store/account/disk_holdings.h"
 
 #include <bearssl_hash.h>
 #include <errno.h>
@@ -38,6 +39,24 @@ static int size_check(const struct put *p, int64_t size, struct err *e)
 	return 0;
 }
 
+/* Its objects count on the nodes' disks too, unless they are in an external bucket. */
+static int disk_room_check(struct view_txn *t, struct arena *a, struct str login, struct err *e)
+{
+	size_t stopped = disk_held_read(object_tree_of(t, a), login, STR_NONE).stopped;
+	struct storage settings = { 0 };
+
+	if (!stopped || stopped < view_count(t, STR(KEY_NODE "/")))
+		return 0;
+	if (view_get(t, a, STR(KEY_STORAGE), storage_fields, &settings, e) < 0)
+		return -1;
+	if (settings.bucket.n)
+		return 0;
+	return err_set(e, ENOSPC,
+	               "the disks are nearly full, and account %.*s is among those that hold most "
+	               "there; delete files or objects",
+	               STR_ARG(login));
+}
+
 /* Also reserves the bytes, so that the account's other uploads on this node see them. */
 static int quota_check(struct put *p, int64_t objects, int64_t size, struct err *e)
 {
@@ -49,6 +68,8 @@ static int quota_check(struct put *p, int64_t objects, int64_t size, struct err 
 
 	if (view_begin(p->o.api->view, &t, e) ||
 	    object_quota_check(object_tree_of(&t, &a), login, objects, bytes - p->freed, e))
+		return -1;
+	if (size > OBJECT_INLINE_MAX && disk_room_check(&t, &a, login, e))
 		return -1;
 	if (!p->owner.limits.storage)
 		return 0;

@@ -7,6 +7,7 @@
 #include "codec/rec.h"
 #include "model/alert.h"
 #include "model/intent.h"
+#include "model/node/disk_holding.h"
 #include "model/project/project.h"
 #include "model/remedy.h"
 #include "model/service/service.h"
@@ -56,6 +57,9 @@ static const struct problem_type {
 	{ "private-ranges", .find = find_newly_closed_ranges, .for_tenants = true },
 	{ "pool", .find = find_missing_pool, .for_tenants = true },
 	{ "full", .find = find_full_quotas, .for_accounts = true },
+	{ "disk-limit", .find = find_reached_disk_limits, .for_accounts = true },
+	{ "no-room", .check_record = check_disk_holding,
+	  RECORDS_OF(KEY_DISK_HOLDING, disk_holding) },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
 	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },
 	{ "container", .find = find_container_problems, .for_accounts = true },

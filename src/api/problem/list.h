@@ -70,7 +70,8 @@ problem_finder find_unfinished_removals;
 /* connectivity.c */
 problem_finder find_unreachable_nodes, find_taken_ports;
 /* full_quotas.c */
-problem_finder find_full_quotas;
+problem_finder find_full_quotas, find_reached_disk_limits;
+record_check check_disk_holding;
 /* data.c */
 record_check check_copies, check_snapshots;
 problem_finder find_lost_writes, find_backup_problems, find_object_problems, find_image_problems;

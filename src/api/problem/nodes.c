@@ -184,8 +184,9 @@ void check_node_disk(struct arena *a, const struct node_status *n, struct proble
 		p->level = PROBLEM_NOTICE;
 	p->text = arena_printf(
 		a,
-		"its disk has %lld %% left (%lld MiB), so it deletes removed "
-		"volumes early; `triton node df %.*s` shows what fills it, and how to free that",
+		"its disk has %lld %% left (%lld MiB), so the accounts that hold most there "
+		"lose their removed volumes and older snapshots; `triton node df %.*s` shows what "
+		"fills it, and how to free that",
 		(long long)percent, (long long)(n->disk_free >> 20), STR_ARG(n->name));
 }
 

@@ -19,12 +19,12 @@
 void check_node_quotas(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	if (n->server && !n->stale && !n->quotas)
-		p->text = arena_printf(
-			a,
-			"it has no disk quotas, so one tenant can fill its disk; mount "
-			"its data directory with prjquota, or replace it by `triton "
-			"install --data-disk DEVICE --remove %.*s`",
-			STR_ARG(n->name));
+		p->text = arena_printf(a,
+		                       "it has no disk quotas, so a tenant is held only by pausing "
+		                       "its containers; mount "
+		                       "its data directory with prjquota, or replace it by `triton "
+		                       "install --data-disk DEVICE --remove %.*s`",
+		                       STR_ARG(n->name));
 }
 
 void check_node_io_shares(struct arena *a, const struct node_status *n, struct problem *p)

@@ -1,11 +1,11 @@
 /* Deletes default snapshots: by their age and size, with their volume, and to make room. */
+#include "api/volume/default_room.h"
 #include "api/volume/default_snapshots.h"
 
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
 #include "base/log.h"
-#include "base/map_values.h"
 #include "model/volume/volume_restore.h"
 #include "store/state_walk.h"
 #include "store/volume/lasting.h"
@@ -17,150 +17,16 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define SWEEP_MS     300000 /* or the interval, if that is shorter */
-#define PRESSURE_MS  5000   /* between looks at the disks */
-#define NO_ALLOWANCE INT64_MAX
-
-/* --- room --- */
-
-struct room {
-	struct holders holders;
-	int64_t allowance;       /* on a single server */
-	enum disk_pressure most; /* that this pass gives in to */
-	int64_t claim; /* what all accounts would use if each used as much as the one under review
-	                */
-};
-
-static int64_t bytes_used(struct object_tree state)
-{
-	struct object_usage used = { 0 };
-
-	state_get(state, STR(KEY_STORED "/" EXPENDABLE_LOGIN), object_usage_fields, &used,
-	          &(struct err){ 0 });
-	return used.bytes;
-}
-
-static bool is_single_server(const struct storage_view *s)
-{
-	return s->holders.n == 1 && !s->settings.bucket.n;
-}
-
-static int room_read(struct view_txn *t, struct arena *a, struct room *out, struct err *e)
-{
-	struct storage_view s;
-
-	if (storage_view_read(t, a, &s, e))
-		return -1;
-	*out = (struct room){ s.holders, NO_ALLOWANCE, PRESSURE_HIGH, INT64_MAX };
-	if (is_single_server(&s))
-		out->allowance = default_snapshots_allowance(bytes_used(object_tree_of(t, a)),
-		                                             s.holders.v->free);
-	return 0;
-}
-
-/* The state has the free space only as it was some seconds ago. */
-static int room_measure(struct objects o, struct room *out, int64_t *used, struct err *e)
-{
-	auto_session session = { 0 };
-	struct blob_disk disk = { 0 };
-	auto_view t = { 0 };
-
-	if (view_begin(o.api->view, &t, e) || room_read(&t, o.a, out, e))
-		return -1;
-	*used = bytes_used(object_tree_of(&t, o.a));
-	view_end(&t);
-	if (out->allowance == NO_ALLOWANCE)
-		return 0;
-	if (blob_request(o.api, &session, out->holders.v->id, FRAME_SPACE,
-	                 &(struct blob_request){ 0 }, e) ||
-	    blob_decode(o.a, &session, blob_disk_fields, &disk, e))
-		return -1;
-	out->allowance = default_snapshots_allowance(*used, disk.free);
-	return 0;
-}
-
-int default_snapshots_admit(struct api *api, int64_t bytes, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct room room;
-	int64_t used;
-
-	if (room_measure((struct objects){ .api = api, .a = &a }, &room, &used, e))
-		return -1;
-	if (bytes > room.allowance - used)
-		return err_set(e, ENOSPC,
-		               "default snapshots would take more than a quarter of the free disk");
-	return 0;
-}
-
-/* History goes before the allowance is used up, so that the next snapshot still fits. An account
- * that keeps to an equal share of it gives up nothing for the others. */
-static enum disk_pressure holder_pressure(const struct room *room, const struct holder *h,
-                                          int64_t used)
-{
-	enum disk_pressure pressure = h && h->up ? h->pressure : PRESSURE_NONE;
-
-	used = MIN(used, room->claim);
-	if (used > room->allowance)
-		pressure = PRESSURE_HIGH;
-	else if (used > room->allowance / 4 * 3)
-		pressure = MAX(pressure, PRESSURE_LOW);
-	return MIN(pressure, room->most);
-}
-
-static enum disk_pressure room_pressure(const struct room *room, int64_t used)
-{
-	enum disk_pressure worst = PRESSURE_NONE;
-
-	for (size_t i = 0; i < room->holders.n; i++)
-		worst = MAX(worst, holder_pressure(room, &room->holders.v[i], used));
-	return worst;
-}
-
-/* Without the packs that the account's own snapshots keep, since no deletion here frees those. */
-static struct blob_parts expendable_parts(struct object_tree state, const struct blob_parts *all)
-{
-	struct blob_parts out = { 0 };
-
-	for (size_t i = 0; i < all->n; i++) {
-		auto_arena a = ARENA_INIT;
-		struct blob b = { 0 };
-
-		state.get(state.txn, &a, blob_key(&a, all->v[i].id), blob_fields, &b,
-		          &(struct err){ 0 });
-		if (b.copies.expendable)
-			ARENA_APPEND(state.a, &out, all->v[i]);
-	}
-	return out;
-}
-
-/* The worst of the disks that hold those of these parts that are expendable. */
-static enum disk_pressure parts_pressure(struct object_tree state, const struct room *room,
-                                         const struct blob_parts *parts)
-{
-	int64_t used = bytes_used(state);
-	enum disk_pressure worst = PRESSURE_NONE, possible = room_pressure(room, used);
-
-	for (size_t i = 0; worst < possible && i < parts->n; i++) {
-		struct blob b = { 0 };
-
-		state_get(state, blob_key(state.a, parts->v[i].id), blob_fields, &b,
-		          &(struct err){ 0 });
-		for (size_t k = 0; b.copies.expendable && k < b.copies.holders.n; k++) {
-			const struct holder *h =
-				holders_find(&room->holders, b.copies.holders.v[k]);
-
-			worst = MAX(worst, holder_pressure(room, h, used));
-		}
-	}
-	return worst;
-}
+#define SWEEP_MS    300000 /* or the interval, if that is shorter */
+#define SHORT_MS    30000  /* the same while room is short, since who pays may change */
+#define PRESSURE_MS 5000   /* between looks at the disks */
 
 /* --- one volume --- */
 
 struct review {
 	struct object_tree state;
-	const struct room *room;
+	const struct snapshot_room *room;
+	const struct snapshot_owner *owner;
 	struct str account;
 	struct site site;
 	struct volume_restore restore;
@@ -180,19 +46,51 @@ static bool is_needed(const struct review *r, const struct volume_snapshot *s)
 	        (restore_is_running(&r->restore) || r->restore.switched));
 }
 
-static void removal_add(struct review *r, const struct volume_snapshot *s, bool at_once)
+static enum disk_pressure pressure_on(const struct review *r, const struct holder *h)
 {
-	if (!is_needed(r, s))
-		ARENA_APPEND(r->state.a, &r->removals,
-		             (struct object_change){
-				     .path = s->path, .parents = true, .at_once = at_once });
+	if (!h || !strs_has(&r->owner->pays_on, h->id))
+		return PRESSURE_NONE;
+	return snapshot_pressure_on(r->room, h, snapshot_bytes_used(r->state));
 }
 
-/* Has each full disk give up its own copies. Returns false if no other disk has one of them. */
-static bool drops_add(struct review *r, const struct blob_parts *all)
+/* A holder of these parts whose room the account pays for, or NULL. */
+static const struct holder *short_holder(const struct review *r, const struct blob_parts *parts)
 {
-	const struct blob_parts parts = expendable_parts(r->state, all);
-	int64_t used = bytes_used(r->state);
+	for (size_t i = 0; r->owner->pays_on.n && i < parts->n; i++) {
+		struct blob b = { 0 };
+
+		state_get(r->state, blob_key(r->state.a, parts->v[i].id), blob_fields, &b,
+		          &(struct err){ 0 });
+		for (size_t k = 0; b.copies.expendable && k < b.copies.holders.n; k++) {
+			const struct holder *h =
+				holders_find(&r->room->holders, b.copies.holders.v[k]);
+
+			if (pressure_on(r, h))
+				return h;
+		}
+	}
+	return NULL;
+}
+
+/* It is a loss, unless the account only keeps to an allowance that it has for itself. */
+static void removal_add(struct review *r, const struct volume_snapshot *s, bool at_once,
+                        const struct holder *for_room)
+{
+	bool is_loss = for_room && (for_room->pressure || r->owner->has_neighbour);
+
+	if (!is_needed(r, s))
+		ARENA_APPEND(r->state.a, &r->removals,
+		             (struct object_change){ .path = s->path,
+		                                     .parents = true,
+		                                     .at_once = at_once,
+		                                     .for_room_on =
+		                                             is_loss ? for_room->name : STR_NONE });
+}
+
+/* Has each full disk give up its own copies, unless no other disk has one of them. */
+static void drops_add(struct review *r, const struct blob_parts *all)
+{
+	const struct blob_parts parts = snapshot_parts_expendable(r->state, all);
 	size_t before = r->drops.n;
 
 	for (const struct blob_part *part = parts.v; part < parts.v + parts.n; part++) {
@@ -205,17 +103,16 @@ static bool drops_add(struct review *r, const struct blob_parts *all)
 			struct str id = b.copies.holders.v[k];
 			const struct holder *h = holders_find(&r->room->holders, id);
 
-			if (holder_pressure(r->room, h, used) == PRESSURE_HIGH)
+			if (pressure_on(r, h) == PRESSURE_HIGH)
 				pairs_add(r->state.a, &r->drops, part->id, id);
 			else
 				remains |= h || holder_is_bucket(id);
 		}
 		if (!remains) {
 			r->drops.n = before;
-			return false;
+			return;
 		}
 	}
-	return true;
 }
 
 /* The newest one of a volume that gets no more of them does not stay for ever. */
@@ -245,7 +142,7 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 		/* A snapshot that the account has asked for may be building on it. */
 		bool is_old = !(present && r->plan.pending) &&
 		              (FIND_BY(&expired, name, s->name) || is_abandoned(r, s));
-		enum disk_pressure yields_to = newest ? PRESSURE_HIGH : PRESSURE_LOW;
+		const struct holder *is_short = short_holder(r, &parts[i]);
 		int readable = snapshot_is_readable(r->state, s,
 		                                    (struct copy_query){ .patient = true }, e);
 
@@ -254,11 +151,12 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 		/* No other will be taken, and a holder that is down may come back. */
 		if (newest && node_is_lost(&r->site.home))
 			continue;
-		if (orphan || (parts_pressure(r->state, r->room, &parts[i]) >= yields_to &&
-		               !(newest && drops_add(r, &parts[i]))))
-			removal_add(r, s, true);
-		else if (!readable || is_old)
-			removal_add(r, s, false);
+		if (orphan || !readable || is_old)
+			removal_add(r, s, orphan || is_short, NULL);
+		else if (is_short && newest)
+			drops_add(r, &parts[i]);
+		else if (is_short)
+			removal_add(r, s, true, is_short);
 	}
 	return 0;
 }
@@ -278,9 +176,8 @@ static int drafts_review(struct review *r, struct str volume, int64_t newest_ns,
 			return -1;
 		if (i + 1 < all.n || s->order <= newest_ns ||
 		    agreed_known_ns() - s->order > NS_PER_DAY ||
-		    !snapshot_is_of(s, &r->site.volume) ||
-		    parts_pressure(r->state, r->room, &parts) != PRESSURE_NONE)
-			removal_add(r, s, true);
+		    !snapshot_is_of(s, &r->site.volume) || short_holder(r, &parts))
+			removal_add(r, s, true, NULL);
 	}
 	return 0;
 }
@@ -321,12 +218,15 @@ static int volume_review(struct review *r, struct str volume, struct err *e)
 	return 0;
 }
 
-static int volume_prune(struct api *api, const struct room *room, struct str account,
-                        struct str volume, struct err *e)
+static int volume_prune(struct api *api, const struct snapshot_room *room,
+                        const struct snapshot_owner *owner, struct str volume, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
-	struct review r = { .state = object_tree_of(&t, &a), .room = room, .account = account };
+	struct review r = { .state = object_tree_of(&t, &a),
+		            .room = room,
+		            .owner = owner,
+		            .account = owner->account };
 
 	if (view_begin(api->view, &t, e) || volume_review(&r, volume, e))
 		return -1;
@@ -346,115 +246,35 @@ static int volume_prune(struct api *api, const struct room *room, struct str acc
 
 int default_snapshots_prune(struct api *api, struct str account, struct str volume, struct err *e)
 {
-	return volume_prune(api, &(struct room){ .allowance = NO_ALLOWANCE }, account, volume, e);
+	return volume_prune(api, &(struct snapshot_room){ .allowance = NO_ALLOWANCE },
+	                    &(struct snapshot_owner){ .account = account }, volume, e);
 }
 
 /* --- all volumes --- */
 
-static int directories_get(struct objects o, struct str path, struct strs *out, struct err *e)
-{
-	auto_view t = { 0 };
-
-	return view_begin(o.api->view, &t, e)
-	               ?: snapshot_directories(object_tree_of(&t, o.a), path, out, e);
-}
-
-struct consumer {
-	struct str account;
-	int64_t bytes;
-};
-
-DEFINE_LIST(consumers, struct consumer);
-
-static int consumer_measure(struct api *api, struct consumer *c, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	auto_map counted = { 0 };
-	auto_view t = { 0 };
-	struct volume_snapshots lists[2];
-
-	if (view_begin(api->view, &t, e) ||
-	    snapshots_list_default(object_tree_of(&t, &a), c->account, STR_NONE, &lists[0], e) ||
-	    snapshots_list_drafts(object_tree_of(&t, &a), c->account, STR_NONE, &lists[1], e))
-		return -1;
-	for (const struct volume_snapshots *all = lists; all < lists + 2; all++)
-		for (size_t i = 0; i < all->n; i++) {
-			auto_arena scratch = ARENA_INIT;
-			struct blob_parts parts;
-
-			if (snapshot_parts(object_tree_of(&t, &scratch), &all->v[i], &parts, e))
-				return -1;
-			parts = expendable_parts(object_tree_of(&t, &scratch), &parts);
-			for (size_t k = 0; k < parts.n; k++)
-				if (!map_put(&counted, parts.v[k].id, c))
-					c->bytes += parts.v[k].size;
-		}
-	return 0;
-}
-
-static int largest_first(const void *a, const void *b)
-{
-	const struct consumer *x = a, *y = b;
-
-	return (x->bytes < y->bytes) - (x->bytes > y->bytes);
-}
-
-/* Their bytes matter only on a single server that has several accounts. Otherwise they stay 0. */
-static int consumers_read(struct objects o, const struct room *room, struct consumers *out,
-                          struct err *e)
-{
-	struct strs accounts;
-
-	if (directories_get(o, STR(DEFAULT_SNAPSHOT_ROOT), &accounts, e))
-		return -1;
-	*out = (struct consumers){ arena_new_n(o.a, struct consumer, accounts.n + 1), accounts.n };
-	for (size_t i = 0; i < out->n; i++) {
-		out->v[i].account = accounts.v[i];
-		if (room->allowance != NO_ALLOWANCE && out->n > 1 &&
-		    consumer_measure(o.api, &out->v[i], e))
-			return -1;
-	}
-	qsort(out->v, out->n, sizeof *out->v, largest_first);
-	return 0;
-}
-
-static int sweep_pass(struct objects o, struct room room, struct err *e)
-{
-	struct consumers all;
-	struct strs volumes;
-
-	if (consumers_read(o, &room, &all, e))
-		return -1;
-	for (const struct consumer *c = all.v; c < all.v + all.n; c++) {
-		struct str path = arena_printf(o.a, DEFAULT_SNAPSHOT_ROOT "/%s", c->account.p);
-
-		if (all.n > 1) /* also the largest: the room may be taken by another's upload */
-			room.claim = c->bytes * (int64_t)all.n;
-		if (directories_get(o, path, &volumes, e) ||
-		    (!volumes.n && object_remove(o, path, e) && e->code != ENOTEMPTY))
-			return -1;
-		for (size_t k = 0; k < volumes.n; k++)
-			if (volume_prune(o.api, &room, c->account, volumes.v[k], e))
-				return -1;
-	}
-	return 0;
-}
-
-/* The history of all volumes goes before the newest snapshot of any. */
 int default_snapshots_sweep(struct api *api, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	const struct objects o = { .api = api, .a = &a };
-	struct room room;
+	struct snapshot_owners all;
+	struct snapshot_room room;
+	struct strs volumes;
 	int64_t used;
 
-	if (room_measure(o, &room, &used, e))
+	if (snapshot_room_measure(o, &room, &used, e) ||
+	    snapshot_owners_read(o, &room, used, &all, e))
 		return -1;
-	room.most = PRESSURE_LOW;
-	if (sweep_pass(o, room, e))
-		return -1;
-	room.most = PRESSURE_HIGH;
-	return room_pressure(&room, used) == PRESSURE_HIGH ? sweep_pass(o, room, e) : 0;
+	for (const struct snapshot_owner *it = all.v; it < all.v + all.n; it++) {
+		struct str path = arena_printf(&a, DEFAULT_SNAPSHOT_ROOT "/%s", it->account.p);
+
+		if (snapshot_directories_get(o, path, &volumes, e) ||
+		    (!volumes.n && object_remove(o, path, e) && e->code != ENOTEMPTY))
+			return -1;
+		for (size_t k = 0; k < volumes.n; k++)
+			if (volume_prune(api, &room, it, volumes.v[k], e))
+				return -1;
+	}
+	return 0;
 }
 
 static void sweep(struct req *r, struct str unused)
@@ -472,20 +292,21 @@ void default_retention_scan(struct api *api, struct view_txn *t)
 	static enum disk_pressure last;
 	auto_arena a = ARENA_INIT;
 	struct object_tree state = object_tree_of(t, &a);
-	int64_t now_ms = clock_mono_ms(), used = bytes_used(state), period_ms;
+	int64_t now_ms = clock_mono_ms(), used = snapshot_bytes_used(state), period_ms;
 	enum disk_pressure pressure;
-	struct room room;
+	struct snapshot_room room;
 	struct err e;
 
 	if (!used || now_ms - looked_ms < PRESSURE_MS)
 		return;
 	looked_ms = now_ms;
-	if (room_read(t, &a, &room, &e) || !holder_is_first_up(&room.holders, api->node_id))
+	if (snapshot_room_read(t, &a, &room, &e) ||
+	    !holder_is_first_up(&room.holders, api->node_id))
 		return;
-	pressure = room_pressure(&room, used);
+	pressure = snapshot_pressure(&room, used);
 	period_ms = default_snapshot_interval(state) / NS_PER_MS ?: SWEEP_MS;
 	if (pressure > last || pressure == PRESSURE_HIGH ||
-	    now_ms - swept_ms >= MIN(period_ms, SWEEP_MS)) {
+	    now_ms - swept_ms >= MIN(period_ms, pressure ? SHORT_MS : SWEEP_MS)) {
 		swept_ms = now_ms;
 		background_run(api, sweep, STR(OPERATOR_ACCOUNT), STR(""));
 	}

@@ -23,7 +23,8 @@ int default_snapshots_sweep(struct api *api, struct err *e);
 /* Deletes those of one volume that are no longer kept. */
 int default_snapshots_prune(struct api *api, struct str account, struct str volume, struct err *e);
 
-/* ENOSPC if so many more bytes would exceed their share of a single server's disk. */
-int default_snapshots_admit(struct api *api, int64_t bytes, struct err *e);
+/* default_room.c: ENOSPC if so many more bytes would exceed their share of a single server's disk.
+ */
+int default_snapshots_admit(struct api *api, struct str account, int64_t bytes, struct err *e);
 
 #endif

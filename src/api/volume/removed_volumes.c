@@ -3,17 +3,15 @@
 #include "api/handler.h"
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/node/tidy.h"
+#include "model/node/disk_holding.h"
 #include "model/volume/removed_volume.h"
 #include "store/view_records.h"
-
-#define ASK_MS 2000
 
 /* The causes in the event "purge" (store/cmd/removed_volume.c). */
 static const struct {
 	const char *cause, *sentence;
 } causes[] = {
-	{ "disk full", "their node had less than a sixth of its disk free" },
+	{ "disk full", "their node was short of disk space" },
 	{ "disk limit", "they did not fit into the account's disk limit" },
 	{ "too many", "the account had too many removed volumes" },
 	{ "expired", "their time was over" },
@@ -34,14 +32,13 @@ int64_t removed_count_on(struct view_txn *t, struct str node)
 	return count;
 }
 
-bool api_node_is_short(struct req *r, struct str node)
+bool api_pays_for_room(struct req *r, struct str account, struct str node)
 {
-	struct node_info info = { 0 };
-	struct err ignored;
+	struct disk_holding it = { 0 };
 
-	return api_on(r, node, OP_NODE_INFO, NULL, NULL, node_info_fields, &info, NULL, 0, NULL,
-	              NULL, ASK_MS, &ignored) == 0 &&
-	       disk_is_short(info.disk, info.disk_free);
+	api_get(r, key_make(&r->arena, KEY_DISK_HOLDING, account, node), disk_holding_fields, &it,
+	        &(struct err){ 0 });
+	return it.pays;
 }
 
 static bool is_purge_of(const struct event *ev, struct str account, struct str ref)
@@ -116,7 +113,7 @@ void api_restore_check_kept(struct req *r, struct volume_restore *restore)
 		restore->unkept = STR("keep-removed is off");
 		return;
 	}
-	is_short = api_node_is_short(r, restore->source);
+	is_short = api_pays_for_room(r, restore->account, restore->source);
 	if (!running && !has_replaced_files(r, restore))
 		restore->unkept = api_removed_why_gone(r, restore->volume, restore->created.ns);
 	else if (is_short)

@@ -8,8 +8,8 @@
 /* Of all accounts. The old copies of moves do not count, since their volumes have those files. */
 int64_t removed_count_on(struct view_txn *t, struct str node);
 
-/* Asks the node whether its disk is so full that it gives them up. False if it does not answer. */
-bool api_node_is_short(struct req *r, struct str node);
+/* Whether the node's disk is so full that the account gives up those that it has there. */
+bool api_pays_for_room(struct req *r, struct str account, struct str node);
 
 /* Says why the caller's newest removed volume with this name or id was given up, if that happened
  * at or after `since_ns` and the event is still there. Otherwise it is empty. */

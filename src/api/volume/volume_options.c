@@ -1,5 +1,4 @@
 /* Options of volumes: what Docker's driver "local" takes. */
-#include "base/size.h"
 #include "api/network/ports.h"
 #include "base/ip.h"
 #include "model/volume/drbd_volume.h"
@@ -107,8 +106,8 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 		return err_set(e, EINVAL, "missing required option: \"type\"");
 	if (limit.n && type.n)
 		return err_set(e, EINVAL, "size is for volumes without a type; a tmpfs has it in its options (o=size=...)");
-	if (limit.n && (size_parse(limit, size, e) || *size < 1 << 20))
-		return err_set(e, EINVAL, "invalid size of a volume: %.*s (at least 1m)", STR_ARG(str_head(limit, 40)));
+	if (limit.n && volume_size_parse(limit, size, e))
+		return -1;
 	if (drbd_volume_options_check(options, *size, e))
 		return -1;
 	if (volume_is_nfs(options))

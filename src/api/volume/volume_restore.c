@@ -150,6 +150,7 @@ int api_volume_restore(struct req *r, struct volume *in, struct volume *out, str
 		return -1;
 	in->hold = STR(HOLD_RESTORE);
 	in->disk = volume_archive_quota(&archive);
+	in->arriving = archive.size;
 	if (api_command(r, CMD_VOLUME_CREATE, volume_fields, in, volume_fields, out, e))
 		return -1;
 	if (fill(r, out, &archive, e)) {

@@ -171,7 +171,7 @@ static int admit_default(struct snapshot_store *s, int64_t bytes, struct err *e)
 	/* A first snapshot that cannot fit is not even begun. */
 	if (!s->parts.n)
 		bytes = MAX(bytes, t->status.progress.total);
-	return default_snapshots_admit(api_of(t->r), bytes, e);
+	return default_snapshots_admit(api_of(t->r), who(t->r)->login, bytes, e);
 }
 
 static int attempt(struct taker *k, struct err *e)

@@ -29,7 +29,6 @@ const struct field account_fields[] = {
 	FIELD(22, account, default_network, "default_network", FIELD_OMIT_EMPTY),
 	FIELD(5, account, id,        "id",       0),
 	FIELD_OBJ(6, account, limits, "limits",  0, limits_fields),
-	FIELD(104, account, counts_standbys, "counts_standbys", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(account, unknown),
 	FIELD_END
 };

@@ -24,7 +24,6 @@ struct account {
 	struct str default_network;                   /* id; "bridge" counts when it is empty or gone */
 	struct str id;                                /* a UUID, what the original calls account id */
 	struct limits limits;                         /* in the whole data center (sched/limits.h); 0: none */
-	bool       counts_standbys;                   /* false in one of release 0.4.0 (store/account/account_limits.h) */
 	struct str unknown;
 };
 extern const struct field account_fields[];

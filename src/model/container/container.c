@@ -499,7 +499,6 @@ const struct field container_size_fields[] = {
 	FIELD_OBJ(12, container, resources, "resources", 0, resources_fields),
 	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD_OBJ(72, container, former,    "former",    0, resources_fields),
-	FIELD(74, container, disk_most,     "disk_most", 0),
 	FIELD_OBJ(75, container, booking,    "booking",   0, booking_fields),
 	FIELD_END
 };

@@ -1,4 +1,5 @@
 #include "model/image/image.h"
+#include "base/size.h"
 
 #include <errno.h>
 
@@ -102,6 +103,7 @@ const struct field volume_fields[] = {
 	FIELD(10, volume, mode,     "mode",       FIELD_NO_JSON),
 	FIELD(11, volume, disk,     "disk",       FIELD_NO_JSON),
 	FIELD(190, volume, hold,    "hold",       FIELD_NO_JSON),
+	FIELD(290, volume, arriving, "arriving",  FIELD_NO_JSON | FIELD_OMIT_EMPTY),
 	FIELD(151, volume, networks, "networks",  FIELD_NO_JSON),
 	FIELD(152, volume, affinities, "affinities", FIELD_NO_JSON),
 	FIELD(85, volume, bind, "bind", FIELD_NO_JSON | FIELD_OMIT_EMPTY),
@@ -116,7 +118,8 @@ const struct field volume_fields[] = {
 const struct field volume_size_fields[] = {
 	FIELD(6, volume, options, "DriverOpts", 0),
 	FIELD(9, volume, size,    "size",       0),
-	FIELD(11, volume, disk,   "disk",       0),
+	FIELD(190, volume, hold,  "hold",       0),
+	FIELD(290, volume, arriving, "arriving", 0),
 	FIELD_END
 };
 
@@ -125,6 +128,13 @@ int64_t volume_quota(const struct volume *v)
 	const struct str *type = pairs_get(&v->options, STR("type"));
 
 	return type && type->n ? 0 : v->size ? v->size : v->disk;
+}
+
+int volume_size_parse(struct str text, int64_t *size, struct err *e)
+{
+	if (size_parse(text, size, e) || *size < 1 << 20)
+		return err_set(e, EINVAL, "invalid size of a volume: %.*s (at least 1m)", STR_ARG(str_head(text, 40)));
+	return 0;
 }
 
 const struct field network_fields[] = {

@@ -69,6 +69,7 @@ struct volume {
 	int64_t      size, mode;                      /* what `options` say: bytes at most, of a tmpfs also the mode of its root; 0: not said */
 	int64_t      disk;                            /* bytes: the largest disk of a container that had it, which is its quota without `size` */
 	struct str   hold;                            /* why no new container may use it now (model/volume/migration.h); usually "" */
+	int64_t      arriving;                        /* bytes of the snapshot that fills it, while `hold` says so */
 	struct strs  networks;                        /* ids; its containers must be on one of them (store/volume/volume_terms.h) */
 	struct str   affinities;                      /* that chose its first home, as in the label of sched/rules.h */
 	struct pairs bind;                            /* an ordinary account's type, o and device (model/volume/binds.h); then `options` is empty */
@@ -76,10 +77,11 @@ struct volume {
 	struct str   unknown;
 };
 extern const struct field volume_fields[];
-extern const struct field volume_size_fields[];       /* of the same record: for volume_quota() */
+extern const struct field volume_size_fields[];       /* of the same record: for volume_booked_bytes() */
 int64_t volume_quota(const struct volume *v);         /* bytes that it may take of its node's disk; 0 for memory and paths of the machine */
 /* Snapshots and backups refer to this. It is the time of its first creation, which no other volume shares. */
 static inline int64_t volume_id(const struct volume *v) { return v->past.id ?: v->created.ns; }
+int volume_size_parse(struct str text, int64_t *size, struct err *e); /* of the option size. EINVAL */
 int volume_name_check(struct str name, struct err *e);  /* EINVAL in Docker's words */
 
 struct network {

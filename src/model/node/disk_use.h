@@ -7,8 +7,7 @@
 struct disk_use {
 	struct str kind; /* "container", "task" or "volume" */
 	struct str account, name;
-	int64_t bytes; /* of a container, only what it has written outside its volumes; -1: unknown
-	                */
+	int64_t bytes; /* of a container, its log and its files outside volumes; -1: unknown */
 };
 extern const struct field disk_use_fields[];
 

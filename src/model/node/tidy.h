@@ -12,10 +12,16 @@ static inline bool disk_is_short(int64_t size, int64_t free)
 	return free < size / 6;
 }
 
+/* The bytes that a node keeps from its largest account (sched/disk_shares.h). */
+static inline int64_t disk_reserve(int64_t size)
+{
+	return size / 10 < DISK_PLENTY ? size / 10 : DISK_PLENTY;
+}
+
 /* Whether it also gives up what cannot be had again. Both numbers are bytes. */
 static inline bool disk_is_nearly_full(int64_t size, int64_t free)
 {
-	return free < size / 10 && free < DISK_PLENTY;
+	return free < disk_reserve(size);
 }
 
 enum tidy_stage {
@@ -32,6 +38,7 @@ struct tidy {
 	int64_t count;
 	bool building;   /* a build runs on the node */
 	bool spare_lost; /* CMD_REMOVED_TIDY: the writes that a lost node has brought back stay */
+	struct strs payers; /* CMD_REMOVED_TIDY: only these accounts give up anything for room */
 };
 extern const struct field tidy_fields[];
 

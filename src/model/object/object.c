@@ -179,6 +179,7 @@ const struct field object_change_fields[] = {
 	FIELD(136, object_change, set_acl, "set_acl", 0),
 	FIELD(120, object_change, for_client, "for_client", 0),
 	FIELD(161, object_change, at_once, "at_once", 0),
+	FIELD(290, object_change, for_room_on, "for_room_on", 0),
 	FIELD_END,
 };
 

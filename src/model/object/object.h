@@ -228,6 +228,8 @@ struct object_change {
 	bool bypass;     /* of a lock in governance mode */
 	bool for_client; /* not the account itself, so it changes no snapshot (object/reserved.h) */
 	bool at_once;    /* _REMOVE: the room is needed, so readers get no time to finish */
+	struct str
+		for_room_on; /* _REMOVE of a default snapshot: the name of the node that needs it */
 	struct object object;
 	struct object_conditions conditions;
 	bool parents;             /* make missing ones; with _REMOVE, remove those left empty */

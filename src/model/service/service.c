@@ -130,7 +130,6 @@ const struct field task_template_fields[] = {
 	FIELD(1, task_template, hash, "hash", 0),
 	FIELD(2, task_template, json, "json", 0),
 	FIELD_OBJ(3, task_template, container, "container", 0, container_fields),
-	FIELD(104, task_template, counts_standbys, "counts_standbys", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task_template, unknown),
 	FIELD_END,
 };

@@ -232,7 +232,6 @@ struct task_template {
 	struct str hash;
 	struct raw json;            /* Docker's TaskSpec, for inspect */
 	struct container container; /* as for CMD_CONTAINER_CREATE, with placeholders */
-	bool counts_standbys; /* it takes more than in 0.4.0 (store/account/account_limits.h) */
 	struct str unknown;
 };
 extern const struct field task_template_fields[];

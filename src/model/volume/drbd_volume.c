@@ -1,8 +1,10 @@
 #include "model/volume/drbd_volume.h"
 
 #include "model/keys.h"
+#include "model/volume/migration.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define PUBLIC_FIELDS                                                                             \
 	FIELD(1, drbd_volume, account, "account", 0), FIELD(2, drbd_volume, volume, "volume", 0), \
@@ -124,4 +126,11 @@ int drbd_volume_options_check(const struct pairs *options, int64_t size, struct 
 		return err_set(e, EINVAL,
 		               "copies=2 needs a size of at least 16m, as in -o copies=2,size=20g");
 	return 0;
+}
+
+int64_t volume_booked_bytes(const struct volume *v)
+{
+	if (volume_has_two_copies(&v->options))
+		return MIN(v->size, INT64_MAX / 2) * 2;
+	return str_is(v->hold, HOLD_RESTORE) ? v->arriving : 0;
 }

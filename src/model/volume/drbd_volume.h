@@ -82,4 +82,9 @@ void drbd_volume_options_split(struct arena *a, struct pairs *options);
 /* EINVAL. `size`: what that option says, or 0. */
 int drbd_volume_options_check(const struct pairs *options, int64_t size, struct err *e);
 
+/* What a volume takes of its account's disk limit without being measured: both copies of one that
+ * has two, or the snapshot that fills it. Otherwise 0. */
+struct volume;
+int64_t volume_booked_bytes(const struct volume *v);
+
 #endif

@@ -33,6 +33,7 @@
 #include "node/service/services.h"
 #include "node/telemetry/meter.h"
 #include "node/volume/orphans.h"
+#include "node/volume/disk_holders.h"
 #include "node/volume/removed.h"
 #include "node/container/spec.h"
 #include "node/container/start.h"
@@ -551,6 +552,8 @@ int life_limits(struct node_role *n, struct view_txn *t, struct str id, struct e
 	spec_limits(&a, &l->rec, &s);
 	if (runtime_disk_grow(&n->rt, id, s.disk, e)) /* a smaller one comes with its next start: it may be in use, and no write would succeed */
 		return -1;
+	s.disk_room = disk_holder_room(t, l->account);
+	runtime_container_confine(&n->rt, &s);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
 		return err_sys(e, "socketpair");
 	pid = proc_clone(0, -1, NULL, e);
@@ -610,6 +613,8 @@ void life_events(struct node_role *n, struct view_txn *t)
 		}
 		if (str_is(ev.type, "volume") && !str_is(ev.action, "mount") && !str_is(ev.action, "unmount"))
 			removed_look_soon(n);
+		if (str_is(ev.action, "destroy") || str_is(ev.action, "purge") || str_is(ev.action, "die") || str_is(ev.action, "update"))
+			disk_holder_changed(ev.account, str_is(ev.type, "volume") && str_is(ev.action, "update"));
 		firewall_event(t, &ev);
 		net_event(n, &ev);
 		door_event(&ev);

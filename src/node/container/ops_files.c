@@ -3,6 +3,7 @@
 
 #include "node/service/ended_tasks.h"
 #include "node/image/parts.h"
+#include "node/volume/disk_holders.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/handlers.h"
 #include "node/container/life.h"
@@ -33,13 +34,11 @@ static int files_find(struct ipc_req *r, struct str account, struct str id, bool
 	build_inputs_add(r->arena, s);
 	if (drbd_volumes_check_container(n, &t, &c, e) || shares_spec(n, &t, r->arena, &c, s, e) || runtime_create(&n->rt, id, s->disk, e))
 		return -1;
-	for (size_t i = 0; i < s->mounts.n; i++) {
-		const struct runtime_mount *m = &s->mounts.v[i];
-
-		if (m->kind == MOUNT_VOLUME &&
-		    runtime_volume_create(&n->rt, c.account, str_drop(m->source, c.account.n + 1), m->created_ns, m->tmpfs_size ? m->tmpfs_size : s->disk, e))
+	s->disk_room = disk_holder_room(&t, c.account);
+	runtime_container_confine(&n->rt, s);
+	for (size_t i = 0; i < s->mounts.n; i++)
+		if (s->mounts.v[i].kind == MOUNT_VOLUME && runtime_volume_prepare(&n->rt, s, &s->mounts.v[i], e))
 			return -1;
-	}
 	*init = l ? life_init(l) : 0;
 	return 0;
 }

@@ -268,7 +268,7 @@ static void log_options(const struct container *c, struct runtime_spec *s)
 		size_parse(*size, &s->log_max_size, &ignored);
 	if (files)
 		str_to_i64(*files, &s->log_max_file);
-	/* No log grows without end: it is not on the container's disk, so no quota counts it. */
+	/* No log grows without end, also where its account has no disk limit. */
 	if (s->log_max_size <= 0) {
 		s->log_max_size = LOG_TOTAL_MAX / s->log_max_file;
 		s->log_max_size = s->log_max_size < LOG_SIZE_DEFAULT ? s->log_max_size : LOG_SIZE_DEFAULT;

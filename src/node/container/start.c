@@ -1,5 +1,7 @@
 /* The start of a container: what it needs is looked for here, then a child, which becomes its shim, makes it. What becomes of that it tells
  * as an event (node/container/life.c). */
+#include "model/door/door.h"
+#include "node/volume/disk_holders.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/container/start.h"
 #include "node/image/parts.h"
@@ -141,6 +143,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (grant_of(c) && grant_holds(t, a, c, e))
 		return -1;
 	spec_make(a, c, s);
+	s->disk_room = container_is_door(c) ? 0 : disk_holder_room(t, c->account);
 	if (secret_mounts_fill(n, t, a, c, s, e))
 		return -1;
 	if (container_is_vm(c) && vm_spec(n, t, a, c, s, e))

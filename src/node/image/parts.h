@@ -26,10 +26,15 @@ void repull_start(struct node_role *n);
 
 /* --- making room before the node's disk fills (tidy.c, model/node/tidy.h) --- */
 
-/* Begins a round if the disk is short of space, and the last round is over. */
 int64_t tidy_bytes_lacking(const struct node_role *n); /* 0: the disk has room */
 bool tidy_is_urgent(const struct node_role *n);        /* disk_is_nearly_full() */
+
+/* Begins a round if the disk is short of space, and the last round is over. */
 void tidy_sweep(struct node_role *n, struct view_txn *t);
+/* The same, but only until a round of this shortage has freed nothing. Then it is exhausted, and
+ * accounts begin to pay. */
+void tidy_follow_disk(struct node_role *n, struct view_txn *t, bool is_short);
+bool tidy_is_exhausted(void);
 
 /* As images_sweep(), and at once. It keeps nothing for the images whose keys are in `elsewhere`, or
  * for the containers of other nodes. */

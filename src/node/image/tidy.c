@@ -10,7 +10,6 @@
 #include "model/image/build.h"
 #include "model/node/tidy.h"
 #include "node/report.h"
-#include "node/volume/removed.h"
 #include "sched/copies.h"
 #include "store/image/image_census.h"
 #include "store/view_records.h"
@@ -26,6 +25,7 @@ static struct {
 	size_t next;
 	struct tidy ask;
 	int64_t count, rested_ms;
+	bool is_exhausted; /* the last round of this shortage has freed nothing */
 } self;
 
 int64_t tidy_bytes_lacking(const struct node_role *n)
@@ -80,6 +80,7 @@ static void round_end(struct node_role *n)
 		log_info("the disk is short of space, so the node has deleted what it can do "
 		         "without",
 		         L("what", what[self.ask.stage]), L("count", self.count));
+	self.is_exhausted = !self.count;
 	self.rested_ms = clock_mono_ms() + REST_MS;
 	self.accounts = (struct strs){ 0 };
 	arena_release(&self.arena);
@@ -134,8 +135,7 @@ void tidy_sweep(struct node_role *n, struct view_txn *t)
 {
 	int64_t bytes = tidy_bytes_lacking(n);
 
-	if (!bytes || removed_may_give_room() || self.accounts.n ||
-	    clock_mono_ms() < self.rested_ms)
+	if (!bytes || self.accounts.n || clock_mono_ms() < self.rested_ms)
 		return;
 	auto_records all = view_keys(t, STR(KEY_ACCOUNT "/"), NULL);
 
@@ -147,4 +147,18 @@ void tidy_sweep(struct node_role *n, struct view_txn *t)
 	self.next = 0;
 	if (self.accounts.n)
 		ask_next(n, NULL, STR_NONE);
+	else
+		self.is_exhausted = true;
+}
+
+void tidy_follow_disk(struct node_role *n, struct view_txn *t, bool is_short)
+{
+	self.is_exhausted &= is_short;
+	if (is_short && !self.is_exhausted)
+		tidy_sweep(n, t);
+}
+
+bool tidy_is_exhausted(void)
+{
+	return self.is_exhausted;
 }

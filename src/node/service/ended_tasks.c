@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "model/keys.h"
-#include "node/image/parts.h"
+#include "node/volume/disk_holders.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -23,7 +23,7 @@ void ended_task_sweep(struct node_role *n, struct view_txn *t, struct str accoun
 	auto_arena a = ARENA_INIT;
 	struct err e;
 
-	if ((has_disk_limit(t, account) || tidy_bytes_lacking(n)) &&
+	if ((has_disk_limit(t, account) || disk_holder_pays(account)) &&
 	    view_get(t, &a, key_make(&a, KEY_CONTAINER, account, id), container_size_fields, &c,
 	             NULL) == 1 &&
 	    c.task.retired && runtime_layer_remove(&n->rt, account, id, &e))

@@ -13,6 +13,7 @@
 #include "node/image/parts.h"
 #include "node/recover.h"
 #include "node/report.h"
+#include "node/volume/disk_holders.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/volume/transfer.h"
 #include "os/path.h"
@@ -39,6 +40,7 @@ static struct {
 	int64_t bytes;             /* of those that can be given up */
 	bool has_unmeasured;
 	int64_t wanted; /* by removed_make_room() */
+	size_t payers;  /* their number when the leader was last asked */
 	bool asking, refused;
 	int64_t answered_ms;
 } self;
@@ -229,6 +231,7 @@ int removed_bring_back(struct node_role *n, struct view_txn *t, struct str accou
 static void reported(void *ctx, const struct err *e, struct str payload)
 {
 	(void)payload;
+	disk_holder_changed(self.account, false);
 	self.id = self.account = STR_NONE;
 	arena_release(&self.arena);
 	loop_after(&((struct node_role *)ctx)->loop, &self.look, e ? WATCH_MS : 0);
@@ -403,10 +406,16 @@ static bool has_entries(struct node_role *n, const char *dir)
 static void ask_to_tidy(struct node_role *n, bool has_expired)
 {
 	int64_t since_ms = clock_mono_ms() - self.answered_ms;
+	bool is_urgent = self.wanted || tidy_is_urgent(n);
+	auto_arena a = ARENA_INIT;
 	struct tidy q = { .bytes = MAX(tidy_bytes_lacking(n), self.wanted),
-		          .spare_lost = !self.wanted && !tidy_is_urgent(n) };
+		          .spare_lost = !is_urgent,
+		          .payers = disk_holders_paying(&a, self.wanted) };
 
-	if (since_ms < WATCH_MS || (since_ms < TRASH_WAIT_MS && has_entries(n, "fs/trash")))
+	self.refused &= q.payers.n == self.payers;
+	self.payers = q.payers.n;
+	if (!q.payers.n || (!is_urgent && !tidy_is_exhausted()) || since_ms < WATCH_MS ||
+	    (since_ms < TRASH_WAIT_MS && has_entries(n, "fs/trash")))
 		q.bytes = 0;
 	if (self.asking || (!q.bytes && !has_expired) || (self.refused && since_ms < REFUSED_MS))
 		return;
@@ -462,7 +471,8 @@ static void look(struct loop_timer *timer)
 	self.bytes = 0;
 	for (const struct removed_volume *it = all.v; it < all.v + all.n; it++) {
 		tend(n, &t, it);
-		self.bytes += removed_volume_is_pinned(it) ? 0 : it->bytes;
+		if (!removed_volume_is_pinned(it) && disk_holder_is_large(it->volume.account))
+			self.bytes += it->bytes;
 	}
 	delete_unknown(n, &all);
 	if (all.n || has_entries(n, STAGING_DIR))
@@ -478,11 +488,6 @@ void removed_look_soon(struct node_role *n)
 	self.watch.fire = watch;
 	if (!self.look.slot)
 		loop_after(&n->loop, &self.look, SOON_MS);
-}
-
-bool removed_may_give_room(void)
-{
-	return self.count && (!self.refused || self.has_unmeasured);
 }
 
 int64_t removed_reclaimable(void)

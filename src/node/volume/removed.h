@@ -11,9 +11,7 @@
 
 /* Looks after them soon: sets aside, measures, reports and deletes. */
 void removed_look_soon(struct node_role *n);
-/* For a node that is short of room: whether removed volumes may still give it some. */
-bool removed_may_give_room(void);
-/* The bytes that they would give, as of the last look. */
+/* The bytes that they would give to a node that is short of room, as of the last look. */
 int64_t removed_reclaimable(void);
 /* Something needs this many bytes at once, and has not got them. */
 void removed_make_room(struct node_role *n, int64_t bytes);

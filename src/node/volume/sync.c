@@ -1,5 +1,6 @@
 /* OP_SYNC and OP_SYNC_IMAGE: start the worker that serves one session of a sync, on a volume or on
  * the files of an image. */
+#include "node/volume/disk_holders.h"
 #include "node/volume/transfer.h"
 
 #include "base/log.h"
@@ -116,6 +117,7 @@ int node_volume_open(struct node_role *n, struct arena *a, const struct volume_c
 	if (drbd_volumes_check(n, &t, q->account, q->name, e) ||
 	    runtime_volume_create(&n->rt, q->account, q->name, v.created.ns, volume_quota(&v), e))
 		return -1;
+	runtime_volume_confine(&n->rt, q->account, q->name, disk_holder_room(&t, q->account));
 	return runtime_volume_open(&n->rt, q->account, q->name, e);
 }
 

@@ -1,68 +1,35 @@
 #include "store/account/account_limits.h"
 
-#include "base/find.h"
-#include "model/keys.h"
 #include "sched/limits.h"
+#include "store/account/disk_holdings.h"
 #include "store/books.h"
-#include "store/service/task.h"
+#include "store/volume/places.h"
+
+#include <sys/param.h>
 
 int account_limits_check(struct command_env *c, struct str login, const struct limits *before,
                          struct err *e)
 {
+	struct limits was = *before, after;
 	struct account a = { 0 };
-	struct limits after;
 
 	if (account_get(c, login, &a, e) < 0 || books_read(c->t, login, &after, e))
 		return -1;
-	if (a.counts_standbys || !a.limits.disk || after.disk <= before->disk)
-		return limits_check(&a, before, &after, e);
-	if (c->placement && c->placement->spares_standbys) {
-		if (books_disk_without_standbys(c->t, login) <= a.limits.disk)
-			after.disk = before->disk;
-		return limits_check(&a, before, &after, e);
+	if (a.limits.disk && after.disk > was.disk) {
+		int64_t files = disk_held_read(command_state(c), login, STR_NONE).on_nodes;
+
+		after.disk = MIN(after.disk, INT64_MAX - files) + files;
 	}
-	if (limits_check(&a, before, &after, e))
+	return limits_check(&a, &was, &after, e);
+}
+
+int account_check_disk_room(struct command_env *c, struct err *e)
+{
+	struct disk_held held = disk_held_read(command_state(c), c->account, STR_NONE);
+	struct limits with_more = { .disk = held.on_nodes + held.in_books + 1 };
+	struct account a = { 0 };
+
+	if (account_get(c, c->account, &a, e) < 0)
 		return -1;
-	a.counts_standbys = true;
-	return txn_put(c->t, key_make(c->a, KEY_ACCOUNT, login), account_fields, &a, e);
-}
-
-static bool adds_volume(const struct container *was, const struct container *is)
-{
-	for (const struct mount_point *m = is->mounts.v; m < is->mounts.v + is->mounts.n; m++) {
-		const struct mount_point *had = FIND_BY(&was->mounts, destination, m->destination);
-
-		if (str_is(m->type, "volume") &&
-		    (!had || !str_eq(had->type, m->type) || !str_eq(had->name, m->name) ||
-		     !str_eq(pairs_value(&had->options, "size"), pairs_value(&m->options, "size"))))
-			return true;
-	}
-	return false;
-}
-
-/* A package that has been removed since tells nothing, and spec_check() refuses a new such one. */
-static bool has_larger_quota(struct command_env *c, const struct container *was,
-                             const struct container *is)
-{
-	struct resources before, after;
-	struct err ignored;
-
-	return container_resources(c, was, &before, &ignored) ||
-	       container_resources(c, is, &after, &ignored) || after.disk > before.disk;
-}
-
-int template_growth_note(struct command_env *c, const struct service *s, struct task_template *next,
-                         struct err *e)
-{
-	struct task_template was = { 0 };
-	int found = template_get(c, s, s->spec.template, &was, e);
-
-	if (!found && s->previous.template.n)
-		found = template_get(c, s, s->previous.template, &was, e);
-	if (found < 0)
-		return -1;
-	next->counts_standbys = !found || was.counts_standbys ||
-	                        adds_volume(&was.container, &next->container) ||
-	                        has_larger_quota(c, &was.container, &next->container);
-	return 0;
+	return limits_check(&a, &(struct limits){ 0 }, &with_more, e);
 }

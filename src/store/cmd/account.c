@@ -5,6 +5,7 @@
 #include "model/volume/migration.h"
 #include "model/account/rbac.h"
 #include "sched/limits.h"
+#include "store/account/disk_holdings.h"
 #include "store/cmd.h"
 #include "store/gate/gate.h"
 #include "store/network/pool.h"
@@ -49,7 +50,6 @@ COMMAND(cmd_account_put)
 	if (txn_has(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE)))
 		return err_set(e, EEXIST, "account %.*s exists", STR_ARG(a->login));
 	a->created.ns = c->now_ns;
-	a->counts_standbys = true;
 	a->own_localhost = a->usage_by_id = true;
 	if (!a->id.n)
 		a->id = alloc_uuid(c);
@@ -219,10 +219,8 @@ COMMAND(cmd_account_limit)
 		a.limits.containers = q->limits.containers;
 	if (q->limits.memory >= 0)
 		a.limits.memory = q->limits.memory;
-	if (q->limits.disk >= 0) {
+	if (q->limits.disk >= 0)
 		a.limits.disk = q->limits.disk;
-		a.counts_standbys = true;
-	}
 	if (q->limits.addresses >= 0)
 		a.limits.addresses = q->limits.addresses;
 	if (q->limits.storage >= 0)
@@ -230,7 +228,7 @@ COMMAND(cmd_account_limit)
 	if (q->limits.objects >= 0)
 		a.limits.objects = q->limits.objects;
 	*result = rec_encode_arena(c->a, account_fields, &a);
-	return account_save(c, &a, e) || removed_trim(c, a.login, e) ? -1 : 0;
+	return account_save(c, &a, e) || removed_trim(c, a.login, e) || disk_holdings_follow_books(c, a.login, e) ? -1 : 0;
 }
 
 COMMAND(cmd_account_update)

@@ -8,7 +8,6 @@
 #include "store/account/root_keys.h"
 #include "store/service/backend.h"
 #include "store/cmd.h"
-#include "store/node/disk_share.h"
 #include "store/project/deployed.h"
 #include "store/node/failover.h"
 #include "store/billing/ledger.h"
@@ -99,12 +98,11 @@ static int package_one(void *ctx, struct str key, struct str val)
 
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e)
 {
-	const struct resources had = ct->resources;
 	struct package_list l = { .c = c };
 
 	if (txn_scan(c->t, STR("p/"), STR_NONE, package_one, &l, e) < 0)
 		return -1;
-	return sizing_resources(c->a, &l.all, ct, out, e) ?: disk_share_apply(c, ct, &had, out, e);
+	return sizing_resources(c->a, &l.all, ct, out, e);
 }
 
 /* `docker ps` shows and filters by the package; a package by its label says the memory, too. So does one that a reservation has raised, since

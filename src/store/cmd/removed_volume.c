@@ -261,14 +261,16 @@ COMMAND(cmd_volume_purge)
 
 /* A finished move also keeps the old files of its containers. Its client gets a minute to read the
  * outcome. */
-static int finalize_moves(struct command_env *c, struct tidy *done, struct err *e)
+static int finalize_moves(struct command_env *c, const struct strs *payers, struct tidy *done,
+                          struct err *e)
 {
 	auto_scan s = scan_copies(c, STR(KEY_MIGRATION "/"), migration_fields, e);
 	struct migration m;
 
 	while (done->count < DELETIONS_MAX && SCAN_NEXT(&s, &m)) {
-		if (!str_eq(m.source, c->node) || !m.switched || str_is(m.state, "running") ||
-		    c->now_ns - m.finished.ns < NS_PER_MINUTE || !is_up(c, m.target))
+		if (!str_eq(m.source, c->node) || !strs_has(payers, m.account) || !m.switched ||
+		    str_is(m.state, "running") || c->now_ns - m.finished.ns < NS_PER_MINUTE ||
+		    !is_up(c, m.target))
 			continue;
 		if (removed_forget_move(c, &m, e) || txn_del(c->t, s.key, e))
 			return -1;
@@ -292,6 +294,7 @@ COMMAND(cmd_removed_tidy)
 		int64_t expiry_ns = removed_volume_expiry(it, keep);
 		bool expired = expiry_ns <= c->now_ns;
 		bool spared = done.bytes >= wanted->bytes ||
+		              !strs_has(&wanted->payers, it->volume.account) ||
 		              (wanted->spare_lost && str_is(it->reason, REASON_LOST));
 
 		if (!expiry_ns || (!expired && spared) || !may_purge(c, it))
@@ -301,7 +304,7 @@ COMMAND(cmd_removed_tidy)
 		done.bytes += it->bytes;
 		done.count++;
 	}
-	if (done.bytes < wanted->bytes && finalize_moves(c, &done, e))
+	if (done.bytes < wanted->bytes && finalize_moves(c, &wanted->payers, &done, e))
 		return -1;
 	*result = rec_encode_arena(c->a, tidy_fields, &done);
 	return 0;

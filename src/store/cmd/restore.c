@@ -1,12 +1,11 @@
 /* The record of a restore in place and its transitions. */
 #include "store/volume/restore.h"
+#include "store/account/account_limits.h"
 
 #include "codec/rec.h"
 #include "model/backup/backup_schedule.h"
 #include "model/volume/binds.h"
-#include "store/account/account_limits.h"
 #include "store/backup/restored.h"
-#include "store/books.h"
 #include "store/cmd.h"
 #include "store/node/node_rescue.h"
 #include "store/node/shutdown.h"
@@ -95,20 +94,11 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	return 0;
 }
 
-/* A volume that no container has used gets the quota of its snapshot. A restore takes nothing else,
- * so a failover never waits for the account's limits. */
-static int quota_take(struct command_env *c, struct volume *v, int64_t disk, struct err *e)
+/* Its own files come back whatever the limit says, so that no failover waits for that. */
+static bool is_copy_of_another(struct command_env *c, const struct volume_restore *r)
 {
-	struct account owner = { 0 };
-	struct limits before;
-
-	if (account_get(c, c->account, &owner, e) < 0 ||
-	    (owner.limits.disk && books_read(c->t, c->account, &before, e)))
-		return -1;
-	v->disk = disk;
-	if (volume_save(c, v, e))
-		return -1;
-	return owner.limits.disk ? account_limits_check(c, c->account, &before, e) : 0;
+	return r->snapshot.n && !r->failover && !r->from_backup && !r->from_tree &&
+	       !str_starts(r->snapshot, arena_printf(c->a, "%.*s@", STR_ARG(r->volume)));
 }
 
 int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e)
@@ -152,8 +142,14 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 	}
 	if (r.failover && (!r.source_lost || !str_eq(q->source, v.node)))
 		return err_set(e, EALREADY, "the node of volume %.*s is not lost", STR_ARG(v.name));
-	if (!v.disk && r.disk && quota_take(c, &v, r.disk, e))
+	if (is_copy_of_another(c, &r) && account_check_disk_room(c, e))
 		return -1;
+	if (!v.disk &&
+	    r.disk) { /* no container has used it, so it gets the quota of its snapshot */
+		v.disk = r.disk;
+		if (volume_save(c, &v, e))
+			return -1;
+	}
 	if (check_volume(c, &v, e) || inherit(c, &v, &r, e))
 		return -1;
 	if (shutdown_check_failover(c, &r, e) ||

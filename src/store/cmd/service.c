@@ -240,8 +240,6 @@ static int endpoint_claim(struct command_env *c, const struct service *s, struct
 static int template_save(struct command_env *c, const struct service *s,
                          struct task_template template, struct err *e)
 {
-	if (template_growth_note(c, s, &template, e))
-		return -1;
 	return txn_put(c->t, task_template_key(c->a, s, s->spec.template), task_template_fields,
 	               &template, e);
 }

@@ -1,13 +1,12 @@
 /* Which snapshots of volumes are due (model/volume/volume_snapshot.h), and the end of a restore. */
 #include "store/cmd.h"
 
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/container/instance.h"
 #include "model/node/failover.h"
 #include "model/volume/drbd_volume.h"
 #include "model/volume/volume_default.h"
-#include "store/account/account_limits.h"
-#include "store/books.h"
 #include "store/node/worker.h"
 #include "store/record.h"
 #include "store/volume/lasting.h"
@@ -132,8 +131,8 @@ static bool is_mount_of(const struct mount_point *m, struct str volume)
 	return str_is(m->type, "volume") && str_eq(m->name, volume);
 }
 
-/* A node learns from its containers' mounts which of them may be started elsewhere. A lost node
- * would not learn it. */
+/* A node learns from its containers' mounts which of them may be started elsewhere, and the size.
+ */
 static int mounts_update(struct command_env *c, const struct volume *v, struct err *e)
 {
 	auto_scan s =
@@ -141,10 +140,6 @@ static int mounts_update(struct command_env *c, const struct volume *v, struct e
 	struct strs users = { 0 };
 	struct container user;
 
-	if (volume_fails_over(&v->options) && v->node.n && place_lost(c, v->node))
-		return err_set(e, EBUSY,
-		               "its node is lost, so it is too late for failover; use `triton "
-		               "volume restore`");
 	while (SCAN_NEXT(&s, &user))
 		for (size_t i = 0; i < user.mounts.n; i++)
 			if (is_mount_of(&user.mounts.v[i], v->name))
@@ -157,8 +152,10 @@ static int mounts_update(struct command_env *c, const struct volume *v, struct e
 		if (container_load(c, users.v[i], &ct, e))
 			return -1;
 		for (size_t k = 0; k < ct.mounts.n; k++)
-			if (is_mount_of(&ct.mounts.v[k], v->name))
+			if (is_mount_of(&ct.mounts.v[k], v->name)) {
 				ct.mounts.v[k].options = v->options;
+				ct.mounts.v[k].tmpfs_size = v->size;
+			}
 		if (container_save(c, &ct, e) || event_container(c, &ct, "update", NULL, e))
 			return -1;
 	}
@@ -181,26 +178,17 @@ static int node_volumes_follow(struct command_env *c, const struct volume *v, st
 	return 0;
 }
 
-/* A standby counts towards the disk limit, whichever command asks for it. */
-static int save_within_limits(struct command_env *c, struct volume *v, struct err *e)
+/* If this label differs from its file, Compose offers to delete the volume. */
+static void compose_hash_drop(struct command_env *c, struct volume *v)
 {
-	struct account account = { 0 };
-	struct limits before;
+	struct pair hash = { .key = STR("com.docker.compose.config-hash") };
 
-	if (account_get(c, v->account, &account, e) < 0)
-		return -1;
-	if (!account.limits.disk)
-		return volume_save(c, v, e);
-	if (books_read(c->t, v->account, &before, e) || volume_save(c, v, e))
-		return -1;
-	return account_limits_check(c, v->account, &before, e);
+	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
 }
 
 int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs options,
                           struct err *e)
 {
-	/* If this label differs from its file, Compose offers to delete the volume. */
-	struct pair hash = { .key = STR("com.docker.compose.config-hash") };
 	bool is_switched = volume_follows_project(&v->options) != volume_follows_project(&options);
 	struct snapshot_schedule has, wants;
 
@@ -218,10 +206,13 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return -1;
 	v->options = options;
 	if (!is_switched)
-		v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
-	if (save_within_limits(c, v, e) ||
-	    plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
+		compose_hash_drop(c, v);
+	if (volume_save(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
 		return -1;
+	if (wants.failover && !has.failover && v->node.n && place_lost(c, v->node))
+		return err_set(e, EBUSY,
+		               "its node is lost, so it is too late for failover; use `triton "
+		               "volume restore`");
 	if (has.failover != wants.failover &&
 	    (mounts_update(c, v, e) || standby_refresh(c, v->name, e)))
 		return -1;
@@ -230,22 +221,57 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 	return event_add(c, "volume", "update", v->name, STR_NONE, &options, e) ? -1 : 1;
 }
 
+static int size_store(struct command_env *c, struct volume *v, struct str text, int64_t size,
+                      struct err *e)
+{
+	v->size = size;
+	pairs_set(c->a, &v->options, STR("size"), text);
+	compose_hash_drop(c, v);
+	return volume_save(c, v, e) || mounts_update(c, v, e) ||
+	                       event_add(c, "volume", "update", v->name, STR_NONE, &v->options, e)
+	               ? -1
+	               : 0;
+}
+
+static int size_set(struct command_env *c, struct volume *v, struct str text, struct err *e)
+{
+	struct node_volumes all;
+	int64_t size;
+
+	if (records_require(c, RECORDS_0_9, "a new size", e) || volume_size_parse(text, &size, e))
+		return -1;
+	if (pairs_get(&v->options, STR("type")) || volume_has_two_copies(&v->options))
+		return err_set(e, EINVAL,
+		               "the size of a volume with a type or with two copies cannot change; "
+		               "create another, and copy the files");
+	if (node_volumes_of(c, v, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (size_store(c, &all.v[i], text, size, e))
+			return -1;
+	return size_store(c, v, text, size, e);
+}
+
 COMMAND(cmd_volume_set)
 {
 	const struct volume *q = in;
+	const struct str *size = pairs_get(&q->options, STR("size"));
+	struct pairs schedule = { 0 };
 	struct volume v = { 0 };
 
 	if (attributes_check("options of a volume", &q->options, e) ||
 	    volume_load(c, q->name, &v, e))
 		return -1;
-	for (size_t i = 0; i < q->options.n; i++)
-		if (!snapshot_is_option(q->options.v[i].key))
+	for (const struct pair *it = q->options.v; it < q->options.v + q->options.n; it++)
+		if (snapshot_is_option(it->key))
+			pairs_add(c->a, &schedule, it->key, it->val);
+		else if (!str_is(it->key, "size"))
 			return err_set(e, EINVAL,
-			               "the option %.*s cannot change; only snapshot, keep, "
+			               "the option %.*s cannot change; only size, snapshot, keep, "
 			               "keep-hourly, keep-daily and failover can",
-			               STR_ARG(str_head(q->options.v[i].key, 40)));
-	if (snapshot_schedule_set(c, &v, snapshot_options_edit(c->a, &v.options, &q->options), e) <
-	    0)
+			               STR_ARG(str_head(it->key, 40)));
+	if ((size && size_set(c, &v, *size, e)) ||
+	    snapshot_schedule_set(c, &v, snapshot_options_edit(c->a, &v.options, &schedule), e) < 0)
 		return err_wrap(e, "volume %.*s", STR_ARG(v.name));
 	*result = rec_encode_arena(c->a, volume_fields, &v);
 	return 0;

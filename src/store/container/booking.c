@@ -106,7 +106,7 @@ static int counterpart(struct command_env *c, const struct container *ct, bool r
 	return 0;
 }
 
-/* Unlike memory, disk is lent once and for all: a quota cannot be taken back from files. */
+/* Unlike memory, the ceiling of its files stays if the grant is withdrawn. */
 static int64_t disk_lent(const struct container *ct, const struct node_room *room)
 {
 	struct str stated = pairs_value(&ct->host.storage_opt, "size");
@@ -220,7 +220,7 @@ int booking_place(struct command_env *c, struct container *ct, struct err *e)
 		return -1;
 	need = place_need_of(ct);
 	ct->booking.released = needs_no_room_at_rest(c, ct) || place_fits(&room, &need) != PLACE_OK;
-	if (ct->booking.overcommits && !owner.limits.disk)
+	if (ct->booking.overcommits)
 		ct->disk_most = ct->booking.disk = disk_lent(ct, &room);
 	return 0;
 }

@@ -38,6 +38,9 @@ int booking_suggest_grant(struct command_env *c, const struct container *ct, str
 
 /* --- store/container/placement.c --- */
 
+/* Writes the order of candidates anew. */
+int place_order_rebuild(struct command_env *c, struct err *e);
+
 /* place_choose(), as if `old` held no room. It may be NULL. */
 int place_choose_instead_of(struct command_env *c, struct container *ct,
                             const struct container *old, struct err *e);

@@ -6,10 +6,12 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/node/room.h"
+#include "model/node/tidy.h"
 #include "model/volume/share.h"
 #include "sched/place.h"
 #include "sched/rules.h"
 #include "sched/spread.h"
+#include "store/account/disk_holdings.h"
 #include "store/account/tenancy.h"
 #include "store/container/booking.h"
 #include "store/cmd.h"
@@ -55,12 +57,27 @@ static int room_load(struct command_env *c, struct str node, struct node_room *n
 	return txn_get(c->t, c->a, room_key(c, node), node_room_fields, n, e);
 }
 
+/* Release 0.8.0 had disk in the order, so its key may be another. */
+static int order_drop(struct command_env *c, struct str key, struct str node, struct err *e)
+{
+	struct strs all;
+
+	if (txn_has(c->t, key))
+		return txn_del(c->t, key, e);
+	if (txn_keys(c->t, c->a, STR(KEY_ROOM_ORDER "/"), SIZE_MAX, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (str_ends(all.v[i], node) && txn_del(c->t, all.v[i], e))
+			return -1;
+	return 0;
+}
+
 static int room_save(struct command_env *c, const struct node_room *before, const struct node_room *n, struct err *e)
 {
 	struct str was = before && room_open(before) ? order_key(c, before) : STR_NONE;
 	struct str is = room_open(n) ? order_key(c, n) : STR_NONE;
 
-	if (!str_eq(was, is) && ((was.n && txn_del(c->t, was, e)) || (is.n && txn_put_raw(c->t, is, STR(""), e))))
+	if (!str_eq(was, is) && ((was.n && order_drop(c, was, n->node, e)) || (is.n && txn_put_raw(c->t, is, STR(""), e))))
 		return -1;
 	if (!was.n && is.n && rebalance_node_opened(c, e))
 		return -1;
@@ -229,7 +246,20 @@ int place_node_removed(struct command_env *c, struct str node, struct err *e)
 
 	if (rc <= 0)
 		return rc;
-	return txn_del(c->t, order_key(c, &n), e) || txn_del(c->t, room_key(c, node), e) ? -1 : 0;
+	return order_drop(c, STR(KEY_ROOM_ORDER), node, e) || txn_del(c->t, room_key(c, node), e) || disk_holdings_forget_node(c, node, e) ? -1 : 0;
+}
+
+int place_order_rebuild(struct command_env *c, struct err *e)
+{
+	auto_scan all = scan_copies(c, STR(KEY_ROOM "/"), node_room_fields, e);
+	struct node_room n;
+
+	if (records_delete_some(c, STR(KEY_ROOM_ORDER "/"), SIZE_MAX, e) < 0)
+		return -1;
+	while (SCAN_NEXT(&all, &n))
+		if (room_open(&n) && txn_put_raw(c->t, order_key(c, &n), STR(""), e))
+			return -1;
+	return all.rc;
 }
 
 /* --- what a container asks of its node --- */
@@ -529,7 +559,7 @@ static bool lacks_disk(struct search *s, const struct node_room *n)
 
 	if (id.n && !txn_has(c->t, key_make(c->a, KEY_IMAGE_COPY, n->node, s->account, id)))
 		txn_get(c->t, c->a, key_make(c->a, KEY_IMAGE, s->account, id), image_size_fields, &image, NULL);
-	return n->disk_free && image.size > (n->disk_free - DISK_SPARE) / 2;
+	return n->disk_free && (disk_is_nearly_full(n->has.disk, n->disk_free) || image.size > (n->disk_free - DISK_SPARE) / 2);
 }
 
 /* Such a node has the fewest containers, and so would get each new one. It is not ruled out, since it may have most of the image's layers. */
@@ -778,7 +808,7 @@ static int choose(struct command_env *c, struct container *ct, const struct cont
 			return image_choice_explain(c, &s.images, ct, e);
 		if (c->placement)
 			add_remedy(&s, e);
-		return s.tally.n[PLACE_MEMORY] || s.tally.n[PLACE_CPU] || s.tally.n[PLACE_DISK_FULL] ? booking_suggest_grant(c, ct, e) : -1;
+		return s.tally.n[PLACE_MEMORY] || s.tally.n[PLACE_CPU] ? booking_suggest_grant(c, ct, e) : -1;
 	}
 	ct->node = arena_str(c->a, s.choice.node);
 	image_choice_apply(c, &s.images, ct);

@@ -6,6 +6,7 @@
 #include "model/service/secret.h"
 #include "model/service/service.h"
 #include "model/volume/drbd_volume.h"
+#include "model/volume/volume_default.h"
 #include "store/account/loss.h"
 #include "store/backup/restored.h"
 #include "store/gate/changes.h"
@@ -16,6 +17,9 @@
 #include "store/volume/volume_copy.h"
 
 #include <stdarg.h>
+
+#define FOR_ROOM \
+	"node %.*s was short of disk space, and the account is among those that hold most there"
 
 struct review {
 	struct command_env *c;
@@ -367,7 +371,8 @@ static int restore_review(struct review *r, const struct change *change, struct 
 }
 
 /* The files that a lost node has brought back are in no snapshot, and an earlier loss has offered
- * them to their owner. So their end is a loss too, unless their time is over. */
+ * them to their owner. So their end is a loss too, unless their time is over. So is that of any
+ * removed volume that goes for room, except the old copy of one that has moved. */
 static int removed_review(struct review *r, const struct change *change, struct err *e)
 {
 	struct removed_volume it = { 0 };
@@ -378,7 +383,8 @@ static int removed_review(struct review *r, const struct change *change, struct 
 		return -1;
 	if (!it.set_aside.ns || txn_has(r->c->t, change->key) || removed_has_expired(r->c, &it))
 		return 0;
-	if (!r->c->actor.n && (by_owner || !str_is(it.reason, REASON_LOST)))
+	if (!r->c->actor.n && (by_owner || !str_is(it.reason, REASON_LOST)) &&
+	    (r->cmd != CMD_REMOVED_TIDY || str_is(it.reason, REASON_MOVED)))
 		return 0;
 	l.account = it.volume.account;
 	l.name = it.volume.name;
@@ -388,6 +394,11 @@ static int removed_review(struct review *r, const struct change *change, struct 
 		return 0;
 	}
 	l.cause = STR(CAUSE_DATACENTER);
+	if (!str_is(it.reason, REASON_LOST)) {
+		add(r, l, "it was deleted early, because " FOR_ROOM,
+		    STR_ARG(former_node(r, it.node).name));
+		return 0;
+	}
 	add(r, l,
 	    "the files that node %.*s brought back were deleted early, for lack of room on its "
 	    "disk or within the account's limits",
@@ -505,6 +516,32 @@ static int object_review(struct review *r, const struct change *change, struct e
 	return named_deletion(r, rc, "object", path);
 }
 
+/* --- default snapshots --- */
+
+/* A shortage may last, and then takes one after each turn. Those of a day make one record. */
+static int snapshot_record(struct review *r, const struct object_change *q, struct err *e)
+{
+	struct command_env *c = r->c;
+	struct loss l = { .kind = STR("snapshots"), .effect = STR(EFFECT_DELETED), .count = 1 },
+		    old;
+	struct str rest = str_drop(q->path, strlen(DEFAULT_SNAPSHOT_ROOT "/"));
+
+	str_cut(rest, '/', &l.account, &rest);
+	str_cut(rest, '/', &l.name, &rest);
+	auto_scan all = scan_copies(c, key_prefix(c->a, KEY_LOSS, l.account), loss_fields, e);
+
+	while (SCAN_NEXT(&all, &old))
+		if (str_eq(old.kind, l.kind) && str_eq(old.name, l.name) &&
+		    c->now_ns - old.time.ns < NS_PER_DAY) {
+			old.count++;
+			return txn_put(c->t, all.key, loss_fields, &old, e);
+		}
+	l.cause = STR(CAUSE_DATACENTER);
+	add(r, l, "older default snapshots of this volume were deleted, because " FOR_ROOM,
+	    STR_ARG(q->for_room_on));
+	return all.rc ?: losses_record(c, &r->found, e);
+}
+
 /* --- a whole account --- */
 
 /* One record stands for all that a suspension stops, in however many steps. */
@@ -571,6 +608,8 @@ int gate_record_losses(struct command_env *c, int cmd, const void *in, struct tx
 		return 0;
 	if (cmd == CMD_ACCOUNT_SUSPEND)
 		return suspension_record(&r, mark, e);
+	if (cmd == CMD_OBJECT_REMOVE && ((const struct object_change *)in)->for_room_on.n)
+		return snapshot_record(&r, in, e);
 	for (size_t i = 0; i < RULE_COUNT; i++)
 		if (c->actor.n || !rules[i].needs_actor)
 			prefixes[count++] = rules[i].prefix;

@@ -8,12 +8,11 @@
 
 /* What placement has to know of a new task's service. */
 struct task_placement {
-	struct str node;      /* of a global task */
-	struct strs copies;   /* the node of each task in another slot */
-	struct strs full;     /* nodes that have as many as the service allows */
-	struct strs failed;   /* nodes that have lately failed to start this version */
-	struct str previous;  /* where the slot ran last, unless another slot runs there now */
-	bool spares_standbys; /* see store/account/account_limits.h */
+	struct str node;     /* of a global task */
+	struct strs copies;  /* the node of each task in another slot */
+	struct strs full;    /* nodes that have as many as the service allows */
+	struct strs failed;  /* nodes that have lately failed to start this version */
+	struct str previous; /* where the slot ran last, unless another slot runs there now */
 };
 
 /* The container `gone` does not count. */

@@ -115,31 +115,6 @@ static struct strs failed_nodes(struct arena *a, const struct rollout *r, struct
 	return nodes;
 }
 
-/* A reservation has never run. It stands for the one task of a service that slept in an earlier
- * release, but not for those that a job has been given since. */
-static bool has_predecessor(const struct rollout *r, const struct task *t)
-{
-	bool is_first_slot = t->slot == (r->service->spec.mode == MODE_REPLICATED);
-
-	for (const struct task *other = r->tasks.v; other < r->tasks.v + r->tasks.n; other++)
-		if (other->slot == t->slot && (!t->node.n || str_eq(other->node, t->node)) &&
-		    (other->container.n || other->started.ns) &&
-		    (!other->reservation || is_first_slot))
-			return true;
-	return false;
-}
-
-static int standbys_spare(struct command_env *c, const struct rollout *r, const struct task *t,
-                          struct task_placement *placement, struct err *e)
-{
-	struct task_template template = { 0 };
-
-	if (template_get(c, r->service, t->template, &template, e) < 0)
-		return -1;
-	placement->spares_standbys = !template.counts_standbys && has_predecessor(r, t);
-	return 0;
-}
-
 void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
                        struct str gone, struct task_placement *out)
 {
@@ -212,8 +187,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	task_placement_of(c->a, r, t, gone, &placement);
 	inner.placement = &placement;
 	inner.roles = tags.roles;
-	if (standbys_spare(c, r, t, &placement, e) ||
-	    prepare(c, r->service, t, &placement, &create, e) ||
+	if (prepare(c, r->service, t, &placement, &create, e) ||
 	    author_check_task(c, &create.c, r->service->created.ns, &tags.roles, e) ||
 	    task_pins_lift(c, r, t, &create.c, e) ||
 	    (woken && dormant_volumes_inherit(c, woken, &create.c, e)) ||

@@ -8,7 +8,7 @@
 
 int volume_terms_apply(struct command_env *c, struct volume *v, struct err *e)
 {
-	struct container like = { .account = v->account, .resources.disk = v->size };
+	struct container like = { .account = v->account };
 
 	if (!v->affinities.n || v->node.n)
 		return 0;

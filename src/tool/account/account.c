@@ -50,7 +50,7 @@ const struct option account_options[] = {
 	OPTION_SWITCH_OF("add", admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (devices, host mounts)"),
 	OPTION_VALUE_OF("add limit", admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
 	OPTION_VALUE_OF("add limit", admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
-	OPTION_VALUE_OF("add limit", admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),
+	OPTION_VALUE_OF("add limit", admin, limits.disk, "disk", 0, "SIZE", "add, limit: what its images, containers, volumes and logs store"),
 	OPTION_VALUE_OF("add limit", admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
 	OPTION_VALUE_OF("add limit", admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
 	OPTION_VALUE_OF("add limit", admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),

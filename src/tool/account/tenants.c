@@ -43,12 +43,11 @@ void missing_quotas_warn(struct admin *c)
 		if (n->server && !n->stale && !n->quotas)
 			strs_add(&c->arena, &names, n->name);
 	if (names.n)
-		warning_print(c,
-		              arena_printf(&c->arena,
-		                           "containers and volumes can write more than --disk on "
-		                           "nodes without disk quotas: %.*s. Mount their data "
-		                           "directory with prjquota.",
-		                           STR_ARG(names_join(c, &names))));
+		warning_print(c, arena_printf(&c->arena,
+		                              "a container that writes beyond --disk is paused on "
+		                              "nodes without disk quotas: %.*s. Mount their data "
+		                              "directory with prjquota.",
+		                              STR_ARG(names_join(c, &names))));
 }
 
 void missing_prices_warn(struct admin *c)

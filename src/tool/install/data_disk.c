@@ -138,7 +138,8 @@ static void check_quotas(struct install *i, struct host *h)
 
 	if (str_is(pairs_value(&found, "quotas"), "impossible"))
 		install_warn(i, h,
-		             "its kernel has no XFS with quotas, so one tenant can fill its disk; "
+		             "its kernel has no XFS with quotas, so limits hold only by pausing "
+		             "containers; "
 		             "remedy: boot your distribution's kernel, and give --data-disk");
 	else if (!str_is(pairs_value(&found, "quotas"), "on"))
 		install_fail(i, h,

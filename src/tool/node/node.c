@@ -134,7 +134,7 @@ static int node_show(struct admin *c, char **word, struct err *e)
 	if (r->has.memory && r->has.memory < d.node.memory)
 		printf("              %s is the node's own reserve; containers can have %s\n",
 		       table_size(a, d.node.memory - r->has.memory).p, table_size(a, r->has.memory).p);
-	printf("Disk          %.*s, %.*s reserved\n", STR_ARG(table_size(a, d.node.disk)), STR_ARG(table_size(a, r->kept.disk + r->elastic.disk)));
+	printf("Disk          %.*s\n", STR_ARG(table_size(a, d.node.disk)));
 	printf("Labels        %.*s\n", STR_ARG(d.node.labels.n ? labels_of(c, &d.node) : STR("none")));
 	return d.staying.n || d.removed_volumes ? node_print_staying(c, word[0], e) : 0;
 }

@@ -35,7 +35,7 @@ const char volume_usage[] =
 	"       triton volume abort NAME             give up a move that has not switched\n"
 	"       triton volume finalize NAME          delete a move's old copy now\n"
 	"       triton volume snapshot NAME [LABEL]  take one, and print NAME@LABEL\n"
-	"       triton volume set NAME KEY=VALUE...  change the schedule or failover\n"
+	"       triton volume set NAME KEY=VALUE...  change the size, schedule or failover\n"
 	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
 	"       triton volume restore NAME [LABEL]   go back to that or the last snapshot\n"
 	"       triton volume get NAME@LABEL PATH    write a file or directory as a tar\n"
@@ -264,13 +264,14 @@ static int options_add(struct admin *c, struct str word, struct str *path, struc
 
 	do {
 		more = str_cut(word, ',', &option, &word);
-		if (!str_cut(option, '=', &key, &val) || !val.n || !snapshot_is_option(key))
-			return err_set(
-				e, EINVAL,
-				"cannot set \"%.*s\": only snapshot=INTERVAL|off|default, keep=N, "
-				"keep-hourly=N|off, keep-daily=N|off "
-				"and failover=snapshot|off can change",
-				STR_ARG(str_head(option, 60)));
+		if (!str_cut(option, '=', &key, &val) || !val.n ||
+		    !(snapshot_is_option(key) || str_is(key, "size")))
+			return err_set(e, EINVAL,
+			               "cannot set \"%.*s\": only size=SIZE, "
+			               "snapshot=INTERVAL|off|default, keep=N, "
+			               "keep-hourly=N|off, keep-daily=N|off "
+			               "and failover=snapshot|off can change",
+			               STR_ARG(str_head(option, 60)));
 		*path = admin_query(c, *path, arena_cstr(a, key), arena_cstr(a, val));
 	} while (more);
 	return 0;
@@ -278,7 +279,7 @@ static int options_add(struct admin *c, struct str word, struct str *path, struc
 
 static int set(struct admin *c, char **word, struct err *e)
 {
-	struct str path = admin_path(c, VOLUMES "/", word[0], "/schedule");
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/schedule"), size;
 	struct arena *a = &c->arena;
 	struct volume v = { 0 };
 
@@ -287,7 +288,17 @@ static int set(struct admin *c, char **word, struct err *e)
 			return -1;
 	if (volume_request(c, "POST", path, volume_fields, &v, e))
 		return -1;
-	admin_report(c, "Volume %s has %s.", word[0], snapshot_schedule_text(a, &v.options).p);
+	size = pairs_value(&v.options, "size");
+	if (str_contains(path, "size=") &&
+	    !str_contains(path, arena_printf(a, "size=%.*s", STR_ARG(size.n ? size : STR("?"))).p))
+		return err_set(
+			e, ENOTSUP,
+			"volume %s keeps its size, since that node's release cannot change it; "
+			"finish the upgrade",
+			word[0]);
+	admin_report(c, "Volume %s has %s%s.", word[0],
+	             size.n ? arena_printf(a, "size=%.*s and ", STR_ARG(size)).p : "",
+	             snapshot_schedule_text(a, &v.options).p);
 	fflush(stdout);
 	if (volume_fails_over(&v.options))
 		fprintf(stderr, "warning: %s\n", snapshot_failover_risk(a, &v.options).p);

@@ -151,7 +151,8 @@ TEST(a_batch_is_one_entry_and_failures_leave_nothing)
 static void volume_of(struct world *w, const char *account, uint64_t n, size_t label)
 {
 	struct pair pad = { STR("pad"), str_make(memset(arena_alloc(&w->a, label + 1), 'x', label), label) };
-	struct volume v = { .name = arena_printf(&w->a, "vol-%llu", (unsigned long long)n), .labels = { &pad, 1 }, .size = 1 << 20 };
+	struct volume v = { .name = arena_printf(&w->a, "vol-%llu", (unsigned long long)n), .labels = { &pad, 1 },
+		.hold = STR("restore"), .node = STR("node1"), .arriving = 1 << 20 };
 
 	replica_command(w->r, &(struct replica_call){ .ticket = n, .cmd = CMD_VOLUME_CREATE, .account = str_of(account),
 	                .payload = rec_encode_arena(&w->a, volume_fields, &v) });
@@ -248,10 +249,10 @@ TEST(what_an_account_holds_is_counted_in_steps_between_other_work)
 	CHECK(w->acked[127] && !w->acked[128] && w->acked[200]);
 	for (; !w->acked[128] && rounds < 10; rounds++)
 		run_when_due(w);
-	CHECK(w->acked[128] && rounds == 3 && w->failures == 0);
+	CHECK(w->acked[128] && rounds == 2 && w->failures == 0);
 	volume_of(w, "alice", 129, 0);
 	REQUIRE_OK(replica_run(w->r, &e), e);
-	CHECK(strstr(w->last.msg, "would have 130 MiB"));
+	CHECK(strstr(w->last.msg, "would store 130 MiB"));
 	REQUIRE_OK(replica_close(w->r, true, &e), e);
 	sim_release(&w->disk);
 }

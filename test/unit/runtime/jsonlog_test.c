@@ -76,3 +76,26 @@ TEST(after_half_a_line_comes_a_whole_one)
 	CHECK_INT(half.n, 30);
 	CHECK(str_starts(rest, STR("{\"log\":\"two\\n\"")));
 }
+
+TEST(a_log_keeps_to_the_room_of_its_account_and_keeps_its_newest_lines)
+{
+	int dir = open(test_dir(), O_RDONLY | O_DIRECTORY);
+	struct jsonlog l;
+	struct err e;
+	char line[1000];
+
+	memset(line, 'a', sizeof line);
+	line[sizeof line - 1] = '\n';
+	jsonlog_set_room(dir, 0, 8 << 20);
+	REQUIRE_OK(jsonlog_open(&l, dir, 1 << 20, 1000, &e), e);
+	for (int i = 0; i < 20000; i++) {
+		jsonlog_write(&l, 0, line, sizeof line);
+		REQUIRE(i % 100 || jsonlog_bytes(dir) < 9 << 20);
+	}
+	CHECK(jsonlog_bytes(dir) > 6 << 20);
+	jsonlog_set_room(dir, jsonlog_bytes(dir), INT64_MAX);
+	for (int i = 0; i < 5000; i++)
+		jsonlog_write(&l, 0, line, sizeof line);
+	CHECK(jsonlog_bytes(dir) > 11 << 20);
+	jsonlog_close(&l);
+}

@@ -17,7 +17,7 @@ TEST(a_container_counts_with_what_it_may_still_have)
 {
 	ADD('c', container, .resources = { .memory = 1, .disk = 10 });
 	ADD('c', container, .resources = { .memory = 2, .disk = 20 }, .former.memory = 4, .disk_most = 40);
-	CHECK(holdings_sum(&h).containers == 2 && holdings_sum(&h).memory == 5 && holdings_sum(&h).disk == 50);
+	CHECK(holdings_sum(&h).containers == 2 && holdings_sum(&h).memory == 5 && holdings_sum(&h).disk == 0);
 	CHECK_INT(holdings_add(&h, 'c', STR("\xff"), &e), -1);
 }
 
@@ -30,32 +30,20 @@ TEST(neither_a_stopped_firm_container_nor_the_door_holds_memory)
 	CHECK(holdings_sum(&h).containers == 3 && holdings_sum(&h).memory == 5);
 }
 
-TEST(volumes_count_with_their_quota_and_do_not_overflow)
+TEST(only_volumes_that_no_node_measures_count_and_they_do_not_overflow)
 {
-	struct pair tmpfs = { STR("type"), STR("tmpfs") };
+	struct pair two = { STR("copies"), STR("2") };
 
-	ADD('v', volume, .size = 1, .disk = 100);
-	ADD('v', volume, .disk = 20);
-	ADD('v', volume, .size = 300, .options = { &tmpfs, 1 });
+	ADD('v', volume, .size = 1000, .disk = 100, .arriving = 500);
+	ADD('v', volume, .hold = STR("restore"), .arriving = 1);
+	ADD('v', volume, .size = 10, .options = { &two, 1 });
 	CHECK_INT(holdings_sum(&h).disk, 21);
-	ADD('v', volume, .size = INT64_MAX);
-	ADD('v', volume, .size = INT64_MAX);
+	for (int i = 0; i < 2; i++)
+		ADD('v', volume, .size = INT64_MAX, .options = { &two, 1 });
 	CHECK_INT(holdings_sum(&h).disk, INT64_MAX);
-	REMOVE('v', volume, .size = INT64_MAX);
-	REMOVE('v', volume, .size = INT64_MAX);
+	for (int i = 0; i < 2; i++)
+		REMOVE('v', volume, .size = INT64_MAX, .options = { &two, 1 });
 	CHECK_INT(holdings_sum(&h).disk, 21);
-}
-
-TEST(a_standby_counts_like_its_volume_but_can_be_spared)
-{
-	struct pair failover = { STR("failover"), STR("snapshot") };
-
-	ADD('v', volume, .size = 10, .options = { &failover, 1 });
-	ADD('v', volume, .size = 1);
-	CHECK_INT(holdings_sum(&h).disk, 21);
-	CHECK_INT(holdings_disk_without_standbys(&h), 11);
-	REMOVE('v', volume, .size = 10, .options = { &failover, 1 });
-	CHECK(holdings_sum(&h).disk == 1 && !h.standbys);
 }
 
 TEST(layers_count_once_where_their_sizes_are_known)
@@ -83,6 +71,6 @@ TEST(only_what_grows_beyond_a_limit_is_refused)
 	CHECK_OK(limits_check(&who, &(struct limits){ 5, 0, 0, 0, 0, 0 }, &(struct limits){ 5, 1, 1, 0, 0, 0 }, &e), e);
 	CHECK_ERR(limits_check(&who, &(struct limits){ 2, 0, 0, 0, 0, 0 }, &(struct limits){ 3, 0, 0, 0, 0, 0 }, &e), e, "has 2 containers");
 	CHECK_INT(e.code, EPERM);
-	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, (1 << 20) + 1, 0, 0, 0 }, &e), e, "would have 2 MiB of disk");
+	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, (1 << 20) + 1, 0, 0, 0 }, &e), e, "would store 2 MiB");
 	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, INT64_MAX, 0, 0, 0 }, &e), e, "ask the operator for more");
 }

@@ -76,7 +76,7 @@ TEST(other_reasons)
 	CHECK_INT(place_fits(&n, &one), PLACE_CPU);
 	n = node(8);
 	n.has.disk = GIB;
-	CHECK_INT(place_fits(&n, &one), PLACE_DISK_FULL);
+	CHECK_INT(place_fits(&n, &one), PLACE_OK);   /* a package's disk is only a ceiling */
 	n.drained = true;
 	CHECK_INT(place_fits(&n, &one), PLACE_DRAINED);
 	n.lost = true;

@@ -97,7 +97,7 @@ TEST(a_damaged_record_is_an_error_until_it_is_gone)
 
 	fixture_open(&f);
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
-	REQUIRE_OK(txn_put(&t, STR("v/bob/a"), volume_fields, &(struct volume){ .size = 7 }, &f.e), f.e);
+	REQUIRE_OK(txn_put(&t, STR("v/bob/a"), volume_fields, &(struct volume){ .hold = STR("restore"), .arriving = 7 }, &f.e), f.e);
 	REQUIRE_OK(books_read(&t, STR("bob"), &books, &f.e), f.e);
 	REQUIRE_OK(txn_put_raw(&t, STR("v/bob/b"), STR("\x01\xff"), &f.e), f.e);
 	CHECK_ERR(books_read(&t, STR("bob"), &books, &f.e), f.e, "damaged");

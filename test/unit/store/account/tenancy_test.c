@@ -154,36 +154,6 @@ TEST(a_bad_setting_changes_nothing)
 	fixture_close(&f);
 }
 
-TEST(a_container_without_a_size_fits_any_disk_limit)
-{
-	struct container plain;
-
-	open_datacenter(triton_records);
-	limit_set("alice", (struct limits){ .disk = 20 * GIB });
-	plain = create(0, NULL);
-	CHECK_INT(plain.resources.disk, 2 * GIB);
-	CHECK_INT(create(128 * MIB, NULL).resources.disk, 3 * GIB);
-	CHECK_INT(create(GIB, NULL).resources.disk, -1);
-	CHECK_INT(create(GIB, LABEL_BUILD).resources.disk, 15 * GIB / 2);
-
-	limit_set("alice", (struct limits){ .disk = 100 * GIB });
-	CHECK_INT(create(0, NULL).resources.disk, 25 * GIB);
-	REQUIRE_OK(SET(.tenants = STR("on")), f.e);
-	CHECK_INT(create(0, NULL).resources.disk, 10 * GIB);
-	CHECK_INT(create(GIB, NULL).resources.disk, 25 * GIB);
-	CHECK_INT(create(4 * GIB, NULL).resources.disk, 10 * GIB);
-
-	/* A quota cannot be taken back from files. */
-	limit_set("alice", (struct limits){ .disk = GIB });
-	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UPDATE, container_update,
-	               { .id = plain.id, .host.pids_limit = 50 }),
-	           f.e);
-	REQUIRE(fixture_get(&f, key_make(&f.a, KEY_CONTAINER, f.account, plain.id),
-	                    container_fields, &plain));
-	CHECK_INT(plain.resources.disk, 2 * GIB);
-	fixture_close(&f);
-}
-
 TEST(each_promise_that_does_not_hold_is_a_problem)
 {
 	struct node_status node = { .name = STR("n1"),

@@ -276,7 +276,7 @@ TEST(limits_are_an_operators)
 	REQUIRE(fixture_get(&f, STR("a/alice"), account_fields, &alice));
 	CHECK(alice.limits.containers == 1 && alice.limits.memory == 0 && alice.limits.disk == 100ll << 30);
 	/* A node puts images down with an operator's rights. */
-	CHECK_ERR(RUN(&f, CMD_IMAGE_PUT, image_put, { .image = { .id = STR("sha256:1"), .size = 101ll << 30, .layers = { &STR("l"), 1 } } }), f.e, "of disk");
+	CHECK_ERR(RUN(&f, CMD_IMAGE_PUT, image_put, { .image = { .id = STR("sha256:1"), .size = 101ll << 30, .layers = { &STR("l"), 1 } } }), f.e, "would store");
 	f.operator_ = false;
 	REQUIRE_OK(fixture_create(&f, "one", &c), f.e);
 	CHECK_ERR(fixture_create(&f, "two", &c), f.e, "its limit is 1");

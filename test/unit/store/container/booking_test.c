@@ -181,7 +181,7 @@ TEST(the_limits_of_an_account_end_borrowing)
 	           f.e);
 	c = created(0, 0, NULL);
 	CHECK_INT(sizing_limits(&c, offer).memory, GIB);
-	CHECK_INT(sizing_limits(&c, offer).disk, 25 * GIB);
+	CHECK_INT(sizing_limits(&c, offer).disk, 80 * GIB);
 	CHECK_ERR(create(0, 0, NULL, &c), f.e, "its limit is 2048 MiB");
 	fixture_close(&f);
 }

@@ -150,6 +150,7 @@ TEST(a_worker_may_send_only_these_commands)
 		CMD_REMOVED_TIDY,
 		CMD_NODE_DISK,
 		/* they write under the sender's id */
+		CMD_DISK_HOLDINGS,
 		CMD_NODE_SHUTDOWN,
 		CMD_TASK_RELEASE,
 		CMD_SERVICE_LOADS,

@@ -94,7 +94,9 @@ static void remove_volume(const char *name)
 static void tidy(struct str node, int64_t lacking)
 {
 	f.node = node;
-	REQUIRE_OK(RUN(&f, CMD_REMOVED_TIDY, tidy, { .bytes = lacking }), f.e);
+	REQUIRE_OK(
+		RUN(&f, CMD_REMOVED_TIDY, tidy, { .bytes = lacking, .payers = { &f.account, 1 } }),
+		f.e);
 }
 
 static void set_node(struct str id, const char *state)
@@ -241,7 +243,9 @@ TEST(what_a_lost_node_had_goes_only_from_a_disk_that_is_nearly_full)
 	set_node(home, "up");
 	report("aa", MIB);
 	f.node = home;
-	REQUIRE_OK(RUN(&f, CMD_REMOVED_TIDY, tidy, { .bytes = MIB, .spare_lost = true }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_REMOVED_TIDY, tidy,
+	               { .bytes = MIB, .spare_lost = true, .payers = { &f.account, 1 } }),
+	           f.e);
 	CHECK_INT(kept("aa").n, 1);
 	tidy(home, MIB);
 	CHECK_INT(kept("aa").n, 0);

@@ -1,6 +1,7 @@
 #include "store/volume/restore.h"
 
 #include "base/version.h"
+#include "model/node/disk_holding.h"
 #include "model/node/failover.h"
 #include "unit/store/fixture.h"
 
@@ -209,19 +210,22 @@ TEST(a_container_with_only_nfs_volumes_is_rescheduled_after_its_lease)
 	}
 }
 
-TEST(the_quota_that_a_snapshot_brings_counts_against_the_limit)
+TEST(an_account_at_its_disk_limit_gets_no_copy_of_another_volume)
 {
-	struct volume_restore q = { .volume = STR("aa"), .snapshot = STR("aa@x") };
+	struct volume_restore q = { .volume = STR("aa"), .snapshot = STR("other@x") };
+	struct disk_holding held = { STR("alice"), STR("node1"), .bytes = 2LL << 30 };
+	struct str key;
 
 	open_datacenter();
+	key = key_make(&f.a, KEY_DISK_HOLDING, held.account, held.node);
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit,
 	               { .login = STR("alice"), .limits.disk = 2LL << 30 }),
 	           f.e);
 	REQUIRE_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("aa") }), f.e);
-	q.disk = 3LL << 30;
+	fixture_put(&f, key, disk_holding_fields, &held);
 	CHECK_ERR(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e,
 	          "its limit is 2048 MiB");
-	q.disk = 1LL << 30;
+	q.snapshot = STR("aa@x");
 	CHECK_OK(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e);
 	fixture_close(&f);
 }

@@ -1,0 +1,100 @@
+# shellcheck shell=bash disable=SC2016
+# nodes 0
+# Disk limits, and who pays when a disk runs short, on a server without quotas. test/debian13 has them.
+# shellcheck disable=SC1091
+. test/cluster/lib/tenant.sh
+# shellcheck disable=SC1091
+. test/cluster/lib/small_disk.sh
+
+shortage_begin() {
+	if [ ! -e "$C/1" ]; then
+		[ -e /dev/loop-control ] || skip "there are no loop devices"
+		small_disk 1 2000
+		NODES=1 cluster_create
+		accounts_begin
+		account ann
+		account bob
+	fi
+	trap 'for who in ann bob; do as $who ps -aq | while read -r id; do as $who rm -f "$id"; done; done
+		rm -f "$C/1/data/filler"; operator account limit bob --disk none >/dev/null' EXIT
+}
+bob() { as bob "$@"; }
+state_of() { bob inspect -f '{{.State.Status}}' "$1"; }
+told() { # LOGIN FILTER
+	on 1 curl -sf --cacert "$A/ca.pem" --cert "$A/$1/cert.pem" --key "$A/$1/key.pem" \
+		https://127.0.0.1:2376/triton/v1/problems | jq -r "$2" | sort | xargs -r -d '\n'
+}
+critical() { told "$1" '.problems[]? | select(.severity == "critical") | .type + " " + .name'; }
+lost() { told "$1" '.losses[]? | .kind + " " + .name'; }
+held_mib() { operator account show bob --json | jq '.held.disk / 1048576 | floor'; }
+snapshots() { operator volume snapshots data --account "$1" --json | jq length; }
+WRITER='while busybox fallocate -l 8M /d/$((n += 1)); do sleep 0.05; done; sleep 1000'
+
+test_a_limit_counts_files_and_logs_and_not_ceilings() {
+	local i
+	shortage_begin
+	operator account limit bob --disk 50m
+	bob volume create -o size=1t large
+	for i in 1 2 3 4 5; do bob create -v "v$i:/d" -v /anonymous bb:1 true; done
+
+	bob run --name chatty --log-opt max-size=500m --log-opt max-file=2 -d bb:1 \
+		sh -c 'busybox yes "$(busybox seq -s " " 200)" | busybox head -c 143000000; echo; echo last'
+	bob wait chatty
+	is "$(bob logs --tail 1 chatty)" last
+	i=$(operator node df n1 --json | jq '.[] | select(.name == "chatty").bytes / 1048576 | floor')
+	((i > 10 && i <= 50)) || fail "the log has $i MiB"
+	bob rm chatty
+
+	bob run -d --name idle bb:1 sleep 1000
+	bob run -d --name writer -v large:/d bb:1 sh -c "$WRITER"
+	until_is 20 paused state_of writer
+	until_is 10 "disk-limit bob no-room writer" critical bob
+	is "$(state_of idle)" running
+	(($(held_mib) >= 50)) || fail "it holds $(held_mib) MiB"
+	head -c 3M /dev/urandom >"$C/file"
+	tar -C "$C" -cf "$C/image.tar" file
+	refused "its limit is 50 MiB" bob import "$C/image.tar"
+	refused "delete files first" operator volume set large size=10m --account bob
+
+	bob exec idle true
+	bob run --rm -v large:/d bb:1 sh -c 'rm /d/*; busybox ln -s / /d/$(($(ls /d | wc -l) + 200))'
+	until_ok 20 eval 'bob events --since 1m --until 0s -f event=unpause | grep -q writer'
+	bob rm -f writer
+	bob run --rm -v large:/d bb:1 sh -c 'rm -f /d/*'
+	until_is 20 "" critical bob
+	has "$(operator volume set large size=10m --account bob)" "has size=10m and"
+	is "$(bob volume inspect -f '{{.Options.size}}' large)" 10m
+	bob container prune -f
+	bob volume prune -af
+}
+
+test_the_account_that_fills_a_disk_pays_and_a_small_one_loses_nothing() {
+	local who had
+	shortage_begin
+	operator datacenter set default-snapshot 1s
+	for who in ann bob; do
+		as $who run --rm -v old:/d bb:1 sh -c 'echo kept >/d/file'
+		as $who volume rm old
+		as $who run -d --name diary -v data:/d bb:1 sh -c 'while echo $((n += 1)) >>/d/file; do sleep 0.3; done'
+	done
+	until_ok 30 eval '(($(snapshots ann) >= 3 && $(snapshots bob) >= 3))'
+	operator datacenter set default-snapshot 1h
+	had=$(snapshots ann)
+
+	leave_free 1 500
+	bob volume create -o snapshot=off debug
+	bob run -d --name writer -v debug:/d bb:1 sh -c "$WRITER"
+	until_is 30 paused state_of writer
+	until_is 10 "no-room n1 no-room writer" critical bob
+	until_is 40 "removed volume old snapshots data" eval 'lost bob | grep -oE "removed volume old|snapshots data" | xargs'
+	until_is 10 1 snapshots bob
+	is "$(state_of diary)" running
+
+	is "$(critical ann)$(lost ann)" ""
+	(($(snapshots ann) >= had)) || fail "ann has lost a snapshot"
+	operator volume undelete old --account ann
+	is "$(ann run --rm -v old:/d bb:1 sh -c 'busybox fallocate -l 20M /d/more && cat /d/file')" kept
+
+	rm "$C/1/data/filler"
+	until_is 20 running state_of writer
+}
