@@ -129,6 +129,7 @@ test_a_node_that_is_short_of_space_promises_to_keep_nothing() {
 	refused "because their node was short of disk space" laptop volume undelete diary --replace
 	rm "$C/3/data/ballast"
 
+	until_ok 20 eval '! says "\"pays\": *true" operator state dump --json held/ann/'
 	operator datacenter set keep-removed off
 	has "$(laptop volume restore diary s1)" "not kept: keep-removed is off"
 	operator datacenter set keep-removed 24h
