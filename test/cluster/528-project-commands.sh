@@ -25,7 +25,7 @@ app_begin() { # NAME
 	END
 	mkdir data && echo 1 >data/sent
 	echo VERSION=1 >live.env
-	by owner deploy --yes --env-file live.env --host "$1.example.test=web:80"
+	by owner deploy --yes --env-file live.env --host "$1.example.test=web:80" --publish 80
 	write "$1" a
 }
 write() { inside "$1_web" "for d in db fixed external anonymous data; do echo $2 >/\$d/row; done"; }

@@ -443,6 +443,27 @@ test_an_update_names_what_it_costs_and_waits_for_dependencies() {
 	is "$(in_service proxy 'cat /seen')" "2 2"
 }
 
+test_a_deploy_opens_only_the_ports_that_are_meant() {
+	opened() { deploy --json "$@" | jq -r '.public | join(", ")'; }
+	named() { "$TRITON" status --json | jq '[.. | objects | select(.type == "open-port")] | length'; }
+	folder_begin closed
+	compose_file <<-'END'
+		services:
+		  web: {<<: *idle, command: httpd -f, ports: ["18071:80"]}
+		  db: {<<: *idle, command: httpd -f -p 5432, ports: ["18072:5432"]}
+	END
+	echo 'services: {web: {ports: ["18073:81"]}}' >compose.override.yaml
+	has "$(deploy)" "Open to the world: port 18071/tcp (web:80)?Note" "a database*--publish 18072" \
+		"override file*--publish 18073"
+	is "$(opened --dry-run -f compose.yaml -f compose.override.yaml)" "port 18071/tcp (web:80), port 18073/tcp (web:81)"
+	docker service update -d --publish-add 18072:5432 closed_db
+	is "$(named)" 1
+	is "$(opened --publish 18072 --unpublish 18071)" "port 18072/tcp (db:5432)"
+	is "$(named)" 0
+	is "$(opened)" "port 18072/tcp (db:5432)"
+	refused "--publish 5432: no service" deploy --publish 5432
+}
+
 test_sync_names_or_spares_what_a_container_has_changed() {
 	mkdir "$TMP/state" && cd "$TMP/state"
 	echo 1 | tee changed gone plain

@@ -73,6 +73,7 @@ static const struct problem_type {
 	{ "command", .check_record = check_intent, RECORDS_OF(KEY_INTENT, intent) },
 	{ "restore", .check_record = check_project_restore,
 	  RECORDS_OF(KEY_PROJECT, project_record) },
+	{ "open-port", .check_record = check_open_ports, RECORDS_OF(KEY_SERVICE, service) },
 	{ "divided", .find = find_divided_projects, .for_accounts = true },
 	{ "copies", .check_record = check_copies,
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },

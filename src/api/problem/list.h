@@ -80,7 +80,7 @@ bool problem_is_of_paused_backups(struct problem_search *s, const struct problem
 /* default_snapshots.c */
 problem_finder find_default_snapshot_problems;
 /* projects.c */
-record_check check_intent, check_operation, check_project_restore;
+record_check check_intent, check_operation, check_project_restore, check_open_ports;
 /* divided.c */
 problem_finder find_divided_projects;
 /* pauses.c */

@@ -24,6 +24,8 @@ const char deploy_usage[] =
 	"replaces the services in order, also if this command is interrupted. If a step fails,\n"
 	"the whole stack goes back, and the status is 1.\n"
 	"Without -f, --env-file and --profile, it uses those of the last deploy.\n"
+	"A project with a host name opens no port. One without opens those of its file, except\n"
+	"those of an override file, and the usual ones of databases, caches, queues and debuggers.\n"
 	"With SERVICE, it deploys only that and what it depends on, and leaves the others alone.\n"
 	"\n"
 	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n"
@@ -48,6 +50,10 @@ const struct option deploy_options[] = {
 	             "read in place of .env; may be repeated"),
 	OPTION_VALUE(deploy, repeated, "host", 0, "NAME=SERVICE",
 	             "serve it at https://NAME from now on; NAME= ends that"),
+	OPTION_VALUE(deploy, repeated, "publish", 0, "PORT",
+	             "open this port of the file from now on; may be repeated"),
+	OPTION_VALUE(deploy, repeated, "unpublish", 0, "PORT",
+	             "keep it private from now on; may be repeated"),
 	OPTION_SWITCH(deploy, pull, "pull", 0,
 	              "update the images' tags, and the base images of builds"),
 	OPTION_VALUE(deploy, copy.from, "from", 0, "PROJECT",
@@ -96,6 +102,8 @@ static struct str folder_fingerprint(struct deploy *d)
 	buf_printf(&all, "%s %s %d%d%d", json_print(d->a, d->project.compose).p, d->copy.from ?: "",
 	           d->prune, d->no_snapshot, d->project.online);
 	buf_str(&all, strs_join(d->a, &d->project.hosts, ' '));
+	buf_printf(&all, "+%.*s -%.*s ", STR_ARG(strs_join(d->a, &d->project.publish, ' ')),
+	           STR_ARG(strs_join(d->a, &d->project.unpublish, ' ')));
 	buf_str(&all, strs_join(d->a, &d->overwrites, ' '));
 	buf_str(&all, strs_join(d->a, &d->project.only, ' '));
 	JSON_EACH (image, d->project.images)
@@ -125,6 +133,8 @@ static const struct json *release_of_folder(struct deploy *d, struct err *e)
 	if (model_fit(d, e) || subset_choose(d, e) || files_survey(d, e) || images_look(d, e))
 		return NULL;
 	inputs_add_data(d);
+	d->project.base = compose_read_base(d);
+	ports_choose(&d->project, &d->findings);
 	copy_model_fit(&d->project, &d->findings);
 	release = release_make(&d->project, &d->dc.stack, &d->findings);
 	lost_volumes_refuse(d, release);
@@ -316,6 +326,8 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 	for (size_t i = 0; i < d->overwrites.n; i++)
 		d->overwrites.v[i] = path_as_shown(d->a, d->overwrites.v[i]);
 	d->project.hosts = options_take_repeated(d->a, "--host", &argc, argv);
+	d->project.publish = options_take_repeated(d->a, "--publish", &argc, argv);
+	d->project.unpublish = options_take_repeated(d->a, "--unpublish", &argc, argv);
 	words = options_parse(deploy_options, "deploy", argc, argv, d, e);
 	if (words < 0)
 		return -1;
@@ -335,6 +347,8 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 			argv[1]);
 	if (d->rollback && (d->project.hosts.n || d->profiles.n))
 		return err_set(e, EINVAL, "--rollback takes neither --host nor --profile");
+	if (d->rollback && (d->project.publish.n || d->project.unpublish.n))
+		return err_set(e, EINVAL, "--rollback takes neither --publish nor --unpublish");
 	if (d->rollback && (d->pull || d->copy.from))
 		return err_set(e, EINVAL, "--rollback takes neither --pull nor --from");
 	if (d->copy.from ? !d->name : d->project.online)

@@ -143,6 +143,19 @@ struct json *compose_read_all_unresolved(struct deploy *d, struct err *e)
 	return config_of_all(d, "--no-path-resolution", e);
 }
 
+/* If Compose cannot read the first file alone, every port counts as the other's. */
+struct json *compose_read_base(struct deploy *d)
+{
+	struct deploy alone = *d;
+	struct err unreadable;
+
+	if (!d->has_override || !compose_may_have(d, "ports"))
+		return NULL;
+	alone.files = (struct strs){ d->files_read.v, 1 };
+	alone.findings = (struct findings){ .a = d->a };
+	return project_config(&alone, "--no-consistency", &unreadable) ?: json_make(d->a, "{}");
+}
+
 const char *compose_read_as_written(struct deploy *d)
 {
 	struct strs argv = command_line(d, project_flags(d), "--no-interpolate");
@@ -276,9 +289,11 @@ static void files_by_default(struct deploy *d)
 		levels = strchr(levels + 1, '/');
 		prefix = arena_printf(d->a, "../%s", prefix).p;
 	}
-	if (first_add(d, prefix,
-	              ARGV("compose.override.yml", "compose.override.yaml",
-	                   "docker-compose.override.yml", "docker-compose.override.yaml")))
+	d->has_override =
+		first_add(d, prefix,
+	                  ARGV("compose.override.yml", "compose.override.yaml",
+	                       "docker-compose.override.yml", "docker-compose.override.yaml"));
+	if (d->has_override)
 		note(&d->findings, "%s is often meant for development; leave it out with -f %s",
 		     d->files_read.v[1].p, d->files_read.v[0].p);
 }
@@ -305,6 +320,7 @@ int compose_read(struct deploy *d, struct err *e)
 	if (!*d->project.name)
 		return err_set(e, EINVAL, HOW_TO_GET);
 	d->files_read = d->files;
+	d->has_override = false;
 	if (directory_set(d, ".", e) || (!d->files.n && files_of_environment(d, e)))
 		return -1;
 	if (!d->files_read.n)

@@ -22,6 +22,7 @@ struct deploy {
 	const char *directory;  /* the project's */
 	const char *top;        /* to which remembered paths are relative */
 	struct strs files_read; /* by Compose */
+	bool has_override;      /* Compose has added the second of those by itself */
 	struct project project;
 	struct remote dc;
 	struct findings findings;
@@ -154,6 +155,8 @@ int compose_read(struct deploy *d, struct err *e);
 struct json *compose_read_unresolved(struct deploy *d, struct err *e);
 struct json *compose_read_all_profiles(struct deploy *d, struct err *e);
 struct json *compose_read_all_unresolved(struct deploy *d, struct err *e);
+/* The model without the override file that Compose has added; NULL if that adds no port. */
+struct json *compose_read_base(struct deploy *d);
 /* False if the files surely lack this key, which saves a run of Compose. */
 bool compose_may_have(struct deploy *d, const char *key);
 /* As text, with its variables' names in place of their values; NULL if Compose cannot give that. */

@@ -4,6 +4,8 @@
  *     file, env-file, profile    the values of those flags; OUTSIDE for a path outside the folder
  *     host                       the same, which only a failed first deploy leaves to the next
  *     later-host                 those of services that a deploy has left out (subset.c)
+ *     publish, unpublish         the ports that those flags have named last (ports.c)
+ *     kept-ports                 those that have been open since before a deploy chose among them
  *     variables                  the names that its env files have defined, never their values
  *     folder                     a number that tells this very directory from any copy of it
  *     data                       for each writable bind of the latest folders, its path in the tree
@@ -502,6 +504,8 @@ int inputs_check(struct deploy *d, struct err *e)
 		if (d->profiles.v[i].n)
 			json_append(d->a, d->inputs, "profile",
 			            json_string(d->a, d->profiles.v[i].p));
+	d->project.inputs = d->inputs;
+	ports_recall(d->a, &d->dc.stack, last_inputs(d), d->inputs);
 	hosts_recall(d);
 	for (size_t i = 0; i < d->project.hosts.n; i++)
 		json_append(d->a, d->inputs, "host", json_string(d->a, d->project.hosts.v[i].p));
@@ -542,7 +546,7 @@ void inputs_add_data(struct deploy *d)
 
 bool inputs_have_new_flags(const struct deploy *d)
 {
-	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host"); *flag;
+	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host", "publish", "unpublish"); *flag;
 	     flag++)
 		if (!json_alike(json_at(d->inputs, *flag), json_at(last_inputs(d), *flag)))
 			return true;

@@ -40,6 +40,10 @@ struct project {
 	struct json *users; /* by the file's service: "uid" and "gid", where files need them */
 	struct strs hosts;  /* as given to --host */
 	struct strs only;   /* the services of the file to deploy; none: all */
+	struct strs publish, unpublish; /* as given to those flags */
+	struct json *inputs;            /* that the deploy will leave (inputs.c) */
+	const struct json *base; /* the model without an override file that no -f names, or NULL */
+	bool keeps_hosts;        /* of services that this deploy leaves out */
 	bool is_copy, online;
 	LIST_OF(struct source_file) sources;
 };
@@ -70,6 +74,19 @@ struct compose_keys {
 extern const struct compose_keys compose_keys[]; /* ends with the section NULL */
 
 void keys_review(const struct json *compose, struct findings *f);
+
+/* --- ports.c; `port` is an item of a service's `ports` --- */
+
+const char *port_name(struct arena *a, const struct json *port);
+bool port_is_for_one_address(const struct json *port);
+/* Gives `inputs` the choices of the `last` ones, and the ports that were open before there was a
+ * choice. */
+void ports_recall(struct arena *a, const struct stack *s, const struct json *last,
+                  struct json *inputs);
+void ports_choose(const struct project *p, struct findings *f); /* adds the flags to p->inputs */
+/* A clause, or NULL if the port is to be open. `hosts` are those of --host. */
+const char *port_why_private(struct arena *a, const struct project *p, const struct json *hosts,
+                             const char *key, const struct json *port);
 
 /* --- translate_copy.c --- */
 

@@ -119,6 +119,7 @@ int subset_choose(struct deploy *d, struct err *e)
 	if (services_choose(d, e))
 		return -1;
 	hosts_put_off(d);
+	d->project.keeps_hosts = json_has(d->dc.history, "record/hosts");
 	d->subset.left_out = json_make(d->a, "{}");
 	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack)) {
 		if (project_deploys(&d->project, spec_key(spec)))

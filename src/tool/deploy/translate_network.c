@@ -283,9 +283,10 @@ static bool is_for_one_family(const struct translation *t, const struct json *po
 static void port_translate(struct translation *t, const struct json *port)
 {
 	struct str address = str_of(json_text(port, "host_ip")), first, last;
+	const char *why = port_why_private(t->a, t->project, t->hosts, t->key, port);
 	int64_t published = 0;
 
-	if (address.n && !str_lists(STR("0.0.0.0 :: [::]"), ' ', address)) {
+	if (port_is_for_one_address(port)) {
 		note(t->findings,
 		     "%s: port %s is for %s only and is not published; reach it with `triton "
 		     "forward %s:%s`",
@@ -298,6 +299,14 @@ static void port_translate(struct translation *t, const struct json *port)
 		     "%s: as in Docker, `ports` has no effect on the network host or none, or an "
 		     "internal one",
 		     t->key);
+		return;
+	}
+	if (why) {
+		note(t->findings,
+		     "%s: port %s stays private, since %s; reach it with `triton forward %s:%s`, or "
+		     "open it with --publish %s",
+		     t->key, port_name(t->a, port), why, t->name, json_text(port, "target"),
+		     port_name(t->a, port));
 		return;
 	}
 	if (is_for_one_family(t, port))
@@ -364,5 +373,10 @@ void translate_ports(struct translation *t)
 	JSON_EACH (port, json_at(t->from, "ports"))
 		if (!t->project->is_copy && !yields_to_routes(t, port, routes))
 			port_translate(t, port);
+		else if (strs_has(&t->project->publish, str_of(port_name(t->a, port))) &&
+		         !t->project->is_copy)
+			refuse(t->findings,
+			       "%s: its host name takes the place of port %s; publish another one",
+			       t->key, port_name(t->a, port));
 	ready_port_choose(t);
 }

@@ -214,7 +214,7 @@ TEST(deploy_puts_a_host_in_place_of_ports_80_and_443)
 	struct stack s = deployed(release);
 
 	CHECK_STR(json_text(release, "p_web/Labels/triton.http.port"), "8000");
-	CHECK_INT(json_count(json_at(release, "p_web/EndpointSpec/Ports")), 1);
+	CHECK_INT(json_count(json_at(release, "p_web/EndpointSpec/Ports")), 0);
 	release = release_for(services, &s, "b.example=web:9");
 	CHECK_STR(json_text(release, "p_web/Labels/triton.http.host"), "a.example");
 	CHECK_STR(json_text(release, "p_web/Labels/triton.http.port9.host"), "b.example");
