@@ -15,6 +15,7 @@
 #define MSG_NO_SUCH_PAGE    "page not found"
 #define MSG_PREDEFINED      "operation is not permitted on predefined "
 #define MSG_POOL_OVERLAPS   "Pool overlaps with other one on this address space"
+#define MSG_NAME_A_SNAPSHOT "so name the one to restore"
 #define MSG_UNKNOWN_FLAG    "unknown flag "
 
 /* The manual cites this one. */

@@ -34,7 +34,7 @@ test_each_node_has_its_own_files() {
 	refused "this one has state.n2" laptop volume move state.n1 n2
 	laptop volume snapshot state.n2
 	ann exec "$(task_on agent n2)" sh -c ': >/d/marks'
-	laptop volume restore state.n2
+	laptop volume restore state.n2 latest
 	until_is 10 "n2 n2 n2" marks agent n2
 
 	volume_on n3 common

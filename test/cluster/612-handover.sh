@@ -214,7 +214,7 @@ test_one_mounts_trouble_stays_on_its_node() {
 	pause=$(longest_pause "$(files 1 ticks)/healthy")
 	[ "$pause" -lt $((2 * PATIENCE)) ] || fail "the healthy user paused for $pause s"
 
-	t volume restore ticks
+	t volume restore ticks latest
 	ticks "$(files 1 ticks)/troubled"
 	d rm -f troubled healthy
 	readdress 2 2

@@ -50,7 +50,7 @@ test_only_changes_are_stored_and_any_snapshot_can_go() {
 	laptop volume remove-snapshot data@first
 	restores_as data@second "$second"
 	laptop volume remove-snapshot data@second
-	laptop volume restore data
+	laptop volume restore data latest
 	diff <(echo "$second") <(trees list "$dir")
 	laptop volume snapshot data restored # with other inodes
 	(($(added data restored) < 20000))

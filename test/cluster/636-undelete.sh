@@ -97,7 +97,10 @@ test_a_restore_and_a_move_can_be_undone() {
 	laptop volume snapshot books first
 	ann run -d --name reader --init -v books:/d bb:1 sh -c 'sleep 1000'
 	ann exec reader sh -c 'echo later >/d/file'
-	has "$(laptop volume restore books)" "list --removed"
+	refused "name the one to restore" laptop volume restore books
+	has "$(laptop volume restore books 2>&1)" "books@first"
+	is "$(ann exec reader cat /d/file)" later
+	has "$(laptop volume restore books first)" "list --removed"
 	is "$(ann exec reader cat /d/file)" books
 	has "$(laptop volume undelete books --replace)" "Restarted 1 container"
 	is "$(ann exec reader cat /d/file)" later

@@ -208,7 +208,6 @@ test_the_largest_account_gives_way_first() {
 }
 
 test_a_full_disk_gives_up_only_its_own_copy() {
-	local question='import os, pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)'
 	small_disk 2 512
 	safety_begin 2
 	volume_on n2 data
@@ -218,14 +217,13 @@ test_a_full_disk_gives_up_only_its_own_copy() {
 	operator datacenter set default-snapshot 1s
 	until_is 30 2 count data
 	operator datacenter set default-snapshot 5m
-	refused "taken by hand is data@good" python3 -c "$question" "$TRITON" volume restore data \
-		--account ann --run-dir "$RUN/1" <<<n
+	has "$(laptop volume restore data 2>&1)" "data@good" "data@default-" "name the one to restore"
 
 	leave_free 2 40
 	until_is 60 true eval 'stored_kib | jq ". < 3000"'
 	is "$(count data)" 2
 	rm "$C/2/data/filler"
-	has "$(laptop volume restore data 2>&1)" "taken by hand is data@good" "from data@default-"
+	has "$(laptop volume restore data latest)" "from data@default-"
 }
 
 # limit test_a_removal_restores_from_each_kind_of_copy 300

@@ -15,11 +15,13 @@
 #include "api/volume/volume_snapshots.h"
 #include "base/agreed_time.h"
 #include "model/backup/backup.h"
+#include "model/messages.h"
 #include "model/volume/volume_default.h"
 #include "model/volume/write_tracking.h"
 #include "store/backup/restored.h"
 #include "store/volume/lasting.h"
 #include "store/volume/places.h"
+#include "store/volume/snapshot_list.h"
 #include "store/volume/volume_copy.h"
 
 #include <errno.h>
@@ -391,6 +393,26 @@ static int check_home_is_down(struct req *r, const struct volume *v, struct err 
 	               STR_ARG(v->name), STR_ARG(home->name));
 }
 
+/* Who restores a volume that is within reach wants to undo something. Without any snapshot there is
+ * no choice: it comes from the scheduled backup. */
+static int check_needs_no_label(struct req *r, const struct volume *v, struct err *e)
+{
+	struct volume_snapshots all;
+	const struct node *home;
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) ||
+	    snapshots_list_own(object_tree_of(&t, &r->arena), v->account, v->name, &all, e))
+		return -1;
+	home = node_seen(r, &t, &(struct nodes_seen){ 0 }, v->node);
+	if (!all.n || !home || node_is_lost(home) || home->shutdown)
+		return 0;
+	return err_set(e, EINVAL,
+	               "the latest snapshot may already have the damage, " MSG_NAME_A_SNAPSHOT
+	               ": `triton volume restore %.*s LABEL`",
+	               STR_ARG(v->name));
+}
+
 int admin_volume_restore_parts(struct req *r, struct err *e)
 {
 	static const struct field fields[] = { FIELD(0, pair, key, "volume", 0),
@@ -405,12 +427,15 @@ int admin_volume_restore_parts(struct req *r, struct err *e)
 
 int admin_volume_restore(struct req *r, struct err *e)
 {
+	struct str snapshot = req_query(r, "snapshot");
 	struct volume_restore restore;
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e) || (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)))
+	if (volume_of(r, &v, e) ||
+	    (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)) ||
+	    (!snapshot.n && check_needs_no_label(r, &v, e)))
 		return -1;
-	if (tree_restore_begin(r, &v, req_query(r, "snapshot"), &restore, e)) {
+	if (tree_restore_begin(r, &v, snapshot, &restore, e)) {
 		if (e->code == ENOSPC)
 			e->code = EBUSY;
 		return -1;

@@ -84,8 +84,10 @@ static int diagnose_restores(struct view_txn *t, struct arena *a, const struct c
 		if (!restore_is_running(&r))
 			task->error = arena_printf(a,
 			                           "the restore of volume %.*s has failed: %.*s; "
-			                           "repeat it with `triton volume restore %.*s`",
-			                           STR_ARG(name), STR_ARG(r.error), STR_ARG(name));
+			                           "repeat it with `triton volume restore %.*s%s%.*s`",
+			                           STR_ARG(name), STR_ARG(r.error), STR_ARG(name),
+			                           r.from_backup ? "" : " ",
+			                           STR_ARG(r.from_backup ? STR("") : r.snapshot));
 	}
 	return 0;
 }

@@ -3,15 +3,14 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "model/admin.h"
+#include "model/messages.h"
 #include "model/node/failover.h"
-#include "model/project/deploy.h"
 #include "model/volume/migration.h"
 #include "model/volume/volume_restore.h"
 #include "model/volume/volume_snapshot.h"
 #include "os/fd.h"
 #include "tool/commands.h"
 #include "tool/request.h"
-#include "tool/tty.h"
 #include "tool/verbs.h"
 
 #include <errno.h>
@@ -37,7 +36,7 @@ const char volume_usage[] =
 	"       triton volume snapshot NAME [LABEL]  take one, and print NAME@LABEL\n"
 	"       triton volume set NAME KEY=VALUE...  change the size, schedule or failover\n"
 	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
-	"       triton volume restore NAME [LABEL]   go back to that or the last snapshot\n"
+	"       triton volume restore NAME [LABEL]   go back to that snapshot\n"
 	"       triton volume get NAME@LABEL PATH    write a file or directory as a tar\n"
 	"       triton volume remove-snapshot NAME@LABEL\n"
 	"\n"
@@ -52,7 +51,7 @@ const char volume_usage[] =
 	"A move copies while the containers run, and restarts them on the other node.\n"
 	"@restore\n"
 	"A restore replaces the files and restarts the containers, on another node if the\n"
-	"volume's is lost.\n"
+	"volume's is lost. Then it needs no LABEL, and takes the newest copy.\n"
 	"@move, gather, restore\n"
 	"The data center goes on if you interrupt the command.\n"
 	"\n"
@@ -438,64 +437,10 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 		fprintf(stderr, "warning: %.*s\n", STR_ARG(table_clean(a, r->notes.v[i])));
 }
 
-/* NULL if the volume's owner has taken none. */
-static const struct volume_snapshot *last_by_hand(const struct volume_snapshots *all)
-{
-	for (size_t i = all->n; i-- > 0;)
-		if (!all->v[i].by_default && !all->v[i].scheduled &&
-		    !snapshot_name_is_automatic(all->v[i].name))
-			return &all->v[i];
-	return NULL;
-}
-
-static bool home_is_up(struct admin *c, const char *volume)
-{
-	struct volume_homes all = { 0 };
-	const struct volume_home *home;
-	struct err e;
-
-	if (volume_request(c, "GET", STR(VOLUMES), NULL, NULL, &e) ||
-	    admin_decode_list(c, volume_home_fields, &all, &e))
-		return false;
-	home = FIND_BY(&all, name, str_of(volume));
-	return home && !str_is(home->state, "unreachable");
-}
-
-/* Who has taken a snapshot before a risky change means that one, but the latest may be a default
- * snapshot of the damage. If so, it says so, and sets `label` to the one that it has named. A user
- * may be allowed to restore, but not to list. */
-static int latest_confirm(struct admin *c, const char *volume, const char **label, struct err *e)
-{
-	const struct volume_snapshot *own, *latest;
-	struct volume_snapshots all = { 0 };
-	struct arena *a = &c->arena;
-	struct err unlisted;
-
-	if (volume_request(c, "GET", admin_path(c, SNAPSHOTS "?volume=", volume, ""), NULL, NULL,
-	                   &unlisted) ||
-	    admin_decode_list(c, volume_snapshot_fields, &all, &unlisted) ||
-	    !(own = last_by_hand(&all)))
-		return 0;
-	latest = &all.v[all.n - 1];
-	if (!latest->by_default || !home_is_up(c, volume))
-		return 0;
-	*label = arena_cstr(a, latest->name);
-	fprintf(stderr,
-	        "warning: the latest snapshot is a default one, of %s. The last that was taken by "
-	        "hand is %s@%.*s, of %s; name it to restore that one.\n",
-	        table_time(a, latest->created.ns).p, volume, STR_ARG(table_clean(a, own->name)),
-	        table_time(a, own->created.ns).p);
-	if (!c->json && isatty(STDIN_FILENO) && isatty(STDERR_FILENO) &&
-	    tty_confirm("Restore the default snapshot?", NULL) == 0)
-		return err_set(e, ECANCELED, "you have declined, so nothing was restored");
-	return 0;
-}
-
 static int restore(struct admin *c, char **word, struct err *e)
 {
 	struct arena *a = &c->arena;
 	struct str path = admin_path(c, VOLUMES "/", word[0], "/restore");
-	const char *label = word[1];
 	struct volume_restore r = { 0 };
 	struct strs parts = { 0 };
 	int rc;
@@ -506,13 +451,13 @@ static int restore(struct admin *c, char **word, struct err *e)
 		return -1;
 	if (c->if_down)
 		path = admin_query(c, path, "if_down", "1");
-	else if ((!label || strcmp(label, "latest") == 0 ||
-	          str_is(arena_printf(a, "%s@latest", word[0]), label)) &&
-	         latest_confirm(c, word[0], &label, e))
+	if (volume_request(c, "POST", admin_query(c, path, "snapshot", word[1]),
+	                   volume_restore_fields, &r, e)) {
+		if (!c->json && strstr(e->msg, MSG_NAME_A_SNAPSHOT))
+			snapshots(c, word, &(struct err){ 0 }); /* a user may be unable to list */
+		fflush(stdout);
 		return -1;
-	if (volume_request(c, "POST", admin_query(c, path, "snapshot", label),
-	                   volume_restore_fields, &r, e))
-		return -1;
+	}
 	volume_warn_unkept(c, &r);
 	rc = volume_await_restore(c, &r, e) ?: volumes_await_restores(c, parts, e);
 	volume_progress(c, STR(""));
