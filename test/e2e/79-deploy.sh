@@ -474,9 +474,16 @@ test_sync_names_or_spares_what_a_container_has_changed() {
 	has "$out" "Keeping $PWD/changed*Keeping $PWD/made*Sent 1 file"
 	is "$(docker run --rm -v "$PWD:/s" busybox sh -c 'cat /s/*' | xargs)" "x x x 22"
 	echo 333 >plain
-	exits 0 "$TRITON" sync .
-	has "$out" "Overwriting $PWD/changed*--keep-changed*Overwriting $PWD/made"
+	refused "has written*/changed and 1 more*--overwrite" "$TRITON" sync --delete .
+	is "$(docker run --rm -v "$PWD:/s" busybox sh -c 'cat /s/*' | xargs)" "x x x 22"
+	refused "either" "$TRITON" sync --keep-changed --overwrite .
+	exits 0 "$TRITON" sync --overwrite .
+	has "$out" "Overwriting $PWD/changed*Overwriting $PWD/made"
 	has_not "$out" plain
+	"$TRITON" sync --delete .
+	is "$(docker run --rm -v "$PWD:/s" busybox sh -c 'cat /s/*' | xargs)" "1 x 22 333"
+	"$TRITON" sync --delete --overwrite .
+	is "$(docker run --rm -v "$PWD:/s" busybox sh -c 'cat /s/*' | xargs)" "1 22 333"
 }
 
 test_a_failed_health_check_is_shown_with_its_output() {

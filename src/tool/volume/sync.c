@@ -15,19 +15,20 @@
 
 #define IGNORE_FILE     ".tritonignore"
 #define IGNORE_FILE_MAX (32 << 10)
+#define PATH_SHOWN      100 /* bytes; the remedy must fit */
 #define WATCH_MS        200
 #define RETRY_MS        2000
 
 const char sync_usage[] =
-	"usage: triton sync [--watch] [--delete] [--keep-changed] [--exclude PATTERN]... PATH...\n"
+	"usage: triton sync [--watch] [--delete] [--exclude PATTERN]... [FLAGS] PATH...\n"
 	"\n"
 	"Copies files to the same paths in your account's tree, where bind mounts find them:\n"
 	"\n"
 	"    triton sync . && docker compose up\n"
 	"\n"
 	"Only files with another size, time or mode are sent. A file " IGNORE_FILE " in PATH\n"
-	"lists what to leave out, in the syntax of .dockerignore. It names each file that a\n"
-	"container has written and that it overwrites.\n";
+	"lists what to leave out, in the syntax of .dockerignore. If a container has written\n"
+	"a file that would be sent, it sends nothing, and names that file.\n";
 
 struct root {
 	struct str path, excludes;
@@ -37,7 +38,7 @@ struct root {
 struct sync_command {
 	struct admin admin;
 	const char *exclude, *exclude_from;
-	bool watch, prune, keep, quiet;
+	bool watch, prune, keep, overwrite, quiet;
 	struct root *roots;
 	size_t n;
 };
@@ -47,6 +48,7 @@ const struct option sync_options[] = {
 	OPTION_SWITCH(sync_command, prune, "delete", 0, "delete synced files that are gone here"),
 	OPTION_SWITCH(sync_command, keep, "keep-changed", 0,
 	              "spare the files that a container has written"),
+	OPTION_SWITCH(sync_command, overwrite, "overwrite", 0, "replace or delete those files"),
 	OPTION_VALUE(sync_command, exclude, "exclude", 0, "PATTERN", "leave out; may be repeated"),
 	OPTION_VALUE(sync_command, exclude_from, "exclude-from", 0, "FILE",
 	             "read more patterns, such as .dockerignore"),
@@ -157,6 +159,18 @@ static int live_data_check(struct admin *c, struct strs changed, struct err *e)
 	return 0;
 }
 
+static int changed_refuse(struct arena *a, struct strs changed, struct err *e)
+{
+	struct str first = changed.v[0];
+
+	first = str_drop(first, first.n > PATH_SHOWN ? first.n - PATH_SHOWN : 0);
+	return err_set(e, EEXIST,
+	               "a container has written %s%s; list such files in " IGNORE_FILE
+	               ", or add --keep-changed to send the others, or --overwrite",
+	               table_clean(a, first).p,
+	               changed.n > 1 ? arena_printf(a, " and %zu more", changed.n - 1).p : "");
+}
+
 /* Only the first round has listed the tree already. */
 static int push(struct sync_command *c, const struct root *r, bool listed, struct sync_plan *plan,
                 struct sync_stream *s, struct sync_totals *totals, struct err *e)
@@ -168,13 +182,14 @@ static int push(struct sync_command *c, const struct root *r, bool listed, struc
 	if (sync_connect(&c->admin, true, s, e) ||
 	    (!listed && sync_list_remote(s, r->path, r->excludes, &there, e)))
 		return -1;
-	changed = sync_find_changed(&a, plan, listed ? &r->synced : &there, c->keep);
+	changed = sync_find_changed(&a, plan, listed ? &r->synced : &there, !c->overwrite);
 	if (!c->keep && live_data_check(&c->admin, changed, e))
 		return -1;
+	if (changed.n && !c->keep && !c->overwrite)
+		return changed_refuse(&a, changed, e);
 	for (size_t i = 0; i < changed.n && !c->quiet; i++)
-		fprintf(stderr, "%s %s, which a container has changed%s\n",
-		        c->keep ? "Keeping" : "Overwriting", table_clean(&a, changed.v[i]).p,
-		        c->keep || i ? "" : " (--keep-changed spares such files)");
+		fprintf(stderr, "%s %s, which a container has changed\n",
+		        c->keep ? "Keeping" : "Overwriting", table_clean(&a, changed.v[i]).p);
 	return sync_push(s, plan, c->quiet ? NULL : sync_show_progress, totals, e);
 }
 
@@ -268,6 +283,8 @@ int tool_sync(int argc, char **argv)
 		err_set(&e, EINVAL, "name the files to copy, as in `triton sync .`");
 	if (words <= 0)
 		return admin_misuse("sync", e.msg);
+	if (c.keep && c.overwrite)
+		return admin_misuse("sync", "give either --keep-changed or --overwrite");
 	signal(SIGPIPE, SIG_IGN);
 	c.n = (size_t)words;
 	c.roots = arena_new_n(&c.admin.arena, struct root, c.n);
