@@ -101,10 +101,18 @@ test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 }
 
 test_an_offline_copy_answers_the_door_and_the_portal_shows_both() {
+	local password
 	site_begin live
 	acme_begin
 	project_deploy --host live.example.test=app
-	project_deploy -p preview --from live --host preview.example.test=app
+	password=$(project_deploy -p preview --from live --host preview.example.test=app --json | jq -r .password)
+	visit() { on 9 curl -sk -o /dev/null -w '%{http_code}' --resolve preview.example.test:443:10.77.0.1 "$@" https://preview.example.test/; }
+	until_is 30 401 visit
+	is "$(visit -u copy:wrong) $(visit -u "copy:$password")" "401 200"
+	is "$(project_deploy -p preview --json | jq -c '[.outcome, .password]')" '["unchanged",null]'
+	refused "--public is for a copy" project_deploy --public
+	has "$(project_deploy -p preview --public)" "preview.example.test will no longer ask for a password"
+	is "$(project_deploy -p preview --json | jq -r .outcome)" unchanged
 	until_is 30 app get 1 preview.example.test
 	refused "bad address" at_home "$TRITON" service exec preview_app -- wget -q http://manta.dc1.triton.local/
 	if command -v chromium >/dev/null && [ -d "$ROOT/build/cache/npm-browser" ]; then

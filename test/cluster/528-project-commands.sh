@@ -159,7 +159,7 @@ test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	refused "has no snapshot late" by ci deploy --yes -p trial --from blog@late
 	echo VERSION=2 >live.env
 	out=$(by ci deploy --yes -p trial --from blog --host trial.example.test=web:80)
-	has "$out" "reaches nothing outside" "trial.example.test has no password" "mail     create"
+	has "$out" "reaches nothing outside" "sign in as copy with the password" "mail     create"
 	is "$(state_of trial)" "v2 1 2 / 1 b b b b b"
 	write trial c
 	is "$(state_of blog)" "v1 1 / 1 b b b b b"

@@ -43,7 +43,7 @@ def copy_goes_back(project):
     """Each way back has the rules and the warnings of a deploy."""
     copy, flags = copy_begin(project)
     name, host, path = copy.name, f"{copy.name}.example.test", project.folder.path
-    words = (*DEPLOY, *flags, "--host", f"{host}=web:80")
+    words = (*DEPLOY, *flags, "--public", "--host", f"{host}=web:80")
     owner.triton(*words, cwd=path)
     for way in (("project", "snapshot", name, "open"),
                 ("project", "restore", name, "open", "--dry-run"),

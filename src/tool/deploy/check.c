@@ -14,6 +14,9 @@ struct json *spec_checkable(struct deploy *d, const struct json *spec)
 
 	json_put(d->a, copy, CONTAINER "Mounts", NULL);
 	json_put(d->a, copy, "EndpointSpec/Ports", NULL);
+	JSON_EACH (label, d->copy.lacks_password ? json_at(spec, "Labels") : NULL)
+		if (strcmp(label->text, d->project.password_secret) == 0)
+			json_set(d->a, json_at(copy, "Labels"), label->name, NULL);
 	JSON_EACH (mount, json_at(spec, CONTAINER "Mounts"))
 		if (json_is(mount, "Type", "bind") ||
 		                    json_is(mount, "ImageOptions/Subpath", VERSION_TOP)

@@ -60,6 +60,8 @@ const struct option deploy_options[] = {
 	             "make a new project with a copy of its data, or of PROJECT@LABEL"),
 	OPTION_SWITCH(deploy, project.online, "online", 0,
 	              "with --from: let the copy reach the outside"),
+	OPTION_SWITCH(deploy, copy.is_public, "public", 0,
+	              "for a copy: ask its visitors for no password"),
 	OPTION_SWITCH(deploy, rollback, "rollback", 0, "return to the deploy before"),
 	OPTION_VALUE(deploy, to, "to", 0, "N", "with --rollback: return to this release"),
 	OPTION_SWITCH(deploy, prune, "prune", 0,
@@ -99,8 +101,8 @@ static struct str folder_fingerprint(struct deploy *d)
 {
 	auto_buf all = BUF_INIT(SIZE_MAX);
 
-	buf_printf(&all, "%s %s %d%d%d", json_print(d->a, d->project.compose).p, d->copy.from ?: "",
-	           d->prune, d->no_snapshot, d->project.online);
+	buf_printf(&all, "%s %s %d%d%d%d", json_print(d->a, d->project.compose).p, d->copy.from ?: "",
+	           d->prune, d->no_snapshot, d->project.online, d->copy.is_public);
 	buf_str(&all, strs_join(d->a, &d->project.hosts, ' '));
 	buf_printf(&all, "+%.*s -%.*s ", STR_ARG(strs_join(d->a, &d->project.publish, ' ')),
 	           STR_ARG(strs_join(d->a, &d->project.unpublish, ' ')));
@@ -134,6 +136,7 @@ static const struct json *release_of_folder(struct deploy *d, struct err *e)
 		return NULL;
 	inputs_add_data(d);
 	d->project.base = compose_read_base(d);
+	copy_password_choose(d);
 	ports_choose(&d->project, &d->findings);
 	copy_model_fit(&d->project, &d->findings);
 	release = release_make(&d->project, &d->dc.stack, &d->findings);
@@ -351,6 +354,8 @@ static int options_read(struct deploy *d, int argc, char **argv, struct err *e)
 		return err_set(e, EINVAL, "--rollback takes neither --publish nor --unpublish");
 	if (d->rollback && (d->pull || d->copy.from))
 		return err_set(e, EINVAL, "--rollback takes neither --pull nor --from");
+	if (d->rollback && d->copy.is_public)
+		return err_set(e, EINVAL, "--rollback does not take --public");
 	if (d->copy.from ? !d->name : d->project.online)
 		return err_set(e, EINVAL, "a copy needs both -p NAME and --from PROJECT");
 	if (d->to && (!d->rollback || !str_to_i64(str_of(d->to), &d->release) || d->release < 1))

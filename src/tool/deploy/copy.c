@@ -96,6 +96,10 @@ static void passwords_note(struct deploy *d, const struct json *spec)
 {
 	struct route_requests routes = spec_routes(d->a, spec);
 
+	if (copy_password_guards(d, spec))
+		note(&d->findings, "its host names ask for %s; --public lets everybody in",
+		     d->copy.lacks_password ? "a password, which the deploy will show"
+		                            : "the password that an earlier deploy has shown");
 	for (const struct route_request *r = routes.v; r < routes.v + routes.n; r++)
 		if (!r->options.users.n && !str_is(r->options.path, ACME_CHALLENGE_PATH))
 			note(&d->findings,

@@ -53,6 +53,8 @@ struct deploy {
 		const struct json
 			*source;      /* as `triton project show` has it, if it is to be copied */
 		struct json *volumes; /* the source of each new one */
+		bool is_public, lacks_password;
+		const char *password; /* if this deploy has made it */
 	} copy;
 	struct {
 		bool is_known, has_project;
@@ -147,6 +149,12 @@ bool copy_has_lost_writes(const struct deploy *d); /* which a failover has left 
 void copy_snapshot_note(struct deploy *d, const struct json *shown);
 void copy_request_fill(struct deploy *d, struct operation_request *q);
 
+/* --- copy_password.c --- */
+
+void copy_password_choose(struct deploy *d); /* sets project.password_secret */
+bool copy_password_guards(const struct deploy *d, const struct json *spec);
+struct source_file copy_password_make(struct deploy *d); /* and shows it */
+
 /* --- compose.c --- */
 
 /* Fills the project's name and file, and d->directory. Its warnings go to d->compose_said. */
@@ -189,7 +197,7 @@ void stale_checkout_note(struct deploy *d);
 
 /* --- check.c --- */
 
-/* Without the mounts that the deploy has yet to make, and the ports that it will free. */
+/* Without the mounts and the password that the deploy has yet to make, and the ports that it will free. */
 struct json *spec_checkable(struct deploy *d, const struct json *spec);
 /* Adds what the data center would refuse or warn of. */
 int release_check(struct deploy *d, const struct json *release, struct err *e);

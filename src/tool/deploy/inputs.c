@@ -6,6 +6,7 @@
  *     later-host                 those of services that a deploy has left out (subset.c)
  *     publish, unpublish         the ports that those flags have named last (ports.c)
  *     kept-ports                 those that have been open since before a deploy chose among them
+ *     public                     true for a copy without a password (copy_password.c)
  *     variables                  the names that its env files have defined, never their values
  *     folder                     a number that tells this very directory from any copy of it
  *     data                       for each writable bind of the latest folders, its path in the tree
@@ -546,7 +547,7 @@ void inputs_add_data(struct deploy *d)
 
 bool inputs_have_new_flags(const struct deploy *d)
 {
-	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host", "publish", "unpublish"); *flag;
+	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host", "publish", "unpublish", "public"); *flag;
 	     flag++)
 		if (!json_alike(json_at(d->inputs, *flag), json_at(last_inputs(d), *flag)))
 			return true;

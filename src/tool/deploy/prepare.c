@@ -108,6 +108,17 @@ static int content_create(struct deploy *d, const struct source_file *s, struct 
 	return 0;
 }
 
+static int password_create(struct deploy *d, const struct json *release, struct err *e)
+{
+	JSON_EACH (spec, d->copy.lacks_password ? release : NULL)
+		if (copy_password_guards(d, spec)) {
+			struct source_file s = copy_password_make(d);
+
+			return content_create(d, &s, e);
+		}
+	return 0;
+}
+
 int deploy_prepare(struct deploy *d, const struct json *release, struct operation_request *q,
                    struct err *e)
 {
@@ -119,5 +130,5 @@ int deploy_prepare(struct deploy *d, const struct json *release, struct operatio
 	for (size_t i = 0; i < d->project.sources.n; i++)
 		if (content_create(d, &d->project.sources.v[i], e))
 			return -1;
-	return images_pin(d, e) ?: files_upload(d, release, q, e);
+	return images_pin(d, e) ?: files_upload(d, release, q, e) ?: password_create(d, release, e);
 }

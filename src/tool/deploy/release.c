@@ -61,6 +61,7 @@ static void translate(struct translation *t)
 	translate_networks(t);
 	translate_copy(t);
 	translate_ports(t);
+	translate_copy_password(t);
 	translate_policies(t);
 	translate_rules(t);
 	/* As the docker command sends it back: the order of labels and options counts as a change.

@@ -45,6 +45,7 @@ struct project {
 	const struct json *base; /* the model without an override file that no -f names, or NULL */
 	bool keeps_hosts;        /* of services that this deploy leaves out */
 	bool is_copy, online;
+	const char *password_secret; /* for those routes of a copy that have none; or NULL */
 	LIST_OF(struct source_file) sources;
 };
 

@@ -490,6 +490,7 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 	json_set(a, all, "deleted", json_parse(a, json_strings(a, d->deleted), NULL));
 	json_set(a, all, "snapshot", json_string(a, json_text(d->operation, "snapshot")));
 	json_set(a, all, "copied", d->copy.volumes);
+	json_set(a, all, "password", d->copy.password ? json_string(a, d->copy.password) : NULL);
 	json_set(a, all, "release",
 	         json_number(a, json_int(d->operation, "release")
 	                                ?: json_int(d->dc.history, "record/current")));

@@ -43,6 +43,7 @@ void translate_mounts(struct translation *t);
 void translate_networks(struct translation *t);
 void translate_copy(struct translation *t);
 void translate_ports(struct translation *t);
+void translate_copy_password(struct translation *t);
 void translate_policies(struct translation *t);
 void translate_rules(struct translation *t);
 

@@ -130,6 +130,17 @@ void translate_copy(struct translation *t)
 	binds_check(t);
 }
 
+void translate_copy_password(struct translation *t)
+{
+	const char *secret = t->project->password_secret;
+	struct route_requests routes = spec_routes(t->a, secret ? t->spec : NULL);
+
+	for (const struct route_request *r = routes.v; r < routes.v + routes.n; r++)
+		if (!r->options.users.n && !str_is(r->options.path, ACME_CHALLENGE_PATH))
+			json_set(t->a, json_at(t->spec, "Labels"), route_label(t->a, r, "users").p,
+			         json_string(t->a, secret));
+}
+
 /* --- where its data comes from --- */
 
 /* The name of an anonymous volume ends with its replica, unless Compose has made it. */
