@@ -3,6 +3,7 @@
 # shellcheck disable=SC1091,SC2016,SC2154
 . test/cluster/lib/power.sh
 . test/cluster/lib/project.sh
+. test/cluster/lib/shutdown.sh
 
 db() { as ann ps -qf name=^life_db; }
 page() { as ann exec life-web-1 wget -qO- db; }
@@ -38,4 +39,35 @@ test_a_project_keeps_its_container_and_runs_its_migration_once() {
 	until_ok 60 page
 	V=3 project_deploy
 	is "$(at_home "$TRITON" service exec web -- sh -c 'echo $V')" 3
+}
+
+test_a_drain_and_a_reboot_keep_the_files_of_a_service_with_one_replica() {
+	local id node how
+	web() { as ann ps -f name=^files_web --format "$1"; }
+	has_left() { [[ $(web '{{.Label "com.triton.node"}}') == n[^"${1#n}"] ]]; }
+	uploads() { as ann exec files-client-1 wget -qO- web/upload; }
+	accounts_begin && account ann
+	project_begin files
+	programs_tar | as ann import - box
+	cat >"$FOLDER/compose.yaml" <<-'END'
+		x-box: &box {image: box, init: true, restart: always, command: httpd -f -h /tmp, deploy: {update_config: {monitor: 200ms}}}
+		services:
+		  web: {<<: *box, deploy: {update_config: {monitor: 200ms}, placement: {constraints: [node.hostname != n1]}}}
+		  client: *box
+	END
+	project_deploy
+	id=$(web '{{.ID}}')
+	as ann exec "$id" sh -c 'echo kept >/tmp/upload'
+	for how in "" --move-data reboot; do
+		node=$(web '{{.Label "com.triton.node"}}')
+		if [ "$how" = reboot ]; then
+			shut_down "${node#n}"
+		else
+			"$TRITON" node drain "$node" ${how:+"$how"} --run-dir "$RUN/1"
+		fi
+		until_ok 30 has_left "$node"
+		is "$(web '{{.ID}}')" "$id"
+		until_is 30 kept uploads
+		[ "$how" = reboot ] || "$TRITON" node activate "$node" --run-dir "$RUN/1"
+	done
 }

@@ -1,10 +1,12 @@
 /* `triton node drain --move-data`: begins a migration for everything on a node. */
 #include "admin/door/routes.h"
 
+#include "api/object/blobs.h"
 #include "api/service/services.h"
 #include "api/volume/migrations.h"
 #include "base/map.h"
 #include "codec/rec.h"
+#include "store/service/task_files.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -65,13 +67,14 @@ static void take_over(struct evacuator *x, const struct migration *m)
 	note_move(x, m);
 }
 
-/* Returns whether the container is a task. Its service replaces it, or it moves with a named
- * volume; either way its anonymous volumes need no move of their own. */
-static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
+/* Returns whether the container is a task that its service replaces, or that moves with a named
+ * volume. Either way its anonymous volumes need no move of their own. */
+static bool skip_task(struct evacuator *x, struct view_txn *t, struct arena *a, struct str record)
 {
 	struct container c = { 0 };
 
-	if (rec_decode(a, record, container_fields, &c, NULL) || !c.task.id.n)
+	if (rec_decode(a, record, container_fields, &c, NULL) || !c.task.id.n ||
+	    task_moves_alone(object_tree_of(t, a), &c))
 		return false;
 	for (const struct mount_point *mp = c.mounts.v; mp < c.mounts.v + c.mounts.n; mp++)
 		if (mp->anonymous)
@@ -101,7 +104,7 @@ static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *ke
 	struct volume v;
 
 	while (RECORDS_NEXT(&containers, &c))
-		if (str_eq(c.node, x->node) && !skip_task(x, &containers.a, containers.val))
+		if (str_eq(c.node, x->node) && !skip_task(x, t, &containers.a, containers.val))
 			strs_add(a, keys, arena_str(a, containers.key));
 	while (!containers.failed && RECORDS_NEXT(&volumes, &v))
 		if (str_eq(v.node, x->node) && !skip_volume(x, t, &v))

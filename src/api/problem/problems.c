@@ -16,6 +16,7 @@
 #include "model/volume/volume_restore.h"
 #include "sched/compose.h"
 #include "sched/rollout.h"
+#include "store/service/task_files.h"
 #include "store/view_records.h"
 #include "store/volume/places.h"
 
@@ -55,6 +56,11 @@ static int diagnose_lost(struct view_txn *t, struct arena *a, const struct node 
 		task->error = arena_printf(
 			a, "bring node %.*s back, which is lost; the task cannot leave: %s",
 			STR_ARG(n->name), reach_explain(a, &reach).p);
+	else if (n->shutdown && task_keeps_files(object_tree_of(t, a), &c))
+		task->error = arena_printf(a,
+		                           "node %.*s is shut down, and keeps the task's files; wait "
+		                           "for it, or give them up with `docker service update --force`",
+		                           STR_ARG(n->name));
 	else
 		task->error =
 			arena_printf(a,
@@ -513,6 +519,7 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 	struct container c = { 0 };
 	struct problem p;
 	struct reach reach;
+	bool is_replaced;
 
 	if (rec_decode(a, record, container_place_fields, &c, e))
 		return -1;
@@ -523,11 +530,12 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 		return -1;
 	if (is_global_task(s->t, a, &c))
 		reach = (struct reach){ 0 };
+	is_replaced = c.task.id.n && !task_moves_alone(object_tree_of(s->t, a), &c);
 	p = (struct problem){ .account = c.account,
-		              .kind = c.task.id.n ? STR("task") : STR("container"),
+		              .kind = is_replaced ? STR("task") : STR("container"),
 		              .name = c.name,
 		              .text = reach_explain(a, &reach) };
-	if (!p.text.n && task_is_active(&c) && replacement_diagnose(s->t, a, &c, &p.text, e))
+	if (!p.text.n && is_replaced && task_is_active(&c) && replacement_diagnose(s->t, a, &c, &p.text, e))
 		return -1;
 	if (p.text.n &&
 	    (reach.cost == REACH_FREE || reach.cost == REACH_NEVER || reach.home_is_down))
@@ -536,7 +544,7 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 		                        STR_ARG(p.text));
 	if (!p.text.n && !c.task.id.n && !container_moves(&c) && c.want != WANT_REMOVED)
 		p.text = STR("it is not reschedulable; drain with --move-data");
-	if (!p.text.n && !c.task.id.n)
+	if (!p.text.n && !is_replaced)
 		p.text = move_failure(s->t, a, &c);
 	problem_add(s->a, p.text.n ? &s->d->staying : &s->d->leaving, p);
 	return 0;

@@ -1,11 +1,13 @@
 /* Which containers the scheduler takes from lost and drained nodes. */
 #include "role/scheduler/decisions.h"
 
+#include "api/object/blobs.h"
 #include "base/log.h"
 #include "model/container/reach.h"
 #include "model/keys.h"
 #include "model/node/failover.h"
 #include "model/node/shutdown.h"
+#include "store/service/task_files.h"
 #include "store/view_records.h"
 
 struct pass {
@@ -23,21 +25,23 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 	struct container c = { 0 };
 	int64_t silent_ms = 0;
 	struct str account;
+	bool has_files;
 
 	if (view_get_raw(p->t, &a, key_make(&a, KEY_CONTAINER_OWNER, id), &account, NULL) != 1 ||
 	    view_get(p->t, &a, key_make(&a, KEY_CONTAINER, account, id), container_fields, &c,
 	             NULL) != 1 ||
 	    !str_eq(c.node, d->node->id) || !(container_moves(&c) || task_is_active(&c)))
 		return;
+	has_files = !c.task.id.n || task_moves_alone(object_tree_of(p->t, &a), &c);
 	if (d->verdict.replace) {
 		bool fenced = container_is_fenced(&c, &p->dc) || !container_moves(&c);
 
-		if (!c.task.id.n && view_count(p->t, key_make(&a, KEY_ABSENCE, c.node)))
+		if (has_files && view_count(p->t, key_make(&a, KEY_ABSENCE, c.node)))
 			return; /* its files come back with its node */
 		if ((fenced && !d->verdict.leave) || liveness_may_run(p->liveness, id, p->now_ms))
 			return;
 		silent_ms = fenced ? WATCH_MOVE_MS : WATCH_REPLACE_MS;
-	} else if (c.move || c.held || c.task.id.n) { /* the planner moves tasks */
+	} else if (c.move || c.held || !has_files) { /* the planner replaces other tasks */
 		return;
 	}
 	ARENA_APPEND(p->a, &p->moves,

@@ -9,9 +9,11 @@
 #include "store/billing/ledger.h"
 #include "store/cmd/object.h"
 #include "store/node/failover.h"
+#include "store/service/task_files.h"
 #include "store/volume/migration.h"
 #include "store/volume/drbd_volume.h"
 #include "store/node/node_rescue.h"
+#include "store/volume/places.h"
 #include "store/volume/removed.h"
 #include "store/volume/restore.h"
 #include "store/network/pool.h"
@@ -341,7 +343,7 @@ COMMAND(cmd_container_move)
 	struct container_move *q = in;
 	struct container ct = { 0 };
 	struct node n = { 0 };
-	bool lost;
+	bool lost, has_files;
 
 	(void)result;
 	c->account = q->account;
@@ -350,13 +352,14 @@ COMMAND(cmd_container_move)
 	lost = str_is(n.state, "lost");
 	if (!str_eq(ct.node, q->node) || (lost ? !q->lost : !node_is_leaving(&n)))
 		return err_set(e, EALREADY, "container %.*s is where it belongs", STR_ARG(ct.id));
-	if (failover_check_reach(c, &ct, lost && !q->leased, e) || is_alone(c, &ct, e))
+	has_files = !ct.task.id.n || task_moves_alone(command_state(c), &ct);
+	if (failover_check_reach(c, &ct, lost ? !q->leased : has_files, e) || is_alone(c, &ct, e))
 		return -1;
-	if (lost && !ct.task.id.n && txn_has(c->t, key_make(c->a, KEY_ABSENCE, n.id)))
+	if (lost && has_files && txn_has(c->t, key_make(c->a, KEY_ABSENCE, n.id)))
 		return err_set(e, EPERM, "container %.*s waits for its node, which has shut down with its files", STR_ARG(ct.id));
 	if (lost)
 		return failover_replace(c, &ct, !q->leased, e);
-	if (ct.task.id.n)
+	if (!has_files)
 		return err_set(e, EPERM, "container %.*s is a task, which its service replaces", STR_ARG(ct.id));
 	return container_vacate(c, &ct, &n, e);
 }

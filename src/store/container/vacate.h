@@ -1,5 +1,6 @@
 /* A plain container leaves a node that is drained or shuts down only by a migration, so that it
- * keeps its files and its log. If that fails or takes too long, it stays. Private to store/. */
+ * keeps its files and its log. If that fails or takes too long, it stays. The same holds for
+ * the tasks of store/service/task_files.h. Private to store/. */
 #ifndef STORE_VACATE_H
 #define STORE_VACATE_H
 

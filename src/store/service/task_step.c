@@ -12,6 +12,7 @@
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
 #include "store/service/secret_use.h"
+#include "store/service/task_files.h"
 #include "store/volume/places.h"
 
 #include <errno.h>
@@ -131,7 +132,8 @@ int service_first_slot(struct command_env *c, struct service *s, struct task *t,
 	return 0;
 }
 
-/* Volumes move, so what keeps a task on a drained node is found out in each round. */
+/* Volumes move, so what keeps a task on a drained node is found out in each round. One that has
+ * moved for the sake of its own files is free again once it runs. */
 static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
 {
 	struct strs drained = { 0 };
@@ -140,15 +142,19 @@ static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
 		if (r->nodes[i].drained)
 			strs_add(c->a, &drained, r->nodes[i].id);
 	for (struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
+		bool may_have_moved = r->service->spec.compose && t->anchored && t->serving;
+		bool leaves = strs_has(&drained, t->node);
 		struct container ct = { 0 };
 		struct reach reach;
 
-		if (!t->container.n || !strs_has(&drained, t->node))
+		if (!t->container.n || !(leaves || may_have_moved))
 			continue;
 		if (container_load(c, t->container, &ct, e) ||
 		    reach_read(command_state(c), &ct, REACH_ELSEWHERE, &reach, e))
 			return -1;
-		t->anchored = reach.cost != REACH_FREE;
+		t->anchored = leaves ? reach.cost != REACH_FREE ||
+		                               task_keeps_files(command_state(c), &ct)
+		                     : !container_moves(&ct);
 	}
 	return 0;
 }

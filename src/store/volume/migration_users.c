@@ -8,7 +8,9 @@
 #include "model/container/reach.h"
 #include "model/keys.h"
 #include "store/service/task.h"
+#include "store/service/task_files.h"
 #include "store/service/volumes.h"
+#include "store/volume/places.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -46,6 +48,7 @@ bool user_is_bystander(struct command_env *c, const struct migration *m, const s
 		return true;
 	if (str_eq(ct->node, m->source))
 		return ct->task.id.n && mounts_shared(ct, v) &&
+		       !task_keeps_files(command_state(c), ct) &&
 		       (is_ended_task(ct) ||
 		        reach_on(ct, NULL, REACH_ELSEWHERE).cost == REACH_FREE);
 	return mounts_shared(ct, v) || is_ended_task(ct) || place_lost(c, ct->node);
@@ -143,7 +146,7 @@ static bool can_be_replaced(struct command_env *c, const struct migration *m,
 {
 	if (!str_eq(u->ct.node, m->source) || pairs_get(&m->containers, u->ct.id))
 		return false;
-	if (u->task.anchored ||
+	if (u->task.anchored || task_keeps_files(command_state(c), &u->ct) ||
 	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
 		return false;
 	return u->task.goal != GOAL_RUN || !task_has_sibling(c, &u->task, lacks_room);
