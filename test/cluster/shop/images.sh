@@ -81,7 +81,7 @@ postgres_tar() {
 			fi
 			exec postgres -h "*"'
 	END
-	layer postgres /usr/bin/setpriv "$PG"/bin/{postgres,initdb,psql,pg_isready,pg_dump} \
+	layer postgres /usr/bin/setpriv "$PG"/bin/{postgres,initdb,psql,pg_isready,pg_dump,pg_dumpall} \
 		"$PG"/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC \
 		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*}
 }
