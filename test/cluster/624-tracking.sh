@@ -115,7 +115,9 @@ a_move_finds_an_untracked_change() {
 	touch "$(files 1 db)/go"
 	wait $move
 	until_ok 20 test -e "$C/1/data/tracking-failed"
+	operator volume finalize db
 	has "$(operator volume list --removed)" moved
+	has "$(operator status 2>&1)" "old copy of db, and stays"
 	has "$(operator status --json | jq -r '.losses[] | "\(.name) \(.effect): \(.text)"')" "db damaged: after the move"
 }
 

@@ -6,6 +6,7 @@
 #include "model/account/account.h"
 #include "model/backup/backup_schedule.h"
 #include "model/service/service.h"
+#include "model/volume/migration.h"
 #include "model/volume/removed_volume.h"
 #include "model/volume/volume_snapshot.h"
 #include "model/volume/volume_standby.h"
@@ -144,6 +145,28 @@ int find_lost_writes(struct problem_search *s, struct err *e)
 	for (size_t i = 0; i < found.n; i++)
 		problem_report(s, found.v[i]);
 	return all.failed ? -1 : 0;
+}
+
+int check_old_copy(struct problem_search *s, const void *record, struct err *e)
+{
+	const struct removed_volume *it = record;
+	struct str id = str_head(it->id, REMOVED_ID_SHOWN);
+	struct problem p = { it->volume.account, STR("removed volume"), .name = id,
+		             .wait = WAIT_NONE };
+	struct migration m = { 0 };
+	int found;
+
+	if (!it->unchecked)
+		return 0;
+	found = view_get(s->t, s->a, key_make(s->a, KEY_MIGRATION, p.account, it->move),
+	                 migration_fields, &m, e);
+	if (found < 0 || (found && migration_is_pending(&m)))
+		return found < 0 ? -1 : 0;
+	problem_reportf(s, p,
+	                "it is the old copy of %.*s, and stays because the check of that move has "
+	                "not passed; if the volume's data is right, run `triton volume purge %.*s`",
+	                STR_ARG(it->volume.name), STR_ARG(id));
+	return 0;
 }
 
 /* NULL if there is no schedule. */

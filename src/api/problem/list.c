@@ -12,6 +12,7 @@
 #include "model/remedy.h"
 #include "model/service/service.h"
 #include "model/volume/drbd_volume.h"
+#include "model/volume/removed_volume.h"
 #include "model/volume/volume_snapshot.h"
 #include "store/view_records.h"
 
@@ -84,6 +85,7 @@ static const struct problem_type {
 	{ "unprotected", .find = find_unprotected_volumes, .for_accounts = true },
 	{ "failover", .find = find_failover_problems, .for_accounts = true },
 	{ PROBLEM_LOST_WRITES, .find = find_lost_writes, .for_accounts = true },
+	{ "unchecked-move", .check_record = check_old_copy, RECORDS_OF(KEY_REMOVED, removed_volume) },
 	{ "backup", .find = find_backup_problems },
 	{ "objects", .find = find_object_problems },
 	{ "images", .find = find_image_problems },

@@ -73,7 +73,7 @@ problem_finder find_unreachable_nodes, find_taken_ports;
 problem_finder find_full_quotas, find_reached_disk_limits;
 record_check check_disk_holding;
 /* data.c */
-record_check check_copies, check_snapshots;
+record_check check_copies, check_snapshots, check_old_copy;
 problem_finder find_lost_writes, find_backup_problems, find_object_problems, find_image_problems;
 /* Whatever is wrong with the job of a paused schedule, the pause is the cause to report. */
 bool problem_is_of_paused_backups(struct problem_search *s, const struct problem *p);

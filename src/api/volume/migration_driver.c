@@ -34,6 +34,7 @@ struct driver {
 	int64_t sent;                /* bytes, since the last step */
 	struct served_mounts served; /* for the next step */
 	bool checks;                 /* the sender outlives the switch, for check_patched() */
+	bool checked;                /* which has found all of the new copy right */
 };
 
 static void adopt(struct driver *d, const struct migration *m)
@@ -54,6 +55,8 @@ static int step(struct driver *d, const char *action, const char *error, struct 
 		.bytes_done = d->transfer.status.progress.done,
 		.bytes_sent = d->sent,
 		.served = d->served,
+		.needs_check = d->transfer.status.needs_check,
+		.checked = d->checked,
 	};
 	struct migration now = { 0 };
 
@@ -213,23 +216,14 @@ static int switch_over(struct driver *d, struct err *e)
 	return transfer_install(t, d->m.target, e) ? -1 : step(d, "commit", NULL, e);
 }
 
-/* Such a node needs its time for other moves. */
-static bool is_shutting_down(struct driver *d)
-{
-	struct node self = { 0 };
-	struct err ignored;
-
-	api_get(d->r, key_make(&d->r->arena, KEY_NODE, d->m.source), node_fields, &self, &ignored);
-	return self.shutdown;
-}
-
-/* Fails only if the new copy is wrong. */
+/* Fails only if the new copy is wrong. Unless it is right, the old one stays. */
 static int check_patched(struct driver *d, struct err *e)
 {
 	struct err why;
 
 	step(d, "check", NULL, &why);
-	if (transfer_pass(&d->transfer, COPY_ORDER_CHECK, &why) == 0)
+	d->checked = transfer_pass(&d->transfer, COPY_ORDER_CHECK, &why) == 0;
+	if (d->checked)
 		return 0;
 	log_failed("the check of a move failed", &why, L("account", d->m.account),
 	           L("name", d->m.name));
@@ -237,7 +231,7 @@ static int check_patched(struct driver *d, struct err *e)
 		return 0;
 	return err_set(e, EILSEQ,
 	               "after the move, %.100s; find the old copy with `triton volume list "
-	               "--removed`, and save it now with `triton volume undelete ID --to NEW`",
+	               "--removed`, and get it with `triton volume undelete ID --to NEW`",
 	               why.msg);
 }
 
@@ -258,7 +252,7 @@ static int finish(struct driver *d, struct err *e)
 		rc = -1;
 	}
 	log_info("data moved to another node", L("account", d->m.account), L("name", d->m.name),
-	         L("node", d->m.target_name), L("checked", d->checks));
+	         L("node", d->m.target_name), L("checked", d->checked));
 	return step(d, "next", rc ? why.msg : NULL, e);
 }
 
@@ -305,7 +299,7 @@ static int attempt(struct driver *d, int wait_ms, struct err *e)
 	if (!d->m.switched) {
 		clock_sleep_ms(wait_ms);
 		rc = copy(d, e);
-		d->checks = d->m.switched && d->transfer.status.needs_check && !is_shutting_down(d);
+		d->checks = d->m.switched && d->transfer.status.needs_check;
 		(d->checks ? transfer_close_stream : transfer_close)(&d->transfer);
 	}
 	if (rc == 0 && d->m.switched)

@@ -85,6 +85,8 @@ const struct field migration_step_fields[] = {
 	FIELD(6, migration_step, bytes_done, "bytes_done", 0),
 	FIELD(7, migration_step, bytes_sent, "bytes_sent", 0),
 	FIELD_OBJ(8, migration_step, served, "served", 0, served_mounts_fields),
+	FIELD(9, migration_step, needs_check, "needs_check", FIELD_OMIT_EMPTY),
+	FIELD(10, migration_step, checked, "checked", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

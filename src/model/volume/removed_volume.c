@@ -28,6 +28,7 @@ const struct field removed_volume_fields[] = {
 	FIELD(18, removed_volume, origin.installed, "origin_installed", FIELD_NO_JSON),
 	FIELD(19, removed_volume, container, "container", FIELD_OMIT_EMPTY),
 	FIELD(20, removed_volume, label, "label", FIELD_OMIT_EMPTY),
+	FIELD(22, removed_volume, unchecked, "unchecked", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(removed_volume, unknown),
 	FIELD_END,
 };
@@ -95,7 +96,7 @@ int keep_removed_parse(struct str text, int64_t *ns, struct err *e)
 
 bool removed_volume_is_pinned(const struct removed_volume *it)
 {
-	return it->found && str_is(it->reason, REASON_LOST);
+	return it->unchecked || (it->found && str_is(it->reason, REASON_LOST));
 }
 
 /* The time counts from the node's report, so that a node which was down for days keeps them too.

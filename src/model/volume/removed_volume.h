@@ -38,6 +38,7 @@ struct removed_volume {
 	                         `volume` only gives it a name */
 	bool found;           /* an earlier release or a recovery had set it aside elsewhere */
 	bool unsaved;         /* its node was lost without warning, so no snapshot may be as new */
+	bool unchecked;   /* of a move whose check has not yet found the new copy right */
 	struct str label; /* that it shares with the others of its project's failover, or empty */
 	struct str undeleted_as;     /* the volume whose restore was the last to ask for it */
 	struct field_time installed; /* since when the volume had these files; 0: unknown */
@@ -57,7 +58,8 @@ bool removed_key_is_of_node(struct str key, struct str node);
 /* Parses the setting. "off" is 0, and an empty text is the default. EINVAL. */
 int keep_removed_parse(struct str text, int64_t *ns, struct err *e);
 
-/* What was found among the orphans was promised to stay until somebody deletes it. */
+/* What was found among the orphans was promised to stay until somebody deletes it. So does
+ * the old copy of a move that is unchecked. */
 bool removed_volume_is_pinned(const struct removed_volume *it);
 /* When its time is over, given the setting. 0: never, or that is not known yet. */
 int64_t removed_volume_expiry(const struct removed_volume *it, int64_t keep_ns);

@@ -334,6 +334,13 @@ static int step_hold(struct command_env *c, struct migration *m, const struct se
 	return m->waiting.n ? 0 : group_hold(c, m, true, e);
 }
 
+static int step_commit(struct command_env *c, struct migration *m, bool needs_check, struct err *e)
+{
+	if (check_members(c, m, e) || group_switch(c, m, e))
+		return -1;
+	return needs_check ? removed_set_unchecked(c, m, true, e) : 0;
+}
+
 /* Whoever has ordered the move need not be the owner of its files. */
 static int step_damaged(struct command_env *c, const struct migration *m, struct err *e)
 {
@@ -357,11 +364,11 @@ static int step(struct command_env *c, struct migration *m, const struct migrati
 	if (str_is(action, "attempt"))
 		return step_attempt(c, m, e);
 	if (str_is(action, "next"))
-		return step_next(c, m, e);
+		return step_next(c, m, e) ?: q->checked ? removed_set_unchecked(c, m, false, e) : 0;
 	if (str_is(action, "hold") && !m->switched && str_is(m->phase, "switch"))
 		return step_hold(c, m, &q->served, e);
 	if (str_is(action, "commit") && m->held)
-		return check_members(c, m, e) ? -1 : group_switch(c, m, e);
+		return step_commit(c, m, q->needs_check, e);
 	if (str_is(action, "check") && m->switched) { /* the containers run again */
 		pause_end(c, m);
 		return 0;

@@ -209,6 +209,21 @@ int removed_forget_move(struct command_env *c, const struct migration *m, struct
 	return s.rc;
 }
 
+int removed_set_unchecked(struct command_env *c, const struct migration *m, bool unchecked,
+                          struct err *e)
+{
+	auto_scan s = scan_copies(c, key_prefix(c->a, KEY_REMOVED, m->account, m->source),
+	                          removed_volume_fields, e);
+	struct removed_volume it;
+
+	while (SCAN_NEXT(&s, &it)) {
+		it.unchecked = unchecked;
+		if (str_eq(it.move, m->id) && save(c, &it, e))
+			return -1;
+	}
+	return s.rc;
+}
+
 static int list_on_node(struct command_env *c, struct str node, struct removed_volumes *out,
                         struct err *e)
 {

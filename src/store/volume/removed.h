@@ -36,6 +36,10 @@ int removed_forget_move(struct command_env *c, const struct migration *m, struct
 /* 1: there are more. */
 int removed_forget_node(struct command_env *c, struct str node, struct err *e);
 
+/* Keeps the old copies of that move from every purge that nobody has asked for, or ends that. */
+int removed_set_unchecked(struct command_env *c, const struct migration *m, bool unchecked,
+                          struct err *e);
+
 int keep_removed_set(struct command_env *c, struct str value, struct err *e);
 
 #endif

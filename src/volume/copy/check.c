@@ -14,6 +14,7 @@ struct check {
 	struct copy *copy;
 	struct arena arena;
 	char *block;
+	bool is_partial; /* something could not be compared */
 };
 
 static bool needs_check(const struct copy_node *n)
@@ -61,6 +62,7 @@ static int file_check(struct check *k, const struct copy_node *n, int fd, struct
 
 	if (pages_compare(k, n, fd, &wrong, e))
 		return -1;
+	k->is_partial |= wrong >= 0 || page_sums_are_partial(n->sums);
 	if (wrong < 0 || fstat(fd, &st) || !copy_stamp_matches(&n->stamp, &st))
 		return 0;
 	tracking_distrust(&k->copy->tracking);
@@ -80,8 +82,10 @@ static int dir_check(struct check *k, const struct copy_node *parent, int dir, s
 		struct str path;
 		int rc = needs_check(n) ? copy_reopen(dir, n->name, &st, &fd, e) : VANISHED;
 
-		if (rc == VANISHED)
+		if (rc == VANISHED) {
+			k->is_partial |= needs_check(n);
 			continue;
+		}
 		path = arena_printf(&a, "%.*s/%s", STR_ARG(above), n->name);
 		if (rc || (S_ISDIR(st.st_mode) ? dir_check : file_check)(k, n, fd, path, e))
 			return -1;
@@ -98,5 +102,5 @@ int copy_check(struct copy *c, struct err *e)
 	for (size_t i = 0; !rc && i < c->count; i++)
 		rc = dir_check(&k, &c->trees[i].index, c->trees[i].read_fd, STR("."), e);
 	arena_release(&k.arena);
-	return rc;
+	return !rc && k.is_partial ? err_set(e, ENOBUFS, "not all of it could be compared") : rc;
 }

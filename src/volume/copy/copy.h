@@ -56,7 +56,7 @@ int copy_send_begin(struct copy *c, struct err *e); /* ENOSPC: the receiver has 
 int copy_send_pass(struct copy *c, bool last, struct err *e);
 /* After the last pass, while nobody writes to the trees: compares the files that were patched with
  * what was sent of them. It does not use the stream. EILSEQ: one differs; that ends the tracking.
- */
+ * ENOBUFS: none does, as far as they could be compared. */
 int copy_check(struct copy *c, struct err *e);
 bool copy_needs_check(const struct copy *c); /* there are such files */
 /* Until the stream or the archive ends. The stream is not trusted. An error is also sent to the

@@ -8,8 +8,12 @@
 
 #include <stdlib.h>
 #include <sys/param.h>
+#include <sys/sysinfo.h>
 
-#define BLOCK_PAGES (COPY_BLOCK / PAGE_BYTES)
+#define BLOCK_PAGES  (COPY_BLOCK / PAGE_BYTES)
+#define BLOCK_COST   360       /* bytes, with its place in the map */
+#define BLOCKS_LEAST (1 << 18)
+#define MEMORY_SHARE 64 /* a quarter of what an account's request processes have */
 
 struct block_sums {
 	int64_t offset;
@@ -24,6 +28,24 @@ struct page_sums {
 };
 
 static size_t blocks_in_use;
+
+size_t page_sums_blocks_max(void)
+{
+	static size_t most;
+	struct sysinfo machine = { 0 };
+
+	if (!most) {
+		sysinfo(&machine);
+		most = MAX(machine.totalram * machine.mem_unit / MEMORY_SHARE / BLOCK_COST,
+		           BLOCKS_LEAST);
+	}
+	return most;
+}
+
+bool page_sums_are_partial(const struct page_sums *s)
+{
+	return s->is_partial;
+}
 
 static uint32_t sum_of(struct str page)
 {
@@ -67,7 +89,7 @@ static struct block_sums *block_add(struct page_sums *s, int64_t offset)
 {
 	struct block_sums *b;
 
-	s->is_partial |= blocks_in_use == PAGE_SUMS_BLOCKS_MAX;
+	s->is_partial |= blocks_in_use == page_sums_blocks_max();
 	if (s->is_partial)
 		return NULL;
 	b = or_die(calloc(1, sizeof *b));

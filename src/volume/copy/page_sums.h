@@ -7,10 +7,12 @@
 
 #include <stdint.h>
 
-/* Of all files of a process: 32 GiB, in about 45 MiB. Further blocks always match. */
-#define PAGE_SUMS_BLOCKS_MAX (1 << 17)
-
 struct page_sums;
+
+/* How many blocks have sums, of all files of a process: what fits into 1/64 of the memory, but at
+ * least 64 GiB. Further blocks always match. */
+size_t page_sums_blocks_max(void);
+bool page_sums_are_partial(const struct page_sums *s); /* it has such blocks */
 
 struct page_sums *page_sums_new(void);    /* of a file of zeros */
 void page_sums_free(struct page_sums *s); /* fine with NULL */

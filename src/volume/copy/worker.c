@@ -25,7 +25,7 @@ static const char *const calls[] = {
 	"llistxattr",   "fgetxattr",    "lgetxattr",     "fsetxattr",       "lsetxattr",
 	"fremovexattr", "lremovexattr", "pread64",       "pwrite64",        "ioctl-clone",
 	"thread-clone", "futex",        "membarrier",    "rt_sigprocmask",  "sched_getaffinity",
-	NULL,
+	"sysinfo",      NULL,
 };
 
 /* The mount's own descriptor stays open: closing it would unmount it. */

@@ -69,7 +69,7 @@ TEST(a_page_that_was_sent_is_missed_in_a_hole_unless_it_was_cut_off)
 
 TEST(blocks_beyond_the_limit_always_match)
 {
-	const int64_t limit = PAGE_SUMS_BLOCKS_MAX * COPY_BLOCK;
+	const int64_t limit = (int64_t)page_sums_blocks_max() * COPY_BLOCK;
 	struct page_sums *s = page_sums_new();
 
 	for (int64_t block = 0; block <= limit; block += COPY_BLOCK)
@@ -77,5 +77,6 @@ TEST(blocks_beyond_the_limit_always_match)
 	memset(file, 'y', COPY_BLOCK);
 	CHECK_INT(page_sums_compare(s, limit - COPY_BLOCK, file), limit - COPY_BLOCK);
 	CHECK_INT(page_sums_compare(s, limit, file), -1);
+	CHECK(page_sums_are_partial(s));
 	page_sums_free(s);
 }
