@@ -431,8 +431,7 @@ int admin_volume_restore(struct req *r, struct err *e)
 	struct volume_restore restore;
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e) ||
-	    (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)) ||
+	if (volume_of(r, &v, e) || (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)) ||
 	    (!snapshot.n && check_needs_no_label(r, &v, e)))
 		return -1;
 	if (tree_restore_begin(r, &v, snapshot, &restore, e)) {

@@ -57,10 +57,11 @@ static int diagnose_lost(struct view_txn *t, struct arena *a, const struct node 
 			a, "bring node %.*s back, which is lost; the task cannot leave: %s",
 			STR_ARG(n->name), reach_explain(a, &reach).p);
 	else if (n->shutdown && task_keeps_files(object_tree_of(t, a), &c))
-		task->error = arena_printf(a,
-		                           "node %.*s is shut down, and keeps the task's files; wait "
-		                           "for it, or give them up with `docker service update --force`",
-		                           STR_ARG(n->name));
+		task->error =
+			arena_printf(a,
+		                     "node %.*s is shut down, and keeps the task's files; wait "
+		                     "for it, or give them up with `docker service update --force`",
+		                     STR_ARG(n->name));
 	else
 		task->error =
 			arena_printf(a,
@@ -88,12 +89,13 @@ static int diagnose_restores(struct view_txn *t, struct arena *a, const struct c
 		             volume_restore_fields, &r, e) < 0)
 			return -1;
 		if (!restore_is_running(&r))
-			task->error = arena_printf(a,
-			                           "the restore of volume %.*s has failed: %.*s; "
-			                           "repeat it with `triton volume restore %.*s%s%.*s`",
-			                           STR_ARG(name), STR_ARG(r.error), STR_ARG(name),
-			                           r.from_backup ? "" : " ",
-			                           STR_ARG(r.from_backup ? STR("") : r.snapshot));
+			task->error =
+				arena_printf(a,
+			                     "the restore of volume %.*s has failed: %.*s; "
+			                     "repeat it with `triton volume restore %.*s%s%.*s`",
+			                     STR_ARG(name), STR_ARG(r.error), STR_ARG(name),
+			                     r.from_backup ? "" : " ",
+			                     STR_ARG(r.from_backup ? STR("") : r.snapshot));
 	}
 	return 0;
 }
@@ -535,7 +537,8 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 		              .kind = is_replaced ? STR("task") : STR("container"),
 		              .name = c.name,
 		              .text = reach_explain(a, &reach) };
-	if (!p.text.n && is_replaced && task_is_active(&c) && replacement_diagnose(s->t, a, &c, &p.text, e))
+	if (!p.text.n && is_replaced && task_is_active(&c) &&
+	    replacement_diagnose(s->t, a, &c, &p.text, e))
 		return -1;
 	if (p.text.n &&
 	    (reach.cost == REACH_FREE || reach.cost == REACH_NEVER || reach.home_is_down))

@@ -92,7 +92,7 @@ struct migration_step {
 	int64_t attempt;
 	int64_t bytes_total, bytes_done, bytes_sent; /* sent: since the last step */
 	struct served_mounts
-		served; /* with hold, which is repeated for as long as `waiting` is set */
+		served;   /* with hold, which is repeated for as long as `waiting` is set */
 	bool needs_check; /* with commit: files were patched */
 	bool checked;     /* with the last step: all of those are right */
 };

@@ -38,7 +38,7 @@ struct removed_volume {
 	                         `volume` only gives it a name */
 	bool found;           /* an earlier release or a recovery had set it aside elsewhere */
 	bool unsaved;         /* its node was lost without warning, so no snapshot may be as new */
-	bool unchecked;   /* of a move whose check has not yet found the new copy right */
+	bool unchecked;       /* of a move whose check has not yet found the new copy right */
 	struct str label; /* that it shares with the others of its project's failover, or empty */
 	struct str undeleted_as;     /* the volume whose restore was the last to ask for it */
 	struct field_time installed; /* since when the volume had these files; 0: unknown */

@@ -229,7 +229,8 @@ static int move_containers(struct shutdown *s, struct err *e)
 		bool moves = ct->move || txn_set(s->c->t).n >= until;
 		struct err refusal;
 
-		if (ct->task.id.n ? !task_moves_alone(command_state(&env), ct) : !container_moves(ct))
+		if (ct->task.id.n ? !task_moves_alone(command_state(&env), ct)
+		                  : !container_moves(ct))
 			continue;
 		if (moves || command_nest(&env, CMD_CONTAINER_MOVE, container_move_fields, &q, NULL,
 		                          &refusal) == 0)

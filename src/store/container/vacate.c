@@ -60,7 +60,8 @@ int vacating_abort(struct command_env *c, struct str node, struct err *e)
 						    "its node's shutdown could not wait for it") };
 
 		owner.account = m.account;
-		if (m.vacates && migration_is_pending(&m) && !m.switched && str_eq(m.source, node) &&
+		if (m.vacates && migration_is_pending(&m) && !m.switched &&
+		    str_eq(m.source, node) &&
 		    cmd_migration_action(&owner, &q, &(struct str){ 0 }, e))
 			return -1;
 	}

@@ -10,8 +10,8 @@ bool task_keeps_files(struct object_tree state, const struct container *ct)
 	struct err damaged;
 
 	if (!ct->task.id.n || ct->want != WANT_RUNNING ||
-	    state_get(state, service_key(state.a, ct->account, ct->task.service), service_fields, &s,
-	              &damaged) <= 0)
+	    state_get(state, service_key(state.a, ct->account, ct->task.service), service_fields,
+	              &s, &damaged) <= 0)
 		return false;
 	if (!s.spec.compose || s.spec.mode != MODE_REPLICATED || s.spec.replicas != 1 ||
 	    s.spec.scale.max)

@@ -152,9 +152,9 @@ static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
 		if (container_load(c, t->container, &ct, e) ||
 		    reach_read(command_state(c), &ct, REACH_ELSEWHERE, &reach, e))
 			return -1;
-		t->anchored = leaves ? reach.cost != REACH_FREE ||
-		                               task_keeps_files(command_state(c), &ct)
-		                     : !container_moves(&ct);
+		t->anchored =
+			leaves ? reach.cost != REACH_FREE || task_keeps_files(command_state(c), &ct)
+			       : !container_moves(&ct);
 	}
 	return 0;
 }

@@ -25,7 +25,8 @@ const char deploy_usage[] =
 	"the whole stack goes back, and the status is 1.\n"
 	"Without -f, --env-file and --profile, it uses those of the last deploy.\n"
 	"A project with a host name opens no port. One without opens those of its file, except\n"
-	"those of an override file, and the usual ones of databases, caches, queues and debuggers.\n"
+	"those of an override file, and the usual ones of databases, caches, queues and "
+        "debuggers.\n"
 	"With SERVICE, it deploys only that and what it depends on, and leaves the others alone.\n"
 	"\n"
 	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n"
@@ -101,8 +102,9 @@ static struct str folder_fingerprint(struct deploy *d)
 {
 	auto_buf all = BUF_INIT(SIZE_MAX);
 
-	buf_printf(&all, "%s %s %d%d%d%d", json_print(d->a, d->project.compose).p, d->copy.from ?: "",
-	           d->prune, d->no_snapshot, d->project.online, d->copy.is_public);
+	buf_printf(&all, "%s %s %d%d%d%d", json_print(d->a, d->project.compose).p,
+	           d->copy.from ?: "", d->prune, d->no_snapshot, d->project.online,
+	           d->copy.is_public);
 	buf_str(&all, strs_join(d->a, &d->project.hosts, ' '));
 	buf_printf(&all, "+%.*s -%.*s ", STR_ARG(strs_join(d->a, &d->project.publish, ' ')),
 	           STR_ARG(strs_join(d->a, &d->project.unpublish, ' ')));

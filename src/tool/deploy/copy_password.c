@@ -41,9 +41,9 @@ void copy_password_choose(struct deploy *d)
 	d->project.password_secret = secret_in_use(d, stem);
 	d->copy.lacks_password = !d->project.password_secret;
 	if (d->copy.lacks_password)
-		d->project.password_secret =
-			arena_printf(d->a, "%s%.*s", stem.p, NAME_DIGITS,
-			             rand_hex(d->a, NAME_DIGITS).p).p;
+		d->project.password_secret = arena_printf(d->a, "%s%.*s", stem.p, NAME_DIGITS,
+		                                          rand_hex(d->a, NAME_DIGITS).p)
+		                                     .p;
 }
 
 bool copy_password_guards(const struct deploy *d, const struct json *spec)
@@ -62,7 +62,9 @@ struct source_file copy_password_make(struct deploy *d)
 	br_sha1_update(&sha1, password.p, password.n);
 	br_sha1_out(&sha1, sum);
 	d->copy.password = password.p;
-	deploy_say(d, "Visitors of %s sign in as " COPY_USER " with the password %s, which is not shown again",
+	deploy_say(d,
+	           "Visitors of %s sign in as " COPY_USER
+	           " with the password %s, which is not shown again",
 	           d->project.name, password.p);
 	return (struct source_file){
 		.key = STR("secrets/"),

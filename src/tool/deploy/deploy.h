@@ -197,7 +197,8 @@ void stale_checkout_note(struct deploy *d);
 
 /* --- check.c --- */
 
-/* Without the mounts and the password that the deploy has yet to make, and the ports that it will free. */
+/* Without the mounts and the password that the deploy has yet to make, and the ports that it will
+ * free. */
 struct json *spec_checkable(struct deploy *d, const struct json *spec);
 /* Adds what the data center would refuse or warn of. */
 int release_check(struct deploy *d, const struct json *release, struct err *e);

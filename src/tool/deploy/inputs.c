@@ -547,8 +547,9 @@ void inputs_add_data(struct deploy *d)
 
 bool inputs_have_new_flags(const struct deploy *d)
 {
-	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host", "publish", "unpublish", "public"); *flag;
-	     flag++)
+	for (const char *const *flag = ARGV("file", "env-file", "profile", "later-host", "publish",
+	                                    "unpublish", "public");
+	     *flag; flag++)
 		if (!json_alike(json_at(d->inputs, *flag), json_at(last_inputs(d), *flag)))
 			return true;
 	return false;

@@ -90,14 +90,16 @@ static void flag_apply(const struct project *p, struct str flag, bool opens, str
 	bool found = false;
 
 	JSON_EACH (service, json_at(p->compose, "services"))
-		JSON_EACH (port, project_deploys(p, service->name) ? json_at(service, "ports") : NULL) {
+		JSON_EACH (port,
+		           project_deploys(p, service->name) ? json_at(service, "ports") : NULL) {
 			const char *name = port_name(f->a, port);
 
 			if (!flag_covers(flag, name) || (opens && port_is_for_one_address(port)))
 				continue;
 			for (size_t i = 0; opens && i < p->unpublish.n; i++)
 				if (flag_covers(p->unpublish.v[i], name))
-					refuse(f, "--publish and --unpublish both name port %s", name);
+					refuse(f, "--publish and --unpublish both name port %s",
+					       name);
 			choice_set(f->a, p->inputs, name, opens);
 			found = true;
 		}

@@ -303,7 +303,8 @@ static void port_translate(struct translation *t, const struct json *port)
 	}
 	if (why) {
 		note(t->findings,
-		     "%s: port %s stays private, since %s; reach it with `triton forward %s:%s`, or "
+		     "%s: port %s stays private, since %s; reach it with `triton forward %s:%s`, "
+		     "or "
 		     "open it with --publish %s",
 		     t->key, port_name(t->a, port), why, t->name, json_text(port, "target"),
 		     port_name(t->a, port));

@@ -11,7 +11,7 @@
 #include <sys/sysinfo.h>
 
 #define BLOCK_PAGES  (COPY_BLOCK / PAGE_BYTES)
-#define BLOCK_COST   360       /* bytes, with its place in the map */
+#define BLOCK_COST   360 /* bytes, with its place in the map */
 #define BLOCKS_LEAST (1 << 18)
 #define MEMORY_SHARE 64 /* a quarter of what an account's request processes have */
 

@@ -107,10 +107,11 @@ TEST(deploy_ports_that_an_earlier_release_has_opened_stay_open)
 TEST(deploy_ports_refuse_a_flag_that_would_do_nothing)
 {
 	begin();
-	for (const char *const *bad = ARGV("80", "9", "", "web", "8080/tcp", "9000-8000"); *bad; bad++)
+	for (const char *const *bad = ARGV("80", "9", "", "web", "8080/tcp", "9000-8000"); *bad;
+	     bad++)
 		CHECK(strstr(DEPLOY(WEB "," DEV, .publish = *bad), "no service of this deploy"));
 	CHECK(strstr(DEPLOY(WEB, .publish = "8080", .unpublish = "8080"), "both name port 8080"));
-	CHECK(strstr(DEPLOY("'web':{'ports':[{'target':80,'published':'80'}]}", .host = "a.test=web",
-	                    .publish = "80"),
+	CHECK(strstr(DEPLOY("'web':{'ports':[{'target':80,'published':'80'}]}",
+	                    .host = "a.test=web", .publish = "80"),
 	             "takes the place of port 80"));
 }
