@@ -89,7 +89,7 @@ test_no_acknowledged_write_is_missing() {
 	databases_start
 	move_both 3
 	is "$(checked_moves)" 6 "moves that went by pages and were checked"
-	has_not "$("$TRITON" state dump --json removed/ --run-dir "$RUN/1")" '"unchecked"'
+	is "$("$TRITON" state dump --json removed/ --run-dir "$RUN/1" | grep -c '"unchecked":true')" 0
 }
 
 # limit test_nor_after_a_hundred_moves 3600

@@ -125,7 +125,8 @@ void ports_choose(const struct project *p, struct findings *f)
 static bool name_a_host(const struct json *labels)
 {
 	JSON_EACH (label, labels)
-		if (str_glob(STR(LABEL_HTTP "*host"), str_of(label->name)) && *label->text)
+		if (str_starts(str_of(label->name), STR(LABEL_HTTP)) &&
+		    str_ends(str_of(label->name), STR(".host")) && *label->text)
 			return true;
 	return false;
 }
