@@ -183,7 +183,7 @@ test_all_refusals_come_at_once_and_change_nothing() {
 		volumes: {old: {external: true}}
 		secrets: {lost: {file: lost.txt}, key: {external: true}}
 	END
-	exits 1 deploy --host shop.example.com=c --host x.example.com=nobody --host nonsense
+	exits 1 deploy --publish 18079 --host shop.example.com=c --host x.example.com=nobody --host nonsense
 	for reason in "a.privileged*docker compose up" "triton account allow me net-admin" \
 		"port 18079/tcp is already in use" "cannot read $PWD/lost.txt" "docker secret create key" \
 		"network_mode service:a" "triton.scale.max" "docker volume create old" "nowhere/Dockerfile" \
