@@ -17,6 +17,7 @@
 #include "store/view_records.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #define INODE_BYTES 512 /* which no quota counts */
