@@ -77,8 +77,7 @@ static int limit_read(struct str s, const char *what, bool is_size, int64_t *out
 	return 0;
 }
 
-/* What is not said stays as it is in `out`. */
-static int limits_read(const struct limits_request *q, struct limits *out, struct err *e)
+int admin_limits_read(const struct limits_request *q, struct limits *out, struct err *e)
 {
 	if ((q->storage.n || q->objects.n) && (limit_read(q->storage, "storage", true, &out->storage, e) || limit_read(q->objects, "objects", false, &out->objects, e)))
 		return -1;
@@ -98,7 +97,7 @@ int admin_account_add(struct req *r, struct err *e)
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
 	in.account.limits = LIMITS_UNSTATED; /* the leader fills those in */
-	if (limits_read(&q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) ||
+	if (admin_limits_read(&q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) ||
 	    api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
 	if (q.key.n && admin_keys_add(r, &keys, e)) {
@@ -110,9 +109,17 @@ int admin_account_add(struct req *r, struct err *e)
 	return admin_keys_reply(r, account_fields, &out, &keys, e);
 }
 
-int admin_account_of(struct req *r, struct view_txn *t, struct account *out, struct err *e)
+int admin_own_or_operator(struct req *r, struct str *login, struct err *e)
 {
-	struct str login = req_var(r, "login");
+	if (str_is(*login, "my") || str_eq(*login, who(r)->login))
+		*login = who(r)->login;
+	else if (!who(r)->operator_)
+		return err_set(e, EPERM, "account %.*s is not an operator, so it sees only its own", STR_ARG(who(r)->login));
+	return 0;
+}
+
+static int account_named(struct req *r, struct view_txn *t, struct str login, struct account *out, struct err *e)
+{
 	struct err bad;
 	int found = account_login_check(login, &bad) ? 0
 		    : view_get(t, &r->arena, key_make(&r->arena, "a", login, STR_NONE, STR_NONE), account_fields, out, e);
@@ -120,6 +127,11 @@ int admin_account_of(struct req *r, struct view_txn *t, struct account *out, str
 	if (found == 0)
 		return err_set(e, ENOENT, "no account %.*s; `triton account list` shows all", STR_ARG(str_head(login, 64)));
 	return found < 0 ? -1 : 0;
+}
+
+int admin_account_of(struct req *r, struct view_txn *t, struct account *out, struct err *e)
+{
+	return account_named(r, t, req_var(r, "login"), out, e);
 }
 
 /* Who else can use the account. An S3 key is shown with its user's name. */
@@ -154,9 +166,10 @@ int admin_account_show(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct account_detail d = { 0 };
+	struct str login = req_var(r, "login");
 	struct account_use use;
 
-	if (api_view(r, &t, e) || admin_account_of(r, &t, &d.account, e) || keys_read(r, &t, d.account.login, &d.keys, e) ||
+	if (admin_own_or_operator(r, &login, e) || api_view(r, &t, e) || account_named(r, &t, login, &d.account, e) || keys_read(r, &t, d.account.login, &d.keys, e) ||
 	    use_read(r, &t, d.account.login, &use, e) || others_read(&t, a, &d, e) || volume_names_read(&t, a, &d, e))
 		return -1;
 	d.held = use.held;
@@ -224,7 +237,7 @@ int admin_account_limit(struct req *r, struct err *e)
 	struct account_limit in = { .limits = { -1, -1, -1, -1, -1, -1 } };
 	struct account was = { 0 }, now = { 0 };
 
-	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_view(r, &t, e) || admin_account_of(r, &t, &was, e))
+	if (req_json(r, limits_request_fields, &q, e) || admin_limits_read(&q, &in.limits, e) || api_view(r, &t, e) || admin_account_of(r, &t, &was, e))
 		return -1;
 	view_end(&t);
 	in.login = was.login;
@@ -238,7 +251,7 @@ int admin_default_limits(struct req *r, struct err *e)
 	struct limits_request q = { 0 };
 	struct account_limit in = { .limits = LIMITS_UNSTATED };
 
-	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, NULL, NULL, e))
+	if (req_json(r, limits_request_fields, &q, e) || admin_limits_read(&q, &in.limits, e) || api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_datacenter_show(r, e);
 }

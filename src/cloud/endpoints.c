@@ -7,6 +7,7 @@
 #include "cloud/machine.h"
 #include "cloud/rbac.h"
 #include "cloud/client.h"
+#include "cloud/invitation.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "model/messages.h"
@@ -19,6 +20,7 @@ const struct endpoint cloud_endpoints[] = {
 	{ GET | HEAD, "/--ping",                    cloud_ping,            CLOUD_PUBLIC, "", ANY_USER },
 	{ GET | HEAD, "/ca.pem",                    cloud_ca,              CLOUD_PUBLIC, "", ANY_USER },
 	{ GET | HEAD, "/--client/{platform}",       cloud_client,          CLOUD_PUBLIC, "", ANY_USER },
+	{ POST,       "/--invitations/{id}",        cloud_invitation_use,  CLOUD_PUBLIC, "" },
 	{ GET | HEAD, "/{account}",                 cloud_account,         0, "", "getaccount" },
 	{ GET | HEAD, "/{account}/keys",            cloud_key_list,        0, "", "listkeys" },
 	{ GET | HEAD, "/{account}/keys/{key...}",   cloud_key_get,         0, "", "getkey" },

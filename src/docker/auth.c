@@ -79,6 +79,8 @@ int authorize_docker(struct req *r, struct err *e)
 		return authorize_operator(r, p, e);
 	if (api_fresh(api_of(r), &r->arena, e) || identify(r, p, e) || version_check(r, e))
 		return -1;
+	if (p->account && p->account->suspended && !p->actor.n) /* it reads its bill, and has nothing more to lose */
+		return req_owner(r, p->login, e) ?: docker_authorize_user(r, e);
 	return api_admit(r, e) ?: docker_authorize_user(r, e);
 }
 

@@ -18,6 +18,13 @@ const struct field account_request_fields[] = {
 	FIELD_OBJ(4, account_request, limits, "limits",  0, limits_request_fields),
 	FIELD_END
 };
+const struct field invitation_request_fields[] = {
+	FIELD(1, invitation_request, uses,    "uses",    0),
+	FIELD(2, invitation_request, expires, "expires", 0),
+	FIELD_OBJ(3, invitation_request, limits, "limits", 0, limits_request_fields),
+	FIELD_END
+};
+
 const struct field key_request_fields[] = { FIELD(1, key_request, key, "key", FIELD_REQUIRED), FIELD_END };
 const struct field keys_added_fields[] = {
 	FIELD_LIST(1, keys_added, keys, "keys", 0, account_key_fields, struct account_key),
@@ -26,6 +33,7 @@ const struct field keys_added_fields[] = {
 	FIELD(4, keys_added, ca_fingerprint, "ca_fingerprint", FIELD_OMIT_EMPTY),
 	FIELD(5, keys_added, client, "client", FIELD_OMIT_EMPTY),
 	FIELD(6, keys_added, domain, "domain", FIELD_OMIT_EMPTY),
+	FIELD(20, keys_added, code, "code", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field account_detail_fields[] = {

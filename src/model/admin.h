@@ -21,12 +21,15 @@ struct limits_request { struct str containers, memory, disk, addresses, storage,
 extern const struct field limits_request_fields[];
 struct account_request { struct str login, key; bool operator_; struct limits_request limits; }; /* key: as in an OpenSSH .pub file */
 extern const struct field account_request_fields[];
+struct invitation_request { struct str uses, expires; struct limits_request limits; };
+extern const struct field invitation_request_fields[];
 struct key_request { struct str key; };
 extern const struct field key_request_fields[];
 struct keys_added {                                   /* further members of the responses to both */
 	struct account_keys keys;
 	struct strs warnings;
 	struct str cloudapi, ca_fingerprint, client, domain; /* with tenants: how the key's owner connects, and its name at the door */
+	struct str code;                              /* of a new invitation */
 };
 extern const struct field keys_added_fields[];
 struct account_use {                                  /* further members of an account in the list */

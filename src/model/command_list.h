@@ -24,6 +24,7 @@
 #include "model/node/failover.h"
 #include "model/network/firewall.h"
 #include "model/account/grant.h"
+#include "model/account/invitation.h"
 #include "model/image/image.h"
 #include "model/container/initial_files.h"
 #include "model/container/instance.h"
@@ -242,6 +243,11 @@ DECLARE(CMD_TUNNEL_REPORT, 91, "tunnel.report", tunnel_report, cmd_tunnel_report
 /* node_join, from the peer role of any node -> node_joined: uses up a token, makes the node's record with a new server id.
  * EPERM "this token was used already" / "... expired" / "there is no such token"; the same node (id and key) may ask again */
 DECLARE(CMD_NODE_JOIN, 32, "node.join", node_join, cmd_node_join, FROM_NODE | MANAGERS_ONLY)
+/* account_invitation: hash, expires, uses and limits given -> account_invitation. Operators */
+DECLARE(CMD_INVITATION_CREATE, 201, "invitation.create", account_invitation, cmd_invitation_create, 0)
+DECLARE(CMD_INVITATION_REVOKE, 202, "invitation.revoke", by_id, cmd_invitation_revoke, 0)
+/* invitation_use, from nobody's account -> account. EKEYREJECTED: the code is not good; EEXIST: the login or the key is taken */
+DECLARE(CMD_INVITATION_USE, 203, "invitation.use", invitation_use, cmd_invitation_use, 0)
 /* join_token: hash and expires given. Operators */
 DECLARE(CMD_TOKEN_CREATE, 33, "token.create", join_token, cmd_token_create, 0)
 /* service_put -> service_stored: creates, updates or rolls back. EEXIST: the name; EBUSY: the version is not the newest */

@@ -2,6 +2,7 @@
 
 #include "model/account/accesskey.h"
 #include "model/account/account.h"
+#include "model/account/invitation.h"
 #include "model/intent.h"
 #include "model/network/address_use.h"
 #include "model/network/port_block.h"
@@ -151,6 +152,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_AUTHORITY, "authority", authority_fields, sizeof(struct authority), 0 },
 	{ KEY_AUTHORITY_CERTIFICATES, "authority-certificates", NULL, 0, 0 },
 	{ KEY_AUTHORITY_KEYS "/", "authority-keys", NULL, 0, KIND_NOT_RESTORED },
+	{ KEY_INVITATION "/", "invitation", account_invitation_fields, sizeof(struct account_invitation), KIND_NOT_RESTORED },
 	{ "T/", "join-token",      join_token_fields,  sizeof(struct join_token), KIND_NOT_RESTORED },
 	{ KEY_DOOR, "door", door_fields, sizeof(struct door), 0 },
 	{ KEY_DOOR_SEALED, "door-sealed", sealed_credential_fields, sizeof(struct sealed_credential), 0 },

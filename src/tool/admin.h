@@ -36,6 +36,7 @@ struct admin {                                        /* zeroed */
 	struct { const char *swap, *cpus, *disk, *pids, *io_weight; } size; /* of a package, likewise */
 	struct { const char *stopped, *from; } price; /* of a package */
 	struct { const char *containers, *memory, *disk, *addresses, *storage, *objects; } limits; /* of an account */
+	struct { const char *uses, *expires; } invitation;
 	struct { const char *domain, *address, *email, *acme, *acme_ca, *acme_eab, *connections, *proxies, *dns; } door;
 	const char *tail;                             /* of `door log` */
 	bool        follow;                           /* likewise */

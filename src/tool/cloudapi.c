@@ -9,6 +9,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/text.h"
 #include "codec/crypto/x509.h"
+#include "model/account/invitation.h"
 
 #include <errno.h>
 
@@ -188,12 +189,36 @@ static int refused(struct cloudapi *c, int status, struct str body, struct err *
 	return err_set(e, status == 401 || status == 403 ? EACCES : status == 404 ? ENOENT : EPROTO, "%.*s", STR_ARG(s.message));
 }
 
-int cloudapi_get(struct cloudapi *c, struct str target, const struct field *f, void *out, struct err *e)
+static struct str date_there(struct cloudapi *c)
 {
 	char text[RFC3339_MAX];
 	int64_t ahead = c->ahead_s > SKEW_S || c->ahead_s < -SKEW_S ? c->ahead_s : 0;
-	struct str date = arena_str(&c->arena, clock_http_date(clock_wall_ns() + ahead * 1000000000, text));
-	struct str authorization, body;
+
+	return arena_str(&c->arena, clock_http_date(clock_wall_ns() + ahead * 1000000000, text));
+}
+
+int cloudapi_answer_invitation(struct cloudapi *c, struct str code, struct str login, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct invitation_answer q = { code, login, .key = pubkey_line(a, c->by.pub) };
+	struct str target = arena_printf(a, INVITATION_PATH "%.*s", INVITATION_ID_DIGITS, invitation_hash(a, code).p), date = date_there(c), body;
+	auto_buf json = BUF_INIT(BODY_MAX);
+	struct http_head head;
+
+	if (httpsig_make(a, c->key_id, STR("POST"), target, date, &c->by, &q.signature, e))
+		return -1;
+	json_encode(&json, invitation_answer_fields, &q);
+	if (http_request(&c->http, "POST", target, arena_printf(a, "Date: %.*s\r\nContent-Type: application/json\r\n", STR_ARG(date)), buf_as_str(&json), &head, e) ||
+	    http_body(&c->http, a, BODY_MAX, &body, e))
+		return err_wrap(e, "cannot reach %.*s", STR_ARG(c->base));
+	if (head.status == 401)
+		return err_set(e, ENOTSUP, "%.*s runs a release without invitations", STR_ARG(c->base));
+	return head.status == 201 ? 0 : refused(c, head.status, body, e);
+}
+
+int cloudapi_get(struct cloudapi *c, struct str target, const struct field *f, void *out, struct err *e)
+{
+	struct str date = date_there(c), authorization, body;
 	struct http_head head;
 
 	/* The server answers a signed request once, and dates are whole seconds. */

@@ -35,6 +35,9 @@ bool cloudapi_follow(struct cloudapi *c, int docker_port);
 /* GET /--ping. Errors: EAGAIN in maintenance; EPROTO when it is no CloudAPI. */
 int cloudapi_ping(struct cloudapi *c, struct err *e);
 
+/* Creates the account `login` with the key that signs. Errors: as below. */
+int cloudapi_answer_invitation(struct cloudapi *c, struct str code, struct str login, struct err *e);
+
 /* A signed GET; decodes the answer. Errors: EACCES (401, 403), ENOENT (404), EAGAIN (503), EPROTO, with the server's sentence. */
 int cloudapi_get(struct cloudapi *c, struct str target, const struct field *f, void *out, struct err *e);
 

@@ -34,6 +34,7 @@ const char setup_usage[] =
 const struct option setup_options[] = {
 	OPTION_VALUE(setup_flags, key, "key", 'k', "KEY", "private key file, .pub file or fingerprint (default: ~/.ssh/id_*)"),
 	OPTION_VALUE(setup_flags, account, "account", 'a', "LOGIN", "the account (default: TRITON_ACCOUNT, SDC_ACCOUNT, or the key's)"),
+	OPTION_VALUE(setup_flags, invite, "invite", 0, "CODE", "first create the account that -a names, with this invitation"),
 	OPTION_VALUE(setup_flags, days, "days", 't', "DAYS", "how long the certificate is valid (default: 3650)"),
 	OPTION_SWITCH(setup_flags, yes, "yes", 'y', "trust the data center's authority without asking"),
 	OPTION_SWITCH(setup_flags, quiet, "quiet", 'q', "print the environment only"),
@@ -104,6 +105,8 @@ static int choose(struct setup *s, int words, char **argv, struct err *e)
 		s->days = clock_parse_span(str_of(s->flags.days), &s->days) ? s->days / (86400 * INT64_C(1000000000)) : 0;
 	if (s->days < 1 || s->days > 36500)
 		return err_set(e, EINVAL, "--days must be a number from 1 to 36500, or a duration such as 2w");
+	if (s->flags.invite && (!s->flags.account || str_is(str_of(s->flags.account), "LOGIN")))
+		return err_set(e, EINVAL, "--invite needs -a with the login that you want, such as your first name");
 	if (s->flags.account && account_login_check(str_of(s->flags.account), e))
 		return -1;
 	return node_choose(s, url, e);
@@ -191,6 +194,22 @@ static int verify_account(struct setup *s, struct err *e)
 	s->profile.account = me.login;
 	s->api.key_id = arena_printf(a, "/%.*s/keys/%.*s", STR_ARG(me.login), STR_ARG(md5));
 	return 0;
+}
+
+/* A setup that was interrupted has made the account already. */
+static int account_enter(struct setup *s, struct err *e)
+{
+	if (verify_account(s, e) == 0)
+		return 0;
+	if (!s->flags.invite || e->code != EACCES)
+		return -1;
+	if (cloudapi_answer_invitation(&s->api, text_unwrap(&s->arena, str_of(s->flags.invite)), str_of(s->flags.account), e)) {
+		if (e->code == EACCES || e->code == EPROTO) /* every node would say so */
+			s->other_nodes = STR_NONE;
+		return -1;
+	}
+	say(s, "Created account %s.\n", s->flags.account);
+	return verify_account(s, e);
 }
 
 /* "tcp://host:port" of an honest form: it goes into a shell's environment. */
@@ -290,7 +309,7 @@ int setup_sign_in(struct setup *s, int words, char **argv, struct err *e)
 		return -1;
 	say(s, "Setting up Docker client for triton using:\n    CloudAPI:  %.*s\n    Account:   %s\n    Key:       %.*s\n\n",
 	    STR_ARG(s->api.base), s->flags.account ? s->flags.account : "(the key's)", STR_ARG(s->key.shown));
-	while (trust(s, e) || cloudapi_ping(&s->api, e) || verify_account(s, e)) {
+	while (trust(s, e) || cloudapi_ping(&s->api, e) || account_enter(s, e)) {
 		if (!s->other_nodes.n)
 			return -1;
 		fprintf(stderr, "triton setup: warning: %s; trying the next address\n", e->msg);

@@ -7,7 +7,7 @@
 #include "tool/setup_key.h"
 
 struct setup_flags {
-	const char *key, *account, *days, *dir;
+	const char *key, *account, *days, *dir, *invite;
 	bool yes, quiet, json;
 };
 

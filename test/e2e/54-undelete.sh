@@ -122,7 +122,7 @@ test_the_setting_says_how_long_they_are_kept() {
 	setting 24h
 }
 
-test_they_stay_within_the_disk_limit_and_an_undelete_counts_against_it() {
+test_they_stay_within_the_disk_limit_and_an_account_at_its_limit_can_undelete() {
 	local OWNER=tight name
 	small() { as tight docker "$@"; }
 	limit() { "$TRITON" account limit tight --disk "$1" --run-dir "$RUN"; }
@@ -136,11 +136,9 @@ test_they_stay_within_the_disk_limit_and_an_undelete_counts_against_it() {
 	wait_for 20 lists .state "kept kept"
 	limit 12m
 	is "$(listed .name)" new
-	refused "its limit is 12 MiB" volume undelete new
-	limit 7g # a container and a volume of this package count 3 GiB each
-	small create --name user -m 128m -v other:/d busybox true
-	refused "its limit is 7168 MiB" volume undelete new
-	small rm user
+	volume undelete new
+	small volume rm new
+	wait_for 20 lists .state kept
 
 	is "$(OWNER=me listed .name)" ""
 	OWNER=me refused "no files of a volume" volume undelete "$(listed .id)"

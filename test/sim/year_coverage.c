@@ -30,7 +30,8 @@ static const struct {
 	  "and the removal of a snapshot" },
 	{ "job.create job.change ",
 	  "they write only a compute job's record; its containers come from container.create" },
-	{ "accesskey.add accesskey.remove session.link session.begin session.end ",
+	{ "accesskey.add accesskey.remove session.link session.begin session.end "
+	  "invitation.create invitation.revoke invitation.use ",
 	  "they decide who may send a request, and the simulation authenticates nobody" },
 	{ "alert.add alert.remove alert.report alert.silence audit.syslog ",
 	  "they say where problems and audit lines are sent, and nothing is sent here" },

@@ -68,24 +68,32 @@ int admin_keys_add(struct req *r, struct keys_added *k, struct err *e)
 	return added ? 0 : err_set(e, why.code, "%s", why.msg);
 }
 
+int admin_keys_connection(struct req *r, struct keys_added *k, struct err *e)
+{
+	struct str ca;
+
+	if (x509_from_pem(&r->arena, api_of(r)->client_cas, &ca, e))
+		return -1;
+	k->cloudapi = arena_printf(&r->arena, "https://%.*s", STR_ARG(api_of(r)->portal.address));
+	k->ca_fingerprint = x509_fingerprint(&r->arena, ca);
+	k->client = STR(CLIENT_PLATFORM);
+	return 0;
+}
+
 int admin_keys_invite(struct req *r, struct str login, struct keys_added *k, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct door door = { 0 };
 	struct tenancy tenancy;
 	auto_view t = { 0 };
-	struct str ca;
 
 	if (api_view(r, &t, e) || tenancy_read(&t, a, &tenancy, e))
 		return -1;
 	if (!tenancy.on)
 		return 0;
 	if (view_get(&t, a, STR(KEY_DOOR), door_fields, &door, e) < 0 ||
-	    x509_from_pem(a, api_of(r)->client_cas, &ca, e))
+	    admin_keys_connection(r, k, e))
 		return -1;
-	k->cloudapi = arena_printf(a, "https://%.*s", STR_ARG(api_of(r)->portal.address));
-	k->ca_fingerprint = x509_fingerprint(a, ca);
-	k->client = STR(CLIENT_PLATFORM);
 	k->domain = arena_printf(a, "%.*s.%.*s", STR_ARG(login), STR_ARG(door.domain));
 	if (!door.domain.n || str_find(login, '.') >= 0 || !door_name_is_valid(k->domain))
 		k->domain = STR_NONE;

@@ -13,7 +13,9 @@ int admin_keys_parse(struct req *r, struct str login, struct str text, struct ke
  * when one belongs to another account. Blocks. */
 int admin_keys_add(struct req *r, struct keys_added *k, struct err *e);
 
-/* In a data center for tenants, adds to `k` what the owner of the keys needs to connect. */
+/* Adds to `k` what a new client needs to connect. */
+int admin_keys_connection(struct req *r, struct keys_added *k, struct err *e);
+/* The same with its name at the door, but only in a data center for tenants. */
 int admin_keys_invite(struct req *r, struct str login, struct keys_added *k, struct err *e);
 
 /* 201 with one JSON object: the members of `object`, then those of `k`. */

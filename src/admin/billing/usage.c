@@ -1,6 +1,7 @@
 /* GET /triton/v1/usage: what accounts used, added up over a time. `triton usage` shows it. */
 #include "admin/admin.h"
 
+#include "admin/account/accounts.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
@@ -165,7 +166,12 @@ int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage
 
 int admin_usage(struct req *r, struct err *e)
 {
+	struct str account = req_query(r, "account");
 	struct usage_answer out;
 
-	return usage_read(r, req_query(r, "account"), 0, &out, e) ? -1 : reply(r, 200, usage_answer_fields, &out, e);
+	if (!account.n && !who(r)->operator_)
+		account = who(r)->login;
+	if (account.n && admin_own_or_operator(r, &account, e))
+		return -1;
+	return usage_read(r, account, 0, &out, e) ? -1 : reply(r, 200, usage_answer_fields, &out, e);
 }

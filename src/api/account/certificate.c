@@ -122,6 +122,7 @@ int by_certificate(struct req *r, bool for_metrics, struct principal *p, struct 
 		c = (struct credential){ .account = cert.actor, .key = cert.md5, .act_as = cert.login };
 	else if (api_credential_resolve(&t, a, &c, e))
 		return -1;
+	c.reads_bill = r->endpoint && strcmp(r->endpoint->path, "/triton/v1/bill") == 0;
 	if (api_authenticate(&t, a, &c, p, e) == 0)
 		return 0;
 	if (e->code == EACCES)

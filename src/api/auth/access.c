@@ -188,7 +188,7 @@ int api_authenticate(struct view_txn *t, struct arena *a, const struct credentia
 		return e->code == ENOENT ? unknown(e) : -1;
 	if (c->user.n && !str_eq(c->user, user.id) && !str_eq(c->user, user.name))
 		return unknown(e);
-	if (!account_is_open(account))
+	if (!account_is_open(account) && (account->disabled || !c->reads_bill))
 		return err_set(e, EPERM, "account %.*s is %s; ask the operator of this data center",
 		               STR_ARG(account->login),
 		               account->suspended ? "suspended" : "disabled");

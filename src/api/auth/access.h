@@ -18,6 +18,7 @@ struct credential {
 	struct str key;     /* MD5 fingerprint; empty if the proof does not rest on an SSH key */
 	struct str roles;   /* names with commas; empty: the user's default roles */
 	struct str act_as;  /* login of another account, as which an operator acts; or empty */
+	bool reads_bill;    /* which a suspended account may */
 };
 
 /* The key that `c->key` names, here also by name or SHA256 fingerprint. A user's key has

@@ -23,6 +23,7 @@ struct account {
 	struct pairs contact;                         /* CloudAPI's email, companyName... */
 	struct str default_network;                   /* id; "bridge" counts when it is empty or gone */
 	struct str id;                                /* a UUID, what the original calls account id */
+	struct str invitation;                        /* the id of the one that made it, if any */
 	struct limits limits;                         /* in the whole data center (sched/limits.h); 0: none */
 	struct str unknown;
 };

@@ -7,10 +7,12 @@
 #include "tool/request.h"
 #include "tool/tty.h"
 
+#include "base/clock.h"
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/node/failover.h"
 #include "model/account/grant.h"
+#include "model/account/invitation.h"
 #include "model/problem.h"
 #include "model/account/suspension.h"
 
@@ -18,12 +20,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#define INVITATIONS "/triton/v1/invitations"
 #define NAMED_MAX 20                                  /* volumes in the question of `rm` */
 
 const char account_usage[] =
 	"usage: triton account add LOGIN [--key FILE] [--operator] [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N]\n"
+	"       triton account invite [--uses N] [--expires DURATION] [...]   prints lines with which people create their own accounts\n"
+	"       triton account invitations       lists them\n"
+	"       triton account revoke ID         ends one; its accounts stay\n"
 	"       triton account list              what each uses now, and its limits\n"
-	"       triton account show LOGIN\n"
+	"       triton account show [LOGIN]      what it uses, beside its limits (default: your own)\n"
 	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N] [--storage SIZE] [--objects N]\n"
 	"       triton account limit --default [...]   shows or changes the limits of new accounts\n"
 	"       triton account disable LOGIN     its keys are refused; containers run on\n"
@@ -42,18 +48,20 @@ const char account_usage[] =
 	"       triton account rm LOGIN [--force]  with its volumes, objects, images and networks; on a terminal it asks first\n"
 	"\n"
 	"An account is a login name with SSH public keys. It sees only what it owns.\n"
-	"@add, limit\n"
+	"@add, invite, limit\n"
 	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
 
 const struct option account_options[] = {
 	OPTION_VALUE_OF("add", admin, key, "key", 0, "FILE", "add: its SSH public keys (a .pub or authorized_keys file; - reads it from stdin)"),
 	OPTION_SWITCH_OF("add", admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (devices, host mounts)"),
-	OPTION_VALUE_OF("add limit", admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
-	OPTION_VALUE_OF("add limit", admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
-	OPTION_VALUE_OF("add limit", admin, limits.disk, "disk", 0, "SIZE", "add, limit: what its images, containers, volumes and logs store"),
-	OPTION_VALUE_OF("add limit", admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
-	OPTION_VALUE_OF("add limit", admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
-	OPTION_VALUE_OF("add limit", admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),
+	OPTION_VALUE_OF("add invite limit", admin, limits.containers, "containers", 0, "N", "add, invite, limit: containers, stopped ones included"),
+	OPTION_VALUE_OF("add invite limit", admin, limits.memory, "memory", 0, "SIZE", "add, invite, limit: the memory of their packages"),
+	OPTION_VALUE_OF("add invite limit", admin, limits.disk, "disk", 0, "SIZE", "add, invite, limit: what its images, containers, volumes and logs store"),
+	OPTION_VALUE_OF("add invite limit", admin, limits.addresses, "addresses", 0, "N", "add, invite, limit: containers with an address of a pool"),
+	OPTION_VALUE_OF("add invite limit", admin, limits.storage, "storage", 0, "SIZE", "add, invite, limit: its objects, counting every copy"),
+	OPTION_VALUE_OF("add invite limit", admin, limits.objects, "objects", 0, "N", "add, invite, limit: objects and directories (default 2000000)"),
+	OPTION_VALUE_OF("invite", admin, invitation.uses, "uses", 0, "N", "invite: how many accounts it may create (default 1)"),
+	OPTION_VALUE_OF("invite", admin, invitation.expires, "expires", 0, "DURATION", "invite: how long it is good, such as 12h or 30d (default 7d)"),
 	OPTION_SWITCH_OF("limit", admin, defaults, "default", 0, "limit: for accounts that are added from now on"),
 	OPTION_SWITCH_OF("rm", admin, force, "force", 0, "rm: also remove its containers and services"),
 	OPTION_SWITCH_OF("rm", admin, yes, "yes", 'y', "rm: do not ask"),
@@ -135,7 +143,7 @@ static int tenant_print(struct admin *c, struct str answer, struct err *e)
 	if (k.domain.n)
 		printf("Its sites may use %.*s and the names below it.\n", STR_ARG(table_clean(&c->arena, k.domain)));
 	if (c->key)
-		printf("\nSend the tenant what follows.\n\n%s", invite_text(c, (struct invitee){ a.login, k.cloudapi, k.ca_fingerprint, k.client }));
+		printf("\nSend the tenant what follows.\n\n%s", invite_text(c, (struct invitee){ a.login, k.cloudapi, k.ca_fingerprint, .client = k.client }));
 	return 0;
 }
 
@@ -163,6 +171,55 @@ static int account_add(struct admin *c, char **word, struct err *e)
 		return -1;
 	if (q.limits.disk.n && !str_is(q.limits.disk, "none"))
 		missing_quotas_warn(c);
+	return 0;
+}
+
+static void tenancy_off_warn(struct admin *c)
+{
+	struct datacenter_settings now = { 0 };
+
+	fflush(stdout);
+	if (admin_ask(c, "GET", STR("/triton/v1/datacenter"), datacenter_settings_fields, &now, &(struct err){ 0 }) == 0 && !str_is(now.tenants, "on"))
+		fprintf(stderr, "Warning: this data center is not set up for strangers; run `triton datacenter set tenants on`.\n");
+}
+
+static int account_invite(struct admin *c, char **word, struct err *e)
+{
+	const struct invitation_request q = { str_of(c->invitation.uses), str_of(c->invitation.expires), limits_given(c) };
+	struct account_invitation made = { 0 };
+	struct keys_added k = { 0 };
+
+	(void)word;
+	if (admin_send(c, "POST", STR(INVITATIONS), invitation_request_fields, &q, e) || admin_decode(c, account_invitation_fields, &made, e) ||
+	    admin_decode(c, keys_added_fields, &k, e))
+		return -1;
+	admin_report(c, "Invitation %s is good for %lld account%s until %s. Its code is shown only now.\n\nSend what follows.\n\n%s",
+		     table_clean(&c->arena, made.id).p, (long long)made.uses, made.uses == 1 ? "" : "s", when(c, made.expires.ns).p,
+		     invite_text(c, (struct invitee){ STR_NONE, k.cloudapi, k.ca_fingerprint, k.client, k.code }));
+	tenancy_off_warn(c);
+	return 0;
+}
+
+static int account_invitations(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "ID|>USED|EXPIRES|BY|CREATED");
+	struct account_invitations all = { 0 };
+
+	(void)word;
+	if (admin_get_list(c, STR(INVITATIONS), account_invitation_fields, &all, e))
+		return -1;
+	for (const struct account_invitation *it = all.v; it < all.v + all.n; it++)
+		table_row(&t, it->id, arena_printf(&c->arena, "%lld/%lld", (long long)it->used, (long long)it->uses),
+			  it->expires.ns > clock_wall_ns() ? when(c, it->expires.ns) : STR("expired"), it->by, when(c, it->created.ns));
+	admin_report_table(c, &t);
+	return 0;
+}
+
+static int account_revoke(struct admin *c, char **word, struct err *e)
+{
+	if (admin_do(c, "DELETE", admin_path(c, INVITATIONS "/", word[0], ""), e))
+		return -1;
+	admin_report(c, "Invitation %s is revoked.", word[0]);
 	return 0;
 }
 
@@ -226,7 +283,7 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	struct account_detail d = { 0 };
 	struct table t = table_make(&c->arena, "  KEY|NAME|ADDED");
 
-	if (admin_call(c, "GET", admin_path(c, "/triton/v1/accounts/", word[0], ""), STR_NONE, &answer, e))
+	if (admin_call(c, "GET", admin_path(c, "/triton/v1/accounts/", word[0] ?: "my", ""), STR_NONE, &answer, e))
 		return -1;
 	if (c->json)
 		return admin_puts(answer), 0;
@@ -234,6 +291,8 @@ static int account_show(struct admin *c, char **word, struct err *e)
 		return -1;
 	printf("Account     %.*s (%s)\nId          %.*s\nCreated     %.*s\n",
 	       STR_ARG(d.account.login), state_of(&d.account), STR_ARG(d.account.id), STR_ARG(when(c, d.account.created.ns)));
+	if (d.account.invitation.n)
+		printf("Invitation  %s\n", table_clean(&c->arena, d.account.invitation).p);
 	printf("Containers  %lld, %lld of them running; %s\n", (long long)d.containers, (long long)d.running,
 	       limit_text(c, d.account.limits.containers, count_text).p);
 	printf("Memory      %s; %s\n", table_size(&c->arena, d.held.memory).p, limit_text(c, d.account.limits.memory, table_size).p);
@@ -251,7 +310,7 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	if (d.keys.n)
 		table_print(&t, stdout);
 	else
-		printf("Keys        none; triton key add %s FILE\n", word[0]);
+		printf("Keys        none; triton key add %.*s FILE\n", STR_ARG(d.account.login));
 	others_print(c, &d);
 	return 0;
 }
@@ -496,7 +555,10 @@ int tool_account(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "add",     1, account_add, 0 },
 		{ "list",    0, account_list,    0 },
-		{ "show",    1, account_show,    0 },
+		{ "invite",  0, account_invite,  0 },
+		{ "invitations", 0, account_invitations, 0 },
+		{ "revoke",  1, account_revoke,  0 },
+		{ "show",    0, account_show,    ADMIN_OPTIONAL_WORD },
 		{ "limit",   0, account_limit,   ADMIN_OPTIONAL_WORD },
 		{ "disable", 1, account_disable, 0 },
 		{ "enable",  1, account_enable,  0 },

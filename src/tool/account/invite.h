@@ -7,6 +7,7 @@
 struct invitee {
 	struct str account;
 	struct str cloudapi, ca_fingerprint, client; /* as the node has answered */
+	struct str code; /* of an invitation, whose holder chooses the login and the key */
 };
 
 /* Asks for the managers, and leaves c->answer as it is. c->key names the public key's file. */

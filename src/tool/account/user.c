@@ -60,7 +60,7 @@ static int add(struct admin *c, struct user_request *q, struct err *e)
 	    admin_decode(c, user_summary_fields, &user, e))
 		return -1;
 	admin_report(c, "User %.*s has the role %.*s. %s%s", STR_ARG(user.name), STR_ARG(q->role),
-	             invite_text(c, (struct invitee){ user.account, user.cloudapi,
+	             invite_text(c, (struct invitee){ user.account, .cloudapi = user.cloudapi,
 	                                              user.ca_fingerprint, user.client }),
 	             q->hosts.n ? HOST_PROMISE : "");
 	return 0;

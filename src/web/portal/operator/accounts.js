@@ -11,7 +11,8 @@ import { badge, button, card, heading, href, link, loaded, muted, tiles } from '
 /**
  * @typedef {Record<string, number>} Limits
  * @typedef {{login: string, id: string, operator: boolean, disabled: boolean, suspended?: boolean,
- *   limits: Limits}} Account
+ *   invitation?: string, limits: Limits}} Account
+ * @typedef {{id: string, by: string, expires: string, uses: number, used: number}} Invitation
  * @typedef {Account & {held: Limits, running: number, cpu_percent: number}} Row
  * @typedef {{currency: string, lines: {account_id: string, amount: string}[] | null}} Bill
  */
@@ -113,6 +114,7 @@ function Detail({ login, session }) {
     tiles(...LIMITS.map(/** @returns {[string, View, View]} */ ({ name, label, format }) => [
       label, format(held[name]),
       account.limits[name] ? `of ${format(account.limits[name])}` : 'no limit'])),
+    account.invitation && muted(`It was created with invitation ${account.invitation}.`),
     h(Keys, { path: `${path}/keys`, add: sh`triton key add ${login}`,
       drop: sh`triton key rm ${login}` }),
   ]);
@@ -126,6 +128,28 @@ function totals(bill) {
   for (const { account_id: id, amount } of lines)
     units.set(id, (units.get(id) ?? 0) + Number(amount.replace('.', '')));
   return new Map([...units].map(([id, n]) => [id, (n / 10 ** decimals).toFixed(decimals)]));
+}
+
+function Invitations() {
+  /** @type {Load<Invitation[]>} */
+  const all = useGet(`${ADMIN}/invitations`);
+  /** @param {Invitation} it */
+  const revoke = ({ id }) => actionButton('Revoke', {
+    title: `Revoke invitation ${id}`,
+    text: 'Nobody can use it any more. The accounts that it has created stay.',
+    danger: true,
+    command: () => sh`triton account revoke ${id}`,
+    run: () => remove(`${ADMIN}/invitations/${segment(id)}`),
+  });
+  return !!all.data?.length && card('Invitations', loadedTable(all, {
+    columns: [
+      ['Invitation', (it) => it.id],
+      ['>Used', (it) => it.used, (it) => `${it.used} of ${it.uses}`],
+      ['Expires', (it) => it.expires, (it) => new Date(it.expires).toLocaleString()],
+      ['By', (it) => it.by],
+    ],
+    actions: revoke,
+  }));
 }
 
 function List() {
@@ -152,6 +176,7 @@ function List() {
       ],
       actions: suspensionButton,
     })),
+    h(Invitations, {}),
   ];
 }
 
