@@ -20,7 +20,7 @@ const struct endpoint cloud_endpoints[] = {
 	{ GET | HEAD, "/--ping",                    cloud_ping,            CLOUD_PUBLIC, "", ANY_USER },
 	{ GET | HEAD, "/ca.pem",                    cloud_ca,              CLOUD_PUBLIC, "", ANY_USER },
 	{ GET | HEAD, "/--client/{platform}",       cloud_client,          CLOUD_PUBLIC, "", ANY_USER },
-	{ POST,       "/--invitations/{id}",        cloud_invitation_use,  CLOUD_PUBLIC, "" },
+	{ POST,       "/--invitations/{id}",        cloud_invitation_use,  CLOUD_PUBLIC, "", ANY_USER },
 	{ GET | HEAD, "/{account}",                 cloud_account,         0, "", "getaccount" },
 	{ GET | HEAD, "/{account}/keys",            cloud_key_list,        0, "", "listkeys" },
 	{ GET | HEAD, "/{account}/keys/{key...}",   cloud_key_get,         0, "", "getkey" },

@@ -56,7 +56,8 @@ static int key_prove(struct req *r, const struct invitation_answer *q, struct in
 	struct pubkey key;
 	struct err why;
 
-	if (pubkey_parse_line(a, q->key, &key, NULL, &why) || httpsig_parse(a, q->signature, &sig, &why) ||
+	if (pubkey_parse_line(a, q->key, &key, NULL, &why) ||
+	    httpsig_parse(a, q->signature, &sig, &why) ||
 	    httpsig_verify(a, &sig, &request, &key, clock_wall_ns() / NS_PER_SECOND, &why))
 		return err_set(e, EKEYREJECTED, "the key is not proved: %s", why.msg);
 	if (sig.bare || !strs_has(&sig.headers, STR("(request-target)")) ||
@@ -76,7 +77,8 @@ int cloud_invitation_use(struct req *r, struct err *e)
 	struct str body;
 
 	if (failures_add(r, 0) >= FAILURES_MAX) {
-		err_set(e, EAGAIN, "too many wrong invitations came from this address; wait a minute");
+		err_set(e, EAGAIN,
+		        "too many wrong invitations came from this address; wait a minute");
 		reply_header(r, "Retry-After", STR("60"));
 		reply_error(r, 429, e);
 		return -1;
@@ -88,7 +90,8 @@ int cloud_invitation_use(struct req *r, struct err *e)
 	use.hash = invitation_hash(&r->arena, q.code);
 	use.login = q.login;
 	if (key_prove(r, &q, &use, e) == 0 &&
-	    api_command(r, CMD_INVITATION_USE, invitation_use_fields, &use, account_fields, &made, e) == 0)
+	    api_command(r, CMD_INVITATION_USE, invitation_use_fields, &use, account_fields, &made,
+	                e) == 0)
 		return reply(r, 201, account_fields, &made, e);
 	if (e->code == EKEYREJECTED) {
 		failures_add(r, 1);

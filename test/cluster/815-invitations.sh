@@ -28,7 +28,7 @@ test_the_printed_line_creates_an_account_that_sees_only_its_own() {
 	refused "only its own" person ann account show operator
 	refused "only its own" person ann usage --account operator
 	refused "not an operator" person ann account invite
-	has_not "$(operator state dump invitation/)" "$(grep -oE '[0-9a-f]{32} ' <<<"$line" | head -c 32)"
+	is "$(operator state dump invitation/ | grep -c "$(grep -oE ' [0-9a-f]{32} ' <<<"$line" | xargs)" || :)" 0
 
 	operator account suspend ann
 	person ann bill

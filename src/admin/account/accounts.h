@@ -19,7 +19,8 @@ struct limits_request;
 /* What is not said stays as it is in `out`. EINVAL. */
 int admin_limits_read(const struct limits_request *q, struct limits *out, struct err *e);
 
-/* The caller's own login if `login` is that or "my". EPERM if it is another and the caller is no operator. */
+/* The caller's own login if `login` is that or "my". EPERM if it is another and the caller is no
+ * operator. */
 int admin_own_or_operator(struct req *r, struct str *login, struct err *e);
 
 /* invitations.c */

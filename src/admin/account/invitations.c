@@ -24,9 +24,10 @@ static int terms_read(const struct invitation_request *q, struct account_invitat
 		               STR_ARG(str_head(q->uses, 40)));
 	if (q->expires.n && (!clock_parse_span(q->expires, &life_ns) || life_ns <= 0 ||
 	                     life_ns > INVITATION_DAYS_MAX * NS_PER_DAY))
-		return err_set(e, EINVAL,
-		               "expires: '%.*s' is not a duration such as 12h or 2w, of at most %d days",
-		               STR_ARG(str_head(q->expires, 40)), INVITATION_DAYS_MAX);
+		return err_set(
+			e, EINVAL,
+			"expires: '%.*s' is not a duration such as 12h or 2w, of at most %d days",
+			STR_ARG(str_head(q->expires, 40)), INVITATION_DAYS_MAX);
 	out->expires.ns = agreed_now_ns() + life_ns;
 	return admin_limits_read(&q->limits, &out->limits, e);
 }
@@ -34,7 +35,8 @@ static int terms_read(const struct invitation_request *q, struct account_invitat
 int admin_invitation_add(struct req *r, struct err *e)
 {
 	struct keys_added how = { .code = rand_hex(&r->arena, INVITATION_CODE_DIGITS) };
-	struct account_invitation in = { .hash = invitation_hash(&r->arena, how.code) }, out = { 0 };
+	struct account_invitation in = { .hash = invitation_hash(&r->arena, how.code) },
+				  out = { 0 };
 	struct invitation_request q = { 0 };
 
 	if (req_json(r, invitation_request_fields, &q, e) || terms_read(&q, &in, e) ||

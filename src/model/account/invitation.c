@@ -1,5 +1,6 @@
 #include "model/account/invitation.h"
 
+#include "base/find.h"
 #include "codec/crypto/pubkey.h"
 
 #include <ctype.h>
@@ -43,8 +44,9 @@ struct str invitation_hash(struct arena *a, struct str code)
 
 bool login_is_reserved(struct str login)
 {
-	return str_lists(STR("abuse admin administrator api billing hostmaster mail my ns " OPERATOR_ACCOUNT
-	                     " portal postmaster root s3 security support system triton webmaster www"),
+	return str_lists(STR("abuse admin administrator api billing hostmaster mail my "
+	                     "ns " OPERATOR_ACCOUNT " portal postmaster root s3 security support "
+	                                            "system triton webmaster www"),
 	                 ' ', login) ||
 	       str_starts(login, STR("ns-")) || str_starts(login, STR("triton-"));
 }

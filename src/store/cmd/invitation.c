@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "model/object/s3_setting.h"
 #include "store/cmd.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 
@@ -48,7 +49,8 @@ COMMAND(cmd_invitation_create)
 	if (it->uses < 1 || it->uses > INVITATION_USES_MAX)
 		return err_set(e, EINVAL, "an invitation is good for 1 to %d accounts, not %lld",
 		               INVITATION_USES_MAX, (long long)it->uses);
-	if (it->expires.ns <= c->now_ns || it->expires.ns - c->now_ns > (INVITATION_DAYS_MAX + 1) * NS_PER_DAY)
+	if (it->expires.ns <= c->now_ns ||
+	    it->expires.ns - c->now_ns > (INVITATION_DAYS_MAX + 1) * NS_PER_DAY)
 		return err_set(e, EINVAL, "an invitation is good for 1 second to %d days",
 		               INVITATION_DAYS_MAX);
 	it->id = str_head(it->hash, INVITATION_ID_DIGITS);
@@ -66,7 +68,8 @@ COMMAND(cmd_invitation_revoke)
 	if (operators_only(c, e))
 		return -1;
 	if (!str_is_hex(id, INVITATION_ID_DIGITS) || !txn_has(c->t, key_of(c, id)))
-		return err_set(e, ENOENT, "no invitation %.*s; `triton account invitations` shows all",
+		return err_set(e, ENOENT,
+		               "no invitation %.*s; `triton account invitations` shows all",
 		               STR_ARG(str_head(id, INVITATION_ID_DIGITS)));
 	return txn_del(c->t, key_of(c, id), e);
 }
@@ -97,9 +100,11 @@ COMMAND(cmd_invitation_use)
 
 	if (txn_get(c->t, c->a, key_of(c, q->hash), account_invitation_fields, &it, e) < 0)
 		return -1;
-	if (!it.hash.n || !str_eq(it.hash, q->hash) || !is_open(&it, c->now_ns) || !is_backed(c, &it))
-		return err_set(e, EKEYREJECTED,
-		               "this invitation is wrong, used up, expired or revoked; ask for a new one");
+	if (!it.hash.n || !str_eq(it.hash, q->hash) || !is_open(&it, c->now_ns) ||
+	    !is_backed(c, &it))
+		return err_set(
+			e, EKEYREJECTED,
+			"this invitation is wrong, used up, expired or revoked; ask for a new one");
 	if (account_login_check(q->login, e))
 		return -1;
 	if (!is_free(c, q->login))
@@ -113,7 +118,8 @@ COMMAND(cmd_invitation_use)
 	inviter.account = it.by;
 	inviter.operator_ = true;
 	return command_nest(&inviter, CMD_ACCOUNT_PUT, account_put_fields, &put, result, e) ||
-	                       command_nest(&inviter, CMD_KEY_ADD, account_key_fields, &q->key, &ignored, e)
+	                       command_nest(&inviter, CMD_KEY_ADD, account_key_fields, &q->key,
+	                                    &ignored, e)
 	               ? -1
 	               : txn_put(c->t, key_of(c, it.id), account_invitation_fields, &it, e);
 }

@@ -46,13 +46,14 @@ const char *invite_text(struct admin *c, struct invitee who)
 	const struct invitation in = invitation_of(c, &who);
 
 	if (who.code.n)
-		return arena_printf(a,
-		                    "%sTo create your account, run this with your private SSH key and "
-		                    "the login that you want:\n"
-		                    "  triton setup -k ~/.ssh/id_ed25519 -a LOGIN --invite %.*s %.*s\n"
-		                    "  eval \"$(triton env)\"\n",
-		                    download_text(a, &in, who.client), STR_ARG(table_clean(a, who.code)),
-		                    STR_ARG(shell_quote(a, invitation_url(a, &in))))
+		return arena_printf(
+			       a,
+			       "%sTo create your account, run this with your private SSH key and "
+			       "the login that you want:\n"
+			       "  triton setup -k ~/.ssh/id_ed25519 -a LOGIN --invite %.*s %.*s\n"
+			       "  eval \"$(triton env)\"\n",
+			       download_text(a, &in, who.client), STR_ARG(table_clean(a, who.code)),
+			       STR_ARG(shell_quote(a, invitation_url(a, &in))))
 		        .p;
 	return arena_printf(a,
 	                    "%sTo connect, run this with the path of the private key:\n"
