@@ -349,13 +349,13 @@ static void success_blame(struct run *r)
 		run_blame(r, arena_printf(r->dc.a, "%s has no services now", name).p);
 		return;
 	}
-	run_blame(r, run_kind(r)->exchanges_data
-	                     ? arena_printf(r->dc.a, "Nothing was restored, and %s is as it was%s",
-	                                    name, trouble)
-	                               .p
-	                     : arena_printf(r->dc.a, "%s is back at the version before%s", name,
-	                                    trouble)
-	                               .p);
+	run_blame(r,
+	          run_kind(r)->exchanges_data
+	                  ? arena_printf(r->dc.a,
+	                                 "Nothing was restored, and %s" OPERATION_IS_UNCHANGED "%s",
+	                                 name, trouble)
+	                            .p
+	                  : arena_printf(r->dc.a, "%s" OPERATION_IS_BACK "%s", name, trouble).p);
 }
 
 int phase_go_back(struct run *r, struct err *e)

@@ -383,10 +383,12 @@ int sites_recheck(struct run *r, struct err *e)
 	return 0;
 }
 
-/* A door runs on without triton, with the routes that it had. */
+/* A door runs on without triton, with the routes that it had. With DNS failover, no visitor is sent
+ * there. */
 static void stale_doors_warn(const struct sites *s)
 {
-	JSON_EACH (node, s->all.n ? json_at(s->door, "down") : NULL) {
+	JSON_EACH (node,
+	           s->all.n && !json_has(s->door, "dns_name") ? json_at(s->door, "down") : NULL) {
 		struct str text = arena_printf(
 			s->run->dc.a,
 			"node %s is down, so its door follows no deploy, and visitors whom DNS "

@@ -14,11 +14,14 @@ enum problem_wait {
 	WAIT_USUAL,
 	WAIT_NONE, /* it does not end by itself */
 	WAIT_LONG, /* it is planned, or is being repaired */
+	WAIT_BRIEF,
+	WAIT_FOR_CAUSE, /* it follows from another, and is not sent while that lasts */
 };
 
-#define PROBLEM_NODE_DOWN   "node" /* a type; the node's other problems are unknown meanwhile */
-#define PROBLEM_LEFT_OUT    "list" /* a kind; it stands for further problems of its type */
-#define PROBLEM_LOST_WRITES "lost-writes" /* a type */
+#define PROBLEM_NODE_DOWN    "node" /* a type; the node's other problems are unknown meanwhile */
+#define PROBLEM_LEFT_OUT     "list" /* a kind; it stands for further problems of its type */
+#define PROBLEM_PROJECT_DOWN "down" /* a type that only alerts have */
+#define PROBLEM_LOST_WRITES  "lost-writes" /* a type */
 
 /* The type and the object identify it. Its text may change while it lasts. */
 struct problem {
@@ -27,6 +30,7 @@ struct problem {
 	struct str text;       /* the cause and the remedy */
 	struct str type, severity;
 	int64_t level, wait;
+	int64_t since_ns; /* of a project that is down; 0: unknown */
 };
 DEFINE_LIST(problems, struct problem);
 extern const struct field problem_fields[];

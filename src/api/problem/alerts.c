@@ -3,6 +3,7 @@
 #include "api/auth/credentials.h"
 #include "api/background.h"
 #include "api/handler.h"
+#include "api/problem/incidents.h"
 #include "api/problem/list.h"
 #include "api/problem/losses.h"
 #include "api/problem/message.h"
@@ -19,6 +20,8 @@
 
 #define LOOKS_PER_PERIOD 5
 #define LOOK_MAX_MS      12000
+#define GLANCE_MS        2000 /* between looks at the nodes, and at an incident that is new */
+#define INCIDENT_NEW_NS  (5 * NS_PER_MINUTE)
 #define RETRY_FIRST_MS   2000
 #define RETRY_MAX_MS     300000
 #define STATE_WAIT_MS    5000
@@ -169,6 +172,22 @@ static struct problem problem_for_reader(struct req *r, struct problem p)
 	return p;
 }
 
+static bool has_new_incident(const struct alert_input *in)
+{
+	int unsent = 0;
+
+	for (size_t i = 0; i < in->found.n; i++)
+		unsent += str_is(in->found.v[i].type, PROBLEM_PROJECT_DOWN);
+	for (const struct problem *p = in->open.v; p < in->open.v + in->open.n; p++) {
+		if (!str_is(p->type, PROBLEM_PROJECT_DOWN))
+			continue;
+		if (in->now_ns - p->since_ns < INCIDENT_NEW_NS)
+			return true;
+		unsent--;
+	}
+	return unsent != 0;
+}
+
 /* Makes a delivery if a message is due. */
 static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
                 const struct alert_report *report, struct strs silenced, struct err *e)
@@ -190,7 +209,12 @@ static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
 		if (!str_is(p->kind, "receiver") || !str_eq(p->name, to->name) ||
 		    !str_eq(p->account, to->account)) /* it is not told of its own failure */
 			ARENA_APPEND(&r->arena, &in.found, problem_for_reader(r, *p));
+	if (incidents_add(r, &in.open, &in.found, e))
+		return -1;
 	in.now_ms = clock_mono_ms();
+	in.now_ns = agreed_now_ns();
+	if (has_new_incident(&in))
+		w->pause_ms = MIN(w->pause_ms, GLANCE_MS);
 	if (!alert_plan(&r->arena, &in, &w->since, &m))
 		return 0;
 	d->body = alert_body(&d->arena, api_of(r)->datacenter, to->host, &m);
@@ -349,12 +373,32 @@ static bool receiver_find(struct req *r, struct str id, struct alert_receiver *o
 	       str_eq(watch_id(&r->arena, out), id);
 }
 
+static size_t lost_nodes_count(struct req *r)
+{
+	struct nodes all = { 0 };
+	size_t count = 0;
+
+	api_nodes(r, &all, NULL);
+	for (size_t i = 0; i < all.n; i++)
+		count += node_is_lost(&all.v[i]);
+	arena_release(&r->arena);
+	return count;
+}
+
+/* It ends early when a node is lost, whose projects may be up again before the next look. */
+static void pause_make(struct req *r, int64_t pause_ms, size_t lost)
+{
+	for (; pause_ms > 0 && lost_nodes_count(r) <= lost; pause_ms -= GLANCE_MS)
+		clock_sleep_ms((int)MIN(pause_ms, GLANCE_MS));
+}
+
 static void watch(struct req *r, struct str id)
 {
 	struct alert_receiver to;
 	struct watch w = { 0 };
 
-	while (receiver_find(r, id, &to)) {
+	for (size_t lost = lost_nodes_count(r); receiver_find(r, id, &to);
+	     lost = lost_nodes_count(r)) {
 		struct state_status s = state_status_of(r);
 
 		w.pause_ms = MIN(to.period_s * 1000 / LOOKS_PER_PERIOD, LOOK_MAX_MS);
@@ -363,8 +407,7 @@ static void watch(struct req *r, struct str id)
 			look(r, &w, &to);
 		else
 			watch_reset(&w);
-		arena_release(&r->arena);
-		clock_sleep_ms((int)w.pause_ms);
+		pause_make(r, w.pause_ms, lost);
 	}
 	watch_reset(&w);
 }

@@ -7,6 +7,8 @@
 #include <sys/param.h>
 
 #define LONG_PERIODS   15 /* of WAIT_LONG */
+#define HOLD_PERIODS   2  /* for which a loss waits for its project to be up again */
+#define UP_PART        6  /* of a period, for which a project must have been up again */
 #define LINE_MAX_BYTES 500
 #define LIST_MAX_BYTES 12000 /* of the problems in JSON; one more may exceed it */
 
@@ -15,7 +17,7 @@
 struct change {
 	const struct problem *problem;
 	bool resolved;
-	int64_t due_ms;
+	int64_t since_ms, due_ms;
 	const struct loss *loss; /* for which the problem stands, or NULL */
 };
 
@@ -44,10 +46,10 @@ static void note(struct planner *pl, struct change change, int64_t wait_ms)
 	const struct problem *p = change.problem;
 	struct str key = arena_printf(pl->a, "%d/%s/%.*s", change.resolved, identity(pl->a, p).p,
 	                              STR_ARG((change.loss ? change.loss->id : STR(""))));
-	int64_t since_ms = (int64_t)map_count(pl->was, key) ?: pl->in->now_ms;
 
-	map_count_set(&pl->since, key, (size_t)since_ms);
-	change.due_ms = since_ms + wait_ms;
+	change.since_ms = (int64_t)map_count(pl->was, key) ?: pl->in->now_ms;
+	change.due_ms = change.since_ms + wait_ms;
+	map_count_set(&pl->since, key, (size_t)change.since_ms);
 	if (!strs_has(&pl->in->silenced, p->name) && !strs_has(&pl->in->silenced, p->type))
 		ARENA_APPEND(pl->a, &pl->changes, change);
 }
@@ -57,14 +59,38 @@ static void note_change(struct planner *pl, const struct problem *p, bool resolv
 	note(pl, (struct change){ .problem = p, .resolved = resolved }, wait_ms);
 }
 
+static bool is_incident(const struct problem *p)
+{
+	return str_is(p->type, PROBLEM_PROJECT_DOWN);
+}
+
+static bool is_loss_of(const struct loss *l, const struct problem *incident)
+{
+	return is_incident(incident) && str_eq(l->account, incident->account) &&
+	       str_eq(l->kind, incident->kind) && str_eq(l->name, incident->name);
+}
+
+/* What a project has lost is told when it is up again. The other losses wait too, since they are
+ * sent in order. */
+static int64_t losses_wait_ms(const struct alert_input *in)
+{
+	for (size_t i = 0; i < in->losses.n; i++)
+		for (size_t k = 0; k < in->open.n; k++)
+			if (is_loss_of(&in->losses.v[i], &in->open.v[k]))
+				return HOLD_PERIODS * in->period_ms;
+	return 0;
+}
+
 static void note_losses(struct planner *pl)
 {
 	const struct losses *all = &pl->in->losses;
 	struct problem *as_problems = arena_new_n(pl->a, struct problem, all->n);
+	const int64_t wait_ms = losses_wait_ms(pl->in);
 
 	for (size_t i = 0; i < all->n; i++) {
 		as_problems[i] = loss_as_problem(&all->v[i]);
-		note(pl, (struct change){ .problem = &as_problems[i], .loss = &all->v[i] }, 0);
+		note(pl, (struct change){ .problem = &as_problems[i], .loss = &all->v[i] },
+		     wait_ms);
 	}
 }
 
@@ -90,11 +116,22 @@ static bool may_persist(struct planner *pl, const struct problem *p)
 	       lookup(pl, &pl->found, left_out);
 }
 
+static int64_t wait_ms_of(const struct problem *p, int64_t period_ms)
+{
+	switch (p->wait) {
+	case WAIT_NONE:
+		return 0;
+	case WAIT_BRIEF:
+		return period_ms / 2;
+	case WAIT_LONG:
+		return LONG_PERIODS * period_ms;
+	default:
+		return period_ms;
+	}
+}
+
 static void find_changes(struct planner *pl)
 {
-	static const int periods[] = {
-		[WAIT_USUAL] = 1, [WAIT_NONE] = 0, [WAIT_LONG] = LONG_PERIODS
-	};
 	const struct alert_input *in = pl->in;
 	size_t open = in->open.n;
 
@@ -103,22 +140,26 @@ static void find_changes(struct planner *pl)
 	for (struct problem *p = in->found.v; p < in->found.v + in->found.n; p++) {
 		const struct problem *told = lookup(pl, &pl->open, *p);
 
-		if (p->level == PROBLEM_NOTICE || map_put(&pl->found, identity(pl->a, p), p))
+		if (p->level == PROBLEM_NOTICE || map_put(&pl->found, identity(pl->a, p), p) ||
+		    p->wait == WAIT_FOR_CAUSE)
 			continue;
 		if (told ? p->level > told->level : open++ < ALERT_OPEN_MAX)
-			note_change(pl, p, false, periods[p->wait] * in->period_ms);
+			note_change(pl, p, false, wait_ms_of(p, in->period_ms));
 	}
 	for (const struct problem *p = in->open.v; p < in->open.v + in->open.n; p++)
 		if (!may_persist(pl, p))
-			note_change(pl, p, true, in->period_ms / 2);
+			note_change(pl, p, true, in->period_ms / (is_incident(p) ? UP_PART : 2));
 }
 
 /* The first change waits up to half a period for those that follow it. So a lost node and all that
- * it takes down are one message. */
+ * it takes down are one message. An incident waits for nothing. */
 static bool is_due(const struct planner *pl)
 {
 	int64_t first_ms = INT64_MAX, last_ms = 0;
 
+	for (const struct change *c = pl->changes.v; c < pl->changes.v + pl->changes.n; c++)
+		if (is_incident(c->problem) && c->due_ms <= pl->in->now_ms)
+			return true;
 	for (size_t i = 0; i < pl->changes.n; i++)
 		first_ms = MIN(first_ms, pl->changes.v[i].due_ms);
 	for (size_t i = 0; i < pl->changes.n; i++)
@@ -127,14 +168,54 @@ static bool is_due(const struct planner *pl)
 	return pl->changes.n && last_ms <= pl->in->now_ms;
 }
 
+static struct str duration_text(struct arena *a, int64_t ns)
+{
+	if (ns < 2 * NS_PER_MINUTE)
+		return arena_printf(a, "%lld s", (long long)(MAX(ns, 0) / NS_PER_SECOND));
+	if (ns < 2 * NS_PER_HOUR)
+		return arena_printf(a, "%lld minutes", (long long)(ns / NS_PER_MINUTE));
+	return arena_printf(a, "%lld hours", (long long)(ns / NS_PER_HOUR));
+}
+
+/* How long ago it was first seen. */
+static int64_t age_ns(const struct planner *pl, const struct change *c)
+{
+	return (pl->in->now_ms - c->since_ms) * NS_PER_MS;
+}
+
+static struct str incident_end_text(struct planner *pl, const struct change *end)
+{
+	const struct problem *p = end->problem;
+	const struct losses *all = &pl->in->losses;
+	struct str text = duration_text(pl->a, pl->in->now_ns - age_ns(pl, end) - p->since_ns);
+	int64_t lost_ns = INT64_MAX;
+
+	for (const struct loss *l = all->v; l < all->v + all->n; l++)
+		if (is_loss_of(l, p) && l->since.ns)
+			lost_ns = MIN(lost_ns, l->since.ns);
+	if (lost_ns == INT64_MAX)
+		return arena_printf(pl->a, "after %s", text.p);
+	return arena_printf(pl->a, "after %s, without the writes since %s", text.p,
+	                    loss_instant_text(pl->a, lost_ns).p);
+}
+
+static bool ends_incident(const struct planner *pl)
+{
+	for (const struct change *c = pl->changes.v; c < pl->changes.v + pl->changes.n; c++)
+		if (is_incident(c->problem) && c->resolved && c->due_ms <= pl->in->now_ms)
+			return true;
+	return false;
+}
+
 static void compose(struct planner *pl, struct alert_message *out)
 {
 	const struct problems *open = &pl->in->open;
+	const bool has_all_losses = ends_incident(pl);
 
 	for (const struct change *c = pl->changes.v; c < pl->changes.v + pl->changes.n; c++) {
 		struct problem brief = *c->problem;
 
-		if (c->due_ms > pl->in->now_ms)
+		if (c->due_ms > pl->in->now_ms && !(c->loss && has_all_losses))
 			continue;
 		if (c->loss) {
 			ARENA_APPEND(pl->a, &out->losses, *c->loss);
@@ -143,6 +224,10 @@ static void compose(struct planner *pl, struct alert_message *out)
 		}
 		map_del(&pl->open, identity(pl->a, c->problem));
 		brief.text = STR_NONE;
+		if (is_incident(&brief) && c->resolved)
+			brief.text = incident_end_text(pl, c);
+		else if (is_incident(&brief))
+			brief.since_ns -= age_ns(pl, c);
 		if (c->resolved) {
 			ARENA_APPEND(pl->a, &out->resolved, brief);
 		} else {
@@ -209,6 +294,11 @@ struct writer {
 	size_t unwritten, unlisted;
 };
 
+static struct str incident_headline(struct arena *a, const struct problem *p, bool resolved)
+{
+	return arena_printf(a, "%.*s is %s", STR_ARG(p->name), resolved ? "up again" : "down");
+}
+
 /* `loss` is the id of the one that it stands for, or empty. */
 static void write_problem(struct writer *w, const struct problem *p, bool resolved, struct str loss)
 {
@@ -219,6 +309,11 @@ static void write_problem(struct writer *w, const struct problem *p, bool resolv
 			 : arena_printf(w->a, "%.*s: %s: %.*s", STR_ARG(p->severity), subject.p,
 	                                STR_ARG(text));
 
+	if (is_incident(p)) {
+		text = arena_printf(w->a, "%s%s %.*s", incident_headline(w->a, p, resolved).p,
+		                    resolved ? "" : ":", STR_ARG(text));
+		line = arena_printf(w->a, "%s (account %.*s)", text.p, STR_ARG(p->account));
+	}
 	line = str_head(defuse(w->a, line), w->room - 1);
 	if (w->lines.n + line.n < w->room)
 		buf_printf(&w->lines, "%.*s\n", STR_ARG(line));
@@ -246,10 +341,21 @@ static struct str count_add(struct arena *a, struct str text, size_t count, cons
 	                    count == 1 ? one : many);
 }
 
+static const struct problem *incident_of(const struct problems *all)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (is_incident(&all->v[i]))
+			return &all->v[i];
+	return NULL;
+}
+
 static struct str headline(struct arena *a, const struct alert_message *m)
 {
 	struct str text = count_add(a, STR(""), m->losses.n, "loss", "losses");
+	const struct problem *down = incident_of(&m->firing), *up = incident_of(&m->resolved);
 
+	if (down || up)
+		return defuse(a, incident_headline(a, down ?: up, !down));
 	text = count_add(a, text, m->firing.n, "problem", "problems");
 	text = count_add(a, text, m->resolved.n, "resolved", "resolved");
 	return text.n ? text : STR("test");
@@ -276,6 +382,14 @@ static struct str teams_keys(struct arena *a, struct str title, struct str lines
 	                   STR_ARG(title), STR_ARG(lines));
 }
 
+static void write_problems(struct writer *w, const struct problems *all, bool resolved,
+                           bool incidents)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (is_incident(&all->v[i]) == incidents)
+			write_problem(w, &all->v[i], resolved, STR(""));
+}
+
 struct str alert_body(struct arena *a, struct str datacenter, struct str host,
                       const struct alert_message *m)
 {
@@ -287,15 +401,15 @@ struct str alert_body(struct arena *a, struct str datacenter, struct str host,
 		            .room = ALERT_TEXT_MAX - title.n - 64 };
 	struct str lines, chat, more, body;
 
-	for (size_t i = 0; i < m->firing.n; i++)
-		write_problem(&w, &m->firing.v[i], false, STR(""));
+	write_problems(&w, &m->firing, false, true);
+	write_problems(&w, &m->resolved, true, true);
+	write_problems(&w, &m->firing, false, false);
 	for (size_t i = 0; i < m->losses.n; i++) {
 		const struct problem p = loss_as_problem(&m->losses.v[i]);
 
 		write_problem(&w, &p, false, m->losses.v[i].id);
 	}
-	for (size_t i = 0; i < m->resolved.n; i++)
-		write_problem(&w, &m->resolved.v[i], true, STR(""));
+	write_problems(&w, &m->resolved, true, false);
 	if (w.unwritten)
 		buf_printf(&w.lines, "and %zu more; see triton status\n", w.unwritten);
 	if (!w.lines.n)

@@ -15,6 +15,7 @@ struct alert_input {
 	struct losses losses;      /* that it has not been sent */
 	struct strs silenced;      /* names of objects and types */
 	int64_t period_ms, now_ms; /* now_ms is monotonic and above 0 */
+	int64_t now_ns;            /* the agreed time */
 };
 
 struct alert_message {

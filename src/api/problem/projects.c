@@ -5,6 +5,7 @@
 #include "api/object/blobs.h"
 #include "base/clock.h"
 #include "base/find.h"
+#include "model/project/deploy.h"
 #include "store/project/read.h"
 
 #define USUAL_PAUSE_NS (60 * NS_PER_SECOND)
@@ -23,14 +24,30 @@ static int last_change_read(struct object_tree state, const struct project_recor
 	return found;
 }
 
+/* What was still wrong after it had gone back may be over, and is otherwise a problem of its own.
+ */
+static struct str lasting_part(struct str error)
+{
+	const struct str ends[] = { STR(OPERATION_IS_BACK), STR(OPERATION_IS_UNCHANGED) };
+
+	for (size_t i = 0; error.n && i < sizeof ends / sizeof *ends; i++) {
+		const char *at = memmem(error.p, error.n, ends[i].p, ends[i].n);
+
+		if (at)
+			return str_head(error, (size_t)(at - error.p) + ends[i].n);
+	}
+	return error;
+}
+
 /* Each has a name of its own, so that a second one is sent while the first is still open. */
 int check_operation(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct project_record *project = record;
 	struct problem p = { project->account, STR("operation"), .wait = WAIT_NONE };
 	struct operation op;
-	int found = project->current ? last_change_read(object_tree_of(s->t, s->a), project, &op, e)
-	                             : 0;
+	int found = project->current || project->first_has_failed
+	                    ? last_change_read(object_tree_of(s->t, s->a), project, &op, e)
+	                    : 0;
 
 	if (found <= 0 || op.progress.phase == PHASE_DONE || op.dismissed ||
 	    (op.cancelled_by.n && op.progress.phase == PHASE_GONE_BACK) ||
@@ -44,7 +61,8 @@ int check_operation(struct problem_search *s, const void *record, struct err *e)
 	problem_reportf(s, p, "the %s of %.*s by %.*s has %s: %.*s. See `triton project wait %.*s`",
 	                operation_noun(op.kind), STR_ARG(project->name), STR_ARG(op.author.login),
 	                op.progress.phase == PHASE_FAILED ? "failed" : "gone back",
-	                STR_ARG(str_head(op.progress.error, 1000)), STR_ARG(project->name));
+	                STR_ARG(str_head(lasting_part(op.progress.error), 1000)),
+	                STR_ARG(project->name));
 	return 0;
 }
 

@@ -51,6 +51,14 @@ struct str loss_time_text(struct arena *a, int64_t ns)
 	return arena_printf(a, "%.10s %.5s UTC", text, text + strlen("2027-01-05T"));
 }
 
+struct str loss_instant_text(struct arena *a, int64_t ns)
+{
+	char text[RFC3339_MAX];
+
+	clock_rfc3339(ns, text);
+	return arena_printf(a, "%.10s %.8s UTC", text, text + strlen("2027-01-05T"));
+}
+
 static struct loss loss_of_all(struct str text)
 {
 	return (struct loss){ .account = STR(LOSS_OF_ALL),
@@ -82,11 +90,11 @@ struct loss loss_of_recovery(void)
 	                       "your last ones"));
 }
 
-/* Programs know the rollback of a volume as "lost-writes". */
+/* Programs know the rollback of a volume or a project as "lost-writes". */
 struct problem loss_as_problem(const struct loss *l)
 {
-	bool lost_writes = str_is(l->effect, EFFECT_ROLLED_BACK) && str_is(l->kind, "volume") &&
-	                   str_is(l->cause, CAUSE_NODE_LOST);
+	bool lost_writes =
+		str_is(l->effect, EFFECT_ROLLED_BACK) && str_is(l->cause, CAUSE_NODE_LOST);
 
 	return (struct problem){ .account = l->account,
 		                 .kind = l->kind,

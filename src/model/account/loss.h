@@ -65,6 +65,7 @@ struct loss loss_of_recovery(void);
 
 /* "2027-01-05 09:30 UTC" */
 struct str loss_time_text(struct arena *a, int64_t ns);
+struct str loss_instant_text(struct arena *a, int64_t ns); /* with the seconds */
 /* As an alert has it. */
 struct problem loss_as_problem(const struct loss *l);
 

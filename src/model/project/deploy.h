@@ -25,6 +25,10 @@
 #define DEPLOY_SNAPSHOT_DIGITS 17
 #define DEPLOY_SNAPSHOT_DAYS   7
 
+/* How the error of an operation that has gone back says so. What is still wrong follows. */
+#define OPERATION_IS_BACK      " is back at the version before"
+#define OPERATION_IS_UNCHANGED " is as it was"
+
 static inline bool snapshot_name_is_automatic(struct str name)
 {
 	struct str prefix = str_head(name, (size_t)(str_find(name, '.') + 1));

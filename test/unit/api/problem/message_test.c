@@ -1,6 +1,7 @@
 #include "api/problem/message.h"
 
 #include "codec/json.h"
+#include "codec/json_tree.h"
 #include "unit/test.h"
 
 #include <stdlib.h>
@@ -79,6 +80,72 @@ TEST(each_failover_is_sent_once_also_while_the_problem_of_the_first_is_open)
 	CHECK_STR(run(100), "0: !9;");
 	in.found.n = 0;
 	CHECK_STR(run(100), "30: -data;");
+}
+
+/* Looks once a second, and returns the lines of the messages. */
+static const char *chat(int seconds)
+{
+	const char *all = "";
+
+	for (int second = 0; second < seconds; second++) {
+		struct alert_message m;
+
+		in.now_ms += 1000;
+		in.now_ns += NS_PER_SECOND;
+		for (size_t i = 0; i < in.found.n; i++)
+			in.found.v[i].since_ns = in.now_ns;
+		if (!alert_plan(&arena, &in, &since, &m))
+			continue;
+		all = arena_printf(&arena, "%s%d: %s;", all, second,
+		                   json_text(json_parse(&arena,
+		                                        alert_body(&arena, STR("dc"), STR(""), &m),
+		                                        NULL),
+		                             "message"))
+		              .p;
+		in.losses.n = m.losses_sent ? 0 : in.losses.n;
+		in.open = m.open;
+	}
+	return all;
+}
+
+static struct problem *shop_goes_down(enum problem_wait wait)
+{
+	struct problem *p = add(PROBLEM_PROJECT_DOWN, "project", "shop");
+
+	p->account = STR("ann");
+	p->wait = wait;
+	return p;
+}
+
+TEST(a_failover_is_two_messages)
+{
+	shop_goes_down(WAIT_NONE)->text = STR("its server n1 does not answer");
+	add("service", "service", "shop_db")->wait = WAIT_FOR_CAUSE;
+	CHECK_STR(chat(20), "0: shop is down: its server n1 does not answer (account ann);");
+	ARENA_APPEND(&arena, &in.losses,
+	             (struct loss){ STR("7"), STR("ann"), STR("project"), STR("shop"),
+	                            .revision = 7, .since.ns = 47 * NS_PER_SECOND,
+	                            .text = STR("get them") });
+	CHECK_STR(chat(11), "");
+	in.found.n = 0;
+	add(PROBLEM_LOST_WRITES, "project", "shop")->wait = WAIT_FOR_CAUSE;
+	CHECK_STR(chat(1000),
+	          "10: shop is up again after 31 s, without the writes since 1970-01-01 "
+	          "00:00:47 UTC (account ann)\n"
+	          "warning: Project shop of account ann: get them;");
+}
+
+TEST(an_outage_of_a_minute_is_sent_and_a_restart_is_not)
+{
+	shop_goes_down(WAIT_BRIEF);
+	CHECK_STR(chat(20), "");
+	in.found.n = 0;
+	CHECK_STR(chat(100), "");
+	shop_goes_down(WAIT_BRIEF);
+	add("service", "service", "other");
+	CHECK_STR(chat(55), "30: shop is down: broken (account ann);");
+	in.found.n = 0;
+	CHECK_STR(chat(100), "10: shop is up again after 55 s (account ann);");
 }
 
 TEST(a_lost_node_and_its_effects_are_one_message)
