@@ -4,10 +4,10 @@
 #include "base/clock.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <time.h>
 
-#define POLL_MS  50
-#define APART_MS 2000 /* that the snapshots of two volumes may be */
+#define POLL_MS 50
 
 static int progress_note(struct run *r, const struct json *status, struct err *e)
 {
@@ -78,24 +78,27 @@ static int snapshot_exists(struct run *r, struct str volume, const char *label, 
 	return created_ns >= r->op.began.ns;
 }
 
-/* That of the account's tree leaves the other projects out. */
-static int snapshot_begin(struct run *r, struct str volume, const char *label, struct err *e)
+/* Asks for the first volume's, and with that for the others', so that all are of one instant. It
+ * may have been asked for already. That of the account's tree leaves the other projects out. */
+static int snapshot_begin(struct run *r, struct strs volumes, const char *label, bool may_exist,
+                          struct err *e)
 {
 	struct arena *a = r->dc.a;
-	int has_begun = snapshot_await(r, volume, label, false, e);
+	struct str target =
+		target_with(a, volume_target(a, *volumes.v, "/snapshot?alone=1"), "name", label);
+	int has_begun = snapshot_await(r, *volumes.v, label, false, e);
 
-	if (has_begun >= 0 && r->is_resumed)
-		has_begun = has_begun ?: snapshot_exists(r, volume, label, e);
-	if (has_begun < 0 ||
-	    (!(has_begun && r->is_resumed) &&
-	     !remote_send(
-		     &r->dc, "POST",
-		     target_with(a, volume_target(a, volume, "/snapshot?alone=1"), "name", label),
-		     NULL, e)))
-		return -1;
-	run_note_done(r, &r->op.progress.done.snapshots,
-	              arena_printf(a, "%.*s@%s", STR_ARG(volume), label));
-	return 0;
+	if (has_begun >= 0 && may_exist)
+		has_begun = has_begun ?: snapshot_exists(r, *volumes.v, label, e);
+	if (has_begun < 0 || (has_begun && may_exist))
+		return has_begun < 0 ? -1 : 0;
+	volumes.n = MIN(volumes.n, PROJECT_VOLUMES_MAX);
+	for (size_t i = 1; i < volumes.n; i++)
+		if (snapshot_await(r, volumes.v[i], label, false, e) < 0)
+			return -1;
+	if (volumes.n > 1)
+		target = target_with(a, target, "with", arena_cstr(a, strs_join(a, &volumes, ',')));
+	return remote_send(&r->dc, "POST", target, NULL, e) ? 0 : -1;
 }
 
 /* A scheduled snapshot may have followed it already. */
@@ -108,23 +111,19 @@ static int snapshot_finish(struct run *r, struct str volume, const char *label, 
 	return is_taken < 0 ? -1 : 0;
 }
 
-/* Takes them side by side, and moves the one for which it has waited last to the front. */
 int snapshots_take_together(struct run *r, struct strs volumes, const char *label, struct err *e)
 {
-	for (size_t i = 0; i < volumes.n; i++)
-		if (snapshot_begin(r, volumes.v[i], label, e))
-			return err_wrap(e, "no snapshot of %.*s", STR_ARG(volumes.v[i]));
 	for (size_t i = 0; i < volumes.n; i++) {
-		int64_t began_ms = clock_mono_ms();
-		struct str volume = volumes.v[i];
+		const struct strs rest = { volumes.v + i, volumes.n - i };
 
-		if (snapshot_finish(r, volume, label, e))
-			return err_wrap(e, "no snapshot of %.*s", STR_ARG(volume));
-		if (clock_mono_ms() - began_ms > APART_MS / 2) {
-			volumes.v[i] = volumes.v[0];
-			volumes.v[0] = volume;
-		}
+		if (snapshot_begin(r, rest, label, i || r->is_resumed, e))
+			return err_wrap(e, "no snapshot of %.*s", STR_ARG(volumes.v[i]));
+		run_note_done(r, &r->op.progress.done.snapshots,
+		              arena_printf(r->dc.a, "%.*s@%s", STR_ARG(volumes.v[i]), label));
 	}
+	for (size_t i = 0; i < volumes.n; i++)
+		if (snapshot_finish(r, volumes.v[i], label, e))
+			return err_wrap(e, "no snapshot of %.*s", STR_ARG(volumes.v[i]));
 	return 0;
 }
 
@@ -146,38 +145,10 @@ void snapshots_discard(struct run *r, const char *label)
 			            NULL, &ignored);
 }
 
-/* A snapshot shows the moment at which it ends, so a large volume's is much later than a small
- * one's. Then the first round only stores the bulk. In the second, the slowest volume goes first,
- * and the others, which have little left to store, follow at once. Returns the label, or NULL. */
-static const char *rounds_take(struct run *r, struct strs volumes, const char *label, struct err *e)
-{
-	bool is_fixed = !snapshot_name_is_automatic(str_of(label));
-	const char *prefix =
-		is_fixed ? DEPLOY_SNAPSHOT
-			 : arena_cstr(r->dc.a, str_make(label, strcspn(label, ".") + 1));
-	const char *other = snapshot_label(r->dc.a, prefix, r->op.began.ns + NS_PER_MS);
-	const char *first = is_fixed ? other : label, *second = is_fixed ? label : other;
-	int64_t began_ms = clock_mono_ms();
-	size_t slow;
-	int rc;
-
-	if (snapshots_take_together(r, volumes, first, e))
-		return NULL;
-	slow = clock_mono_ms() - began_ms > APART_MS || r->is_resumed;
-	if (!slow && !is_fixed)
-		return label;
-	rc = snapshots_take_together(r, (struct strs){ volumes.v, slow }, second, e)
-	             ?: snapshots_take_together(
-				r, (struct strs){ volumes.v + slow, volumes.n - slow }, second, e);
-	if (!rc || !run_is_interrupted(r, e))
-		snapshots_discard(r, first);
-	return rc ? NULL : second;
-}
-
 int snapshots_take(struct run *r, struct strs volumes, const char *label, struct err *e)
 {
 	struct operation_progress *p = &r->op.progress;
-	struct strs used = { 0 }, order = { 0 };
+	struct strs used = { 0 };
 	const struct json *homes = NULL;
 	struct arena *a = r->dc.a;
 
@@ -188,10 +159,8 @@ int snapshots_take(struct run *r, struct strs volumes, const char *label, struct
 			continue; /* no container has used it */
 		run_detail(r, "Taking a snapshot of %.*s", STR_ARG(volumes.v[i]));
 		strs_add(a, &used, volumes.v[i]);
-		strs_add(a, &order, volumes.v[i]);
 	}
-	if (used.n < 2 || run_kind(r)->exchanges_data ? snapshots_take_together(r, order, label, e)
-	                                              : !(label = rounds_take(r, order, label, e)))
+	if (snapshots_take_together(r, used, label, e))
 		return -1;
 	p->snapshots = (struct strs){ 0 };
 	for (size_t i = 0; i < used.n; i++)

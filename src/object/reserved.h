@@ -21,6 +21,7 @@
 #define SNAPSHOT_TRACKER_HEADER  "m-volume-tracker" /* the node whose write tracking it rests on */
 #define SNAPSHOT_AUDITED_HEADER  "m-volume-audited" /* it was an audit, which passed */
 #define SNAPSHOT_SUSPECT_HEADER  "m-volume-suspect" /* a later audit on that node has failed */
+#define SNAPSHOT_WITH_HEADER     "m-volume-with"    /* the volumes that fail over to this instant */
 #define SNAPSHOT_FOREIGN_HEADER  "m-volume-foreign" /* a client but the account has uploaded it */
 
 /* Is the path that directory, or below it? If so, `owner` is the name of the volume, or the id of

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # nodes 0
 # A dead server needs nobody: the example shop with ./uploads has failover on, and its server dies
-# while a visitor, who asks a resolver for its name, keeps ordering.
+# while a visitor, who asks a resolver for its name, keeps ordering. Its data is always of one instant.
 # shellcheck disable=SC1091,SC2016,SC2154
 . test/cluster/lib/install.sh
 . test/cluster/shop/images.sh
@@ -10,6 +10,7 @@ owner() { laptop env -C shop "$TRITON" "$@"; }
 shown() { owner project show --json | jq -r "$1"; }
 visit() { visitor curl -sSf --connect-timeout 2 -m 5 --cacert "$LAPTOP/issuer.crt" "https://shop.example.test$1" "${@:2}"; }
 alerts() { jq -r '.body.problems[]?.text' "$C/hooks/requests"; }
+messages() { jq -r '.body.message | split("\n")[0]' "$C/hooks/requests"; }
 
 # shellcheck disable=SC2034,SC2317
 shop_prepare() (
@@ -44,8 +45,25 @@ orders_lacking() { # PROJECT <ORDERS
 	done
 }
 
+# Orders without a pause, so that two instants would differ. Each leaves its picture, and then its row.
+crowd_start() {
+	owner service exec shop_web -- sh -c 'setsid timeout 60 python3 -c "
+import urllib.request
+while True: urllib.request.urlopen(\"http://localhost:8000/orders\", b\"crowd\")" >/dev/null 2>&1 &' </dev/null
+}
+
+# Only so many orders, which were under way, may have a picture but no row.
+rows_have_their_uploads() { # COUNT
+	local rows pictures
+	rows=$(owner service exec shop_db -- psql -U postgres -Atc 'SELECT id FROM orders' </dev/null | sort)
+	pictures=$(owner service exec shop_web -- sh -c 'cd /uploads; printf "%s\n" *' </dev/null | sort)
+	[ "$(wc -l <<<"$rows")" -gt 10 ] || fail "there are hardly any orders: $rows"
+	is "$(comm -23 <(echo "$rows") <(echo "$pictures") | xargs)" '' "rows without an upload"
+	[ "$(comm -13 <(echo "$rows") <(echo "$pictures") | wc -l)" -le "$1" ] || fail "the uploads are newer than the rows"
+}
+
 test_the_site_goes_on_and_its_lost_writes_come_back() {
-	local home customer died first_lost rescue
+	local home customer died first_lost rescue copy
 	skip_unless_shop_packages
 	resolver_needs
 	world_create 1 2 3
@@ -60,6 +78,12 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	owner deploy --yes --host shop.example.test=web
 	has "$(site 1) $(visit /)" "version 1 Poster Shop"
 
+	crowd_start
+	until_ok 20 eval '[ "$(visit /orders | wc -l)" -gt 10 ]'
+	owner project snapshot shop busy
+	owner project restore shop busy --no-snapshot --yes
+	rows_have_their_uploads 1
+
 	has "$(owner project failover on --dry-run)" "shop_db, triton-binds.shop" "are lost" "disk limit"
 	is "$(shown .failover)" false
 	has "$(owner project failover on --yes)" "Failover is on for shop; its standby is on n" " second"
@@ -69,6 +93,7 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	: >"$LAPTOP/orders"
 	customer_run &
 	customer=$!
+	crowd_start
 	until_ok 30 eval '[ "$(wc -l <"$LAPTOP/orders")" -ge 20 ]'
 	link_down "${home#n}" && server_off "${home#n}"
 	died=$(now_ms)
@@ -80,8 +105,14 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	[ "${first_lost:-$died}" -gt $((died - 30000)) ] || fail "an order of $((died - first_lost)) ms before is lost"
 	is "$(shown '[.volumes[].node] | unique | length')" 1 "homes"
 
-	until_ok 60 eval 'alerts | grep -q "went back to.*without the writes of the last"'
-	rescue=$(alerts | grep -o 'deploy -p rescue-shop --from shop@[a-z.0-9-]*[0-9]' | sort -u)
+	rows_have_their_uploads 3
+
+	until_ok 60 eval 'messages | grep -q "^shop is up again after .* s, without the writes since 20"'
+	is "$(messages | sed 's/ after .*//')" "shop is down: its server $home does not answer (account deploy)
+shop is up again"
+	is "$(owner status --json | jq -r '.losses[] | "\(.kind) \(.name)"')" "project shop"
+	rescue=$(alerts | grep -o 'deploy -p rescue-shop-[0-9]* --from shop@[a-z.0-9-]*[0-9]')
+	copy=$(cut -d ' ' -f 3 <<<"$rescue")
 	is "$(wc -l <<<"$rescue")" 1 "commands in the alerts: $(alerts)"
 	# shellcheck disable=SC2086
 	refused "node $home, which is lost" owner $rescue --yes
@@ -91,9 +122,9 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	until_is 60 true shown '.lost_writes[0].reachable'
 	# shellcheck disable=SC2086
 	owner $rescue --yes
-	is "$(awk -v died="$died" '$1 < died' "$LAPTOP/orders" | orders_lacking rescue-shop)" '' "orders in the copy"
+	is "$(awk -v died="$died" '$1 < died' "$LAPTOP/orders" | orders_lacking "$copy")" '' "orders in the copy"
 	is "$(owner project list --json | jq -r '.[] | "\(.name) \(.health) \(.failover)"' | xargs)" \
-		"rescue-shop running false shop running true"
+		"$copy running false shop running true"
 	is "$(orders_since "$died" | orders_lacking shop)" '' "orders after the server's return"
 
 	server $((${home#n} % 3 + 1)) triton node demote "$home"

@@ -324,7 +324,7 @@ test_the_failover_losses_and_suspension_of_8c67e3e_go_on() {
 	project_serves news 3
 	# shellcheck disable=SC2086
 	project_deploy news ${rescue#triton deploy}
-	until_is 30 "news settings 3 page 3 sent written in news written in news" project_page rescue-news
+	until_is 30 "news settings 3 page 3 sent written in news written in news" project_page "$(cut -d ' ' -f 4 <<<"$rescue")"
 
 	refused "suspended" client sue docker start app
 	admin account resume sue

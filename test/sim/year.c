@@ -451,6 +451,8 @@ static void run(const void *argument)
 		check_suspension();
 	if (self.seed % 4 == 2)
 		check_reruns();
+	if (self.seed % 4 == 3)
+		check_failovers();
 	if (self.seed % 4 == 0)
 		check_rebalancing();
 	if (self.seed % 32 == 3)

@@ -17,6 +17,7 @@
  *   year_check.c      limits always hold, services spread, and removed ones leave nothing
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
  *   year_disks.c      whoever fills a disk pays for it, and a small account loses nothing
+ *   year_failovers.c  a project's volumes fail over and go back together, or not at all
  *   year_losses.c     the removal of a node loses no more than it has announced, and whatever
  *                     is lost without its owner's command has a loss record
  *   year_neighbours.c in a history of its own, tenants get the memory that they have reserved,
@@ -36,6 +37,7 @@
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/problem.h"
+#include "model/project/operation.h"
 #include "model/service/service.h"
 #include "model/volume/volume_restore.h"
 #include "sim/year_seeds.h"
@@ -329,6 +331,12 @@ void check_same_data(struct outcome with_sleep, struct outcome without);
 
 void check_disks(void);
 
+/* --- year_failovers.c --- */
+
+bool failovers_delay(struct str volume); /* its restore makes no step in this tick */
+bool failovers_tear(struct str volume);  /* its home has died before it could store a snapshot */
+void check_failovers(void);              /* in a copy */
+
 /* --- year_losses.c --- */
 
 /* Fails unless a loss of that object has been recorded after the revision. */
@@ -342,6 +350,22 @@ void check_compose_project(void); /* in a copy */
 void check_neighbours(void); /* in an empty data center */
 
 /* --- year_projects.c --- */
+
+#define DEPLOYS 16
+
+struct deployed {
+	struct app app; /* only its name, which is also that of the project */
+	struct str holder;
+	struct operation_fence fence;       /* of its last operation */
+	struct str images[3 * DEPLOYS + 1]; /* that each release had when it was first seen */
+};
+
+struct project_record project_record_of(const struct deployed *s);
+/* Returns whether `holder` has the lock. A client that does not get it leaves the queue. */
+bool lock_take(const struct deployed *s, struct str holder);
+/* In between, the commands are those of its driver. Then another client has the lock. */
+void operation_begin(struct deployed *s, const char *kind, int64_t release);
+void operation_end(struct deployed *s, int64_t phase);
 
 void check_projects(void); /* in a copy */
 void check_operations(void);
@@ -357,6 +381,8 @@ void check_recovery(void);
 
 /* --- year_reruns.c --- */
 
+bool serves(const struct app *app);
+void hosts_provide(void); /* mends them all, and adds some if few are open */
 void reruns_see_start(const struct container *c);
 int reruns_see_end(const struct container *c); /* returns the status of one that ends by itself */
 void check_reruns(void);                       /* in a copy */

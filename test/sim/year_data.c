@@ -200,12 +200,14 @@ void data_moved(struct str volume, const struct host *to)
 void data_restored(const struct volume_restore *r, uint64_t snapshot)
 {
 	struct files *f = files_of(r->volume);
+	struct volume v = volume_named(r->volume);
 
-	if (r->failover && snapshot != f->saved)
+	if (r->failover && !r->set.n && snapshot != f->saved) /* a set takes what all have */
 		year_fail("%s fails over with the writes %llx, but its newest copy had %llx",
 		          f->volume.p, (unsigned long long)snapshot, (unsigned long long)f->saved);
-	if (r->source_lost && f->writes & ~snapshot)
-		loss_expect("volume", r->volume, f->written, "goes back to a copy");
+	if (r->source_lost && f->writes & ~snapshot && !(r->failover && r->untouched))
+		loss_expect(r->set.n ? "project" : "volume", r->set.n ? volume_project(&v) : v.name,
+		            f->written, "goes back to a copy");
 	outcome.given_up |= f->writes & ~snapshot;
 	f->writes = snapshot;
 	f->saved = r->removed.n ? 0 : snapshot; /* an undelete uses its copy up */

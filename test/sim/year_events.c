@@ -328,8 +328,8 @@ bool owner_snapshots(struct str volume)
 	auto_request r = request_begin(OWNER);
 
 	year_trace("triton volume snapshot %.*s %s", STR_ARG(volume), name.p);
-	return told(api_volume_snapshot(r, volume, name, &(struct snapshot_plan){ 0 }, &year.e) ==
-	            0);
+	return told(api_volume_snapshot(r, (struct snapshot_plan){ .volume = volume, .name = name },
+	                                &(struct snapshot_plan){ 0 }, &year.e) == 0);
 }
 
 bool owner_restores(struct str volume)

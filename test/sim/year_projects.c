@@ -10,16 +10,7 @@
 #include "model/project/operation.h"
 #include "model/volume/binds.h"
 
-#define DEPLOYS 16
-
-struct deployed {
-	struct app app; /* only its name, which is also that of the project */
-	struct str holder;
-	struct operation_fence fence;       /* of its last operation */
-	struct str images[3 * DEPLOYS + 1]; /* that each release had when it was first seen */
-};
-
-static struct project_record record_of(const struct deployed *s)
+struct project_record project_record_of(const struct deployed *s)
 {
 	struct project_records all = { 0 };
 
@@ -37,12 +28,11 @@ static void must(bool accepted, const char *what)
 		year_fail("%s is refused: %s", what, year.e.msg);
 }
 
-/* Returns whether `holder` has the lock. A client that does not get it leaves the queue. */
-static bool lock_take(const struct deployed *s, struct str holder)
+bool lock_take(const struct deployed *s, struct str holder)
 {
 	must(AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock, { s->app.name, holder, .waits = true }),
 	     "a place in the queue");
-	if (str_eq(record_of(s).lock_holder, holder))
+	if (str_eq(project_record_of(s).lock_holder, holder))
 		return true;
 	must(AS_OWNER(NULL, CMD_PROJECT_LOCK, project_lock,
 	              { s->app.name, holder, .leaves = true }),
@@ -57,8 +47,7 @@ static void lock_leave(const struct deployed *s)
 	     "the lock's release");
 }
 
-/* Until operation_end(), the commands are those of its driver. */
-static void operation_begin(struct deployed *s, const char *kind, int64_t release)
+void operation_begin(struct deployed *s, const char *kind, int64_t release)
 {
 	struct operation op = { 0 };
 
@@ -72,8 +61,7 @@ static void operation_begin(struct deployed *s, const char *kind, int64_t releas
 	year.operation_of = s->app.name;
 }
 
-/* Then another client has the lock. */
-static void operation_end(struct deployed *s, int64_t phase)
+void operation_end(struct deployed *s, int64_t phase)
 {
 	year.operation_of = STR_NONE;
 	must(AS_OWNER(NULL, CMD_OPERATION_REPORT, operation_report,
@@ -135,7 +123,7 @@ static void volume_ensure(const struct deployed *s)
 
 static void deploy(struct deployed *s, const struct deployed *other, struct str image)
 {
-	struct project_record p = record_of(s);
+	struct project_record p = project_record_of(s);
 	int64_t target = year_chance(4) ? 0 : p.previous;
 	bool fails = p.current && year_chance(4) == 0;
 	struct service_put put;
@@ -172,7 +160,7 @@ static void check_releases(struct deployed *s)
 {
 	LIST_OF(struct release_record) all = { 0 };
 	struct container running = app_template(&s->app).container;
-	struct project_record p = record_of(s);
+	struct project_record p = project_record_of(s);
 	size_t kept = 0;
 
 	READ_ALL(KEY_RELEASE, release_record, all);
@@ -229,7 +217,7 @@ static void snapshot_take(const struct deployed *s, struct str volume, struct st
 /* The operation may end at the last moment, and then nothing must change. */
 static void restore(struct deployed *s, struct str volume)
 {
-	struct project_record p = record_of(s);
+	struct project_record p = project_record_of(s);
 	const struct project_snapshot *from = p.snapshots.v;
 	struct project_restore q = { p.name, .snapshot = from->label, from->created,
 		                     from->volumes };
@@ -249,7 +237,7 @@ static void restore(struct deployed *s, struct str volume)
 		year_fail("a volume switches without its project");
 	has_switched = year_send(NULL, OWNER, CMD_PROJECT_SWITCH, project_restore_fields, &q);
 	if (has_switched == is_interrupted || has_switched != (volume_named(volume).hold.n > 0) ||
-	    record_of(s).current != (has_switched ? from->release : p.current))
+	    project_record_of(s).current != (has_switched ? from->release : p.current))
 		year_fail("code and data of %s do not go back together", s->app.name.p);
 	if (!is_interrupted)
 		operation_end(s, PHASE_FAILED);
@@ -308,7 +296,7 @@ static void failover_switch(const struct deployed *s, struct str volume, bool on
 	             on;
 	struct volume v = volume_named(volume);
 
-	if (record_of(s).failover != is_on || volume_fails_over(&v.options) != is_on)
+	if (project_record_of(s).failover != is_on || volume_fails_over(&v.options) != is_on)
 		year_fail("the volume of %s does not follow its failover", s->app.name.p);
 }
 
@@ -317,7 +305,7 @@ static void whole_life(struct deployed *s, const struct deployed *other)
 	struct str volume = project_volume_name(&year.lasting, s->app.name), label = STR("whole");
 	struct node home = home_of(volume) ? node_of(home_of(volume)) : (struct node){ 0 };
 
-	if (!home.id.n || str_is(home.state, "lost") || record_of(s).lock_holder.n)
+	if (!home.id.n || str_is(home.state, "lost") || project_record_of(s).lock_holder.n)
 		return;
 	must(lock_take(s, s->holder), "the lock");
 	snapshot_take(s, volume, label);

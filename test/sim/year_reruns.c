@@ -32,7 +32,7 @@ static uint64_t schema_bit(void)
 	return UINT64_C(1) << shop.version;
 }
 
-static bool serves(const struct app *app)
+bool serves(const struct app *app)
 {
 	struct service s = service_of(app);
 	struct tasks all = tasks_of(&s);
@@ -125,7 +125,7 @@ static bool database_serves(void)
 	return serves(&db);
 }
 
-static void hosts_provide(void)
+void hosts_provide(void)
 {
 	int open = 0;
 

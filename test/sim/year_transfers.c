@@ -7,10 +7,12 @@
 #include "api/volume/restores.h"
 #include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
+#include "codec/rec.h"
 #include "model/volume/migration.h"
 #include "model/volume/removed_volume.h"
 #include "model/volume/volume_standby.h"
 #include "store/volume/lasting.h"
+#include "store/volume/snapshot_set.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -88,7 +90,7 @@ static void header_add(struct object *o, const char *name, int64_t value)
 }
 
 static void snapshot_store(const struct host *h, struct str volume, struct str name,
-                           bool by_default)
+                           struct str with, bool by_default)
 {
 	struct object_change archive = {
 		.parents = true, .object = { .md5 = STR("0123456789abcdef"), .copies = 1 }
@@ -108,6 +110,11 @@ static void snapshot_store(const struct host *h, struct str volume, struct str n
 		archive.path = default_snapshot_path(&year.tick, STR(OWNER), volume, name);
 		header_add(&archive.object, SNAPSHOT_SCHEDULE_HEADER, volume_id(&v));
 	}
+	if (str_starts(name, STR("auto-")) && volume_follows_project(&v.options))
+		header_add(&archive.object, SNAPSHOT_SCHEDULE_HEADER, volume_id(&v));
+	if (with.n)
+		pairs_add(&year.tick, &archive.object.meta.headers, STR(SNAPSHOT_WITH_HEADER),
+		          with);
 	header_add(&archive.object, SNAPSHOT_AFTER_HEADER, MAX(latest.order, files_ns));
 	header_add(&archive.object, WRITES_HEADER, (int64_t)data_snapshot(volume));
 	if (!year_send(h, by_default ? EXPENDABLE_LOGIN : OWNER, CMD_OBJECT_PUT,
@@ -129,22 +136,61 @@ static bool is_due(const struct snapshot_plan *plan)
 	return wait_ns > schedule.interval_ns + NS_PER_MINUTE;
 }
 
-static void take_snapshot(const struct snapshot_plan *plan)
+/* Those that get their snapshots together with that one. */
+static struct strs set_of(const struct snapshot_plan *plan)
 {
-	struct snapshot_plan done = { .volume = plan->volume, .name = plan->name };
-	const struct host *h = is_due(plan) ? home_of(plan->volume) : NULL;
+	struct volume v = volume_named(plan->volume);
+	struct volume_set all = { 0 };
+	struct strs names = { 0 };
+	auto_view t = { 0 };
 
-	if (!host_is_working(h) || str_is(volume_named(plan->volume).hold, HOLD_REPLACE))
-		return;
-	if (!plan->pending) {
-		done.due = plan->due;
-		done.name = arena_printf(&year.tick, "auto-%lld", (long long)year.now_ms);
-	}
-	if (h->disk_full)
-		done.error = STR(DISK_FULL);
+	view_begin(year.view, &t, &year.e);
+	if (plan->pending)
+		volumes_requested_with(object_tree_of(&t, &year.tick), &v, plan, &all, &year.e);
 	else
-		snapshot_store(h, plan->volume, done.name, false);
-	year_send(h, OWNER, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &done);
+		volumes_scheduled_with(object_tree_of(&t, &year.tick), &v, &all, &year.e);
+	EACH_IN (it, all)
+		if (!str_is(it->hold, HOLD_REPLACE))
+			strs_add(&year.tick, &names, it->name);
+	return names;
+}
+
+static struct snapshot_plan plan_of(struct str volume)
+{
+	auto_request r = request_begin(OWNER);
+	struct snapshot_plan plan;
+
+	api_snapshot_plan(r, volume, &plan, &year.e);
+	rec_copy(&year.tick, snapshot_plan_fields, &plan, &plan);
+	return plan;
+}
+
+static void take_snapshots(struct str first)
+{
+	struct snapshot_plan plan = plan_of(first);
+	const struct host *h = is_due(&plan) ? home_of(first) : NULL;
+	struct str name = plan.name, with = STR_NONE;
+	struct strs set;
+
+	if (!host_is_working(h) || str_is(volume_named(first).hold, HOLD_REPLACE))
+		return;
+	set = set_of(&plan);
+	if (!plan.pending) {
+		name = arena_printf(&year.tick, "auto-%lld", (long long)year.now_ms);
+		with = set.n > 1 ? strs_join(&year.tick, &set, ',') : with;
+	}
+	EACH_IN (volume, set) {
+		if (failovers_tear(*volume))
+			return;
+		if (!h->disk_full)
+			snapshot_store(h, *volume, name, with, false);
+	}
+	EACH_IN (volume, set)
+		AS_OWNER(h, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan,
+		         { .volume = *volume,
+		           .name = name,
+		           .due.ns = plan.pending ? 0 : plan_of(*volume).due.ns,
+		           .error = h->disk_full ? STR(DISK_FULL) : STR_NONE });
 }
 
 static struct strs default_turns_due(void)
@@ -188,7 +234,7 @@ static void take_default_snapshots(void)
 		if (h->disk_full)
 			done.turn.error = STR(DISK_FULL);
 		else
-			snapshot_store(h, *volume, done.turn.snapshot, true);
+			snapshot_store(h, *volume, done.turn.snapshot, STR_NONE, true);
 		year_send(h, OWNER, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &done);
 		if (default_snapshots_prune(api_of(r), STR(OWNER), *volume, &year.e))
 			year_fail("default snapshots cannot be pruned: %s", year.e.msg);
@@ -278,12 +324,15 @@ static void drive_restore(struct volume_restore *r)
 	const struct host *h = host_named(r->target);
 	uint64_t writes;
 
-	if (!restore_is_running(r) || !host_is_working(h))
+	if (!restore_is_running(r) || !host_is_working(h) || failovers_delay(r->volume))
 		return;
 	if (r->installed || h->disk_full) {
 		restore_step(r, "end", r->installed ? STR("") : STR(DISK_FULL));
 	} else if (!unpack(r, &writes)) {
 		restore_give_up(r);
+	} else if ((r->project.n || r->set.n) && !r->staged) {
+		if (!restore_step(r, "stage", STR("")))
+			restore_give_up(r);
 	} else if (!r->switched) {
 		if (!restore_step(r, "switch", STR("")) && year.e.code != ETIME)
 			restore_give_up(r);
@@ -325,7 +374,8 @@ void transfers_work(void)
 	}
 	READ_ALL(KEY_SNAPSHOT_PLAN, snapshot_plan, plans);
 	EACH_IN (plan, plans) {
-		take_snapshot(plan);
+		if (is_due(plan))
+			take_snapshots(plan->volume);
 	}
 	if (year.now_ms % DEFAULT_SCAN_MS == 0)
 		take_default_snapshots();

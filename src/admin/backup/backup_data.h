@@ -21,7 +21,11 @@ int backup_reply_write(void *r, const void *p, size_t n, struct err *e);
  *
  * With snapshot_after=NS, the manifest may also use the packs of the volume's newest snapshot that
  * backups have, and it builds on that snapshot if its `order` is greater. The answer then begins
- * with snapshot/ORDER, a struct blob as a record, whose parts are those packs. */
+ * with snapshot/ORDER, a struct blob as a record, whose parts are those packs.
+ *
+ * With volumes=A,B in place of volume=A, those are read as of one instant, and snapshot_after has
+ * a value for each. The body then has each one's count, packs and size of its manifest (8 bytes),
+ * and then the manifests. In the answer, tree/INDEX says to which the next files belong. */
 endpoint_fn admin_backup_tree_read;
 
 /* The body is a length (4 bytes, big-endian), a struct object_change as a record, and the content.

@@ -2,6 +2,7 @@
  * with ?account=LOGIN. */
 #include "admin/door/routes.h"
 
+#include "api/auth/resource.h"
 #include "api/container/sizes.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
@@ -16,6 +17,7 @@
 #include "base/agreed_time.h"
 #include "model/backup/backup.h"
 #include "model/messages.h"
+#include "model/project/project.h"
 #include "model/volume/volume_default.h"
 #include "model/volume/write_tracking.h"
 #include "store/backup/restored.h"
@@ -294,13 +296,33 @@ int admin_volume_set(struct req *r, struct err *e)
 	return reply(r, 200, volume_fields, &now, e);
 }
 
+/* `with` has commas between the volumes that are to be of the same instant. */
+static int companions_read(struct req *r, struct strs *out, struct err *e)
+{
+	for (struct str rest = req_query(r, "with"), name; rest.n && str_next(&rest, ',', &name);) {
+		if (out->n == PROJECT_VOLUMES_MAX)
+			return err_set(e, EINVAL, "at most %d volumes get a snapshot together",
+			               PROJECT_VOLUMES_MAX);
+		if (volume_name_check(name, e) ||
+		    resource_authorize(r, "createvolumesnapshot", STR("volumes"), name, e))
+			return -1;
+		if (!strs_has(out, name))
+			strs_add(&r->arena, out, name);
+	}
+	return 0;
+}
+
 int admin_volume_snapshot(struct req *r, struct err *e)
 {
-	struct snapshot_plan plan = { 0 };
+	struct snapshot_plan q = { .name = req_query(r, "name") }, plan = { 0 };
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e) || tree_snapshot_prepare(r, &v, e) ||
-	    api_volume_snapshot(r, v.name, req_query(r, "name"), &plan, e) ||
+	if (volume_of(r, &v, e) || companions_read(r, &q.with, e))
+		return -1;
+	q.volume = v.name;
+	if (q.with.n && !strs_has(&q.with, v.name))
+		strs_add(&r->arena, &q.with, v.name);
+	if (tree_snapshot_prepare(r, &v, e) || api_volume_snapshot(r, q, &plan, e) ||
 	    (!req_query_bool(r, "alone") && tree_snapshot_spread(r, &plan, e)))
 		return -1;
 	return reply(r, 202, snapshot_plan_fields, &plan, e);

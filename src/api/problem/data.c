@@ -5,6 +5,7 @@
 #include "base/map_values.h"
 #include "model/account/account.h"
 #include "model/backup/backup_schedule.h"
+#include "model/project/project.h"
 #include "model/service/service.h"
 #include "model/volume/migration.h"
 #include "model/volume/removed_volume.h"
@@ -90,27 +91,33 @@ int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 	return 0;
 }
 
+static const char *keeper_text(const struct node *n)
+{
+	return node_is_lost(n) ? "If that node returns, it" : "That node";
+}
+
 /* The volume has gone on from a snapshot. Its owner has a day to fetch what was written later. */
 static struct str lost_writes_text(struct problem_search *s, struct arena *a,
                                    const struct removed_volume *it)
 {
 	struct str id = str_head(it->id, REMOVED_ID_SHOWN);
 	struct node n = { 0 };
-	struct str remedy =
-		it->label.n ? lost_writes_command(a, it)
-			    : arena_printf(a, "triton volume undelete %.*s --to NAME", STR_ARG(id));
 
 	view_get(s->t, a, key_make(a, KEY_NODE, it->node), node_fields, &n, NULL);
+	if (it->label.n)
+		return arena_printf(a,
+		                    "it went on without its latest writes when node %.*s was lost. "
+		                    "%s has them for a limited time: get them with `%s`",
+		                    STR_ARG(n.name), keeper_text(&n), lost_writes_command(a, it).p);
 	return arena_printf(
 		a,
 		"it went on without the writes since its last snapshot when node %.*s was "
-		"lost. %s has them for a limited time: get them with `%s`, "
-		"or give them up with `triton volume purge %.*s`",
-		STR_ARG(n.name), node_is_lost(&n) ? "If that node returns, it" : "That node",
-		remedy.p, STR_ARG(id));
+		"lost. %s has them for a limited time: get them with `triton volume undelete "
+		"%.*s --to NAME`, or give them up with `triton volume purge %.*s`",
+		STR_ARG(n.name), keeper_text(&n), STR_ARG(id), STR_ARG(id));
 }
 
-/* A volume has one problem, which names each of its losses. */
+/* A volume, or a project that fails over, has one problem, which names each of its losses. */
 int find_lost_writes(struct problem_search *s, struct err *e)
 {
 	auto_records all =
@@ -128,16 +135,22 @@ int find_lost_writes(struct problem_search *s, struct err *e)
 		if (!it.unsaved || view_get(s->t, &all.a, key, volume_fields, &now, NULL) != 1 ||
 		    now.created.ns != it.volume.created.ns)
 			continue;
+		if (it.label.n) {
+			now.name = volume_project(&it.volume);
+			key = project_key(&all.a, now.account, now.name);
+		}
 		if (!found.n || !map_count(&positions, key)) {
 			ARENA_APPEND(s->a, &found,
-			             (struct problem){ .account = arena_str(s->a, now.account),
-			                               .kind = STR("volume"),
-			                               .name = arena_str(s->a, now.name),
-			                               .wait = WAIT_NONE });
+			             (struct problem){
+					     .account = arena_str(s->a, now.account),
+					     .kind = str_of(it.label.n ? "project" : "volume"),
+					     .name = arena_str(s->a, now.name),
+					     .wait = it.label.n ? WAIT_FOR_CAUSE : WAIT_NONE });
 			map_count_set(&positions, key, found.n);
 		}
 		p = &found.v[map_count(&positions, key) - 1];
-		if (p->text.n < PROBLEM_TEXT_MAX)
+		if (p->text.n < PROBLEM_TEXT_MAX &&
+		    !(it.label.n && str_contains(p->text, arena_cstr(&all.a, it.label))))
 			p->text = arena_printf(s->a, "%.*s%s%s", STR_ARG(p->text),
 			                       p->text.n ? ". Another time, " : "",
 			                       lost_writes_text(s, &all.a, &it).p);

@@ -159,7 +159,7 @@ static bool is_visible(struct req *r, const struct loss *l)
 		return resource_allows(r, "getservice", "services", l->name);
 	if (str_is(l->kind, "volume"))
 		return resource_allows(r, "getvolume", "volumes", l->name);
-	return str_is(l->kind, "container") &&
+	return (str_is(l->kind, "container") || str_is(l->kind, "project")) &&
 	       resource_allows(r, "listmachines", "machines", STR_NONE);
 }
 

@@ -76,7 +76,9 @@ static int part_snapshot_begin(struct req *r, const struct volume *part, struct 
                                int64_t until_ms, struct err *e)
 {
 	for (;;) {
-		if (api_volume_snapshot(r, part->name, name, &(struct snapshot_plan){ 0 }, e) == 0)
+		if (api_volume_snapshot(
+			    r, (struct snapshot_plan){ .volume = part->name, .name = name },
+			    &(struct snapshot_plan){ 0 }, e) == 0)
 			return 0;
 		if (e->code != EBUSY || api_node_is_lost(r, part->node) ||
 		    clock_mono_ms() >= until_ms)

@@ -9,10 +9,17 @@
 /* Starts the turns that are due on this node. */
 background_scan_fn default_snapshots_scan;
 
-/* volume_snapshot_driver.c: one turn, as the volume's account. False: a restore or the removal of
- * a snapshot has come between, so there is nothing to report, and the turn is still due. */
-bool default_snapshot_take(struct req *r, const struct volume *v,
-                           const struct snapshot_plan *before, struct snapshot_plan *report);
+struct default_taking {
+	struct volume volume;
+	struct snapshot_plan before, report;
+	/* A restore or the removal of a snapshot has come between, so there is nothing to report,
+	 * and the turn is still due. */
+	bool was_overtaken;
+};
+DEFINE_LIST(default_takings, struct default_taking);
+
+/* volume_snapshot_driver.c: one turn for all of them, as their account. */
+void default_snapshots_take(struct req *r, const struct default_takings *all);
 
 /* --- default_retention.c --- */
 

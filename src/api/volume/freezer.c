@@ -122,8 +122,12 @@ static int node_open(struct req *r, struct frozen_node *n, const struct volume *
 	              &(size_t){ 1 }, ms, e);
 }
 
-static int freezer_apply(struct freezer *f, struct req *r, const struct volume *v, struct err *e)
+int freezer_prepare(struct freezer *f, const struct transfer *t, struct err *e)
 {
+	const struct volume *v = &(struct volume){ .account = t->call.account,
+		                                   .name = t->call.volume,
+		                                   .node = t->source };
+	struct req *r = t->r;
 	struct arena *a = &r->arena;
 	struct err ignored;
 
@@ -140,6 +144,11 @@ static int freezer_apply(struct freezer *f, struct req *r, const struct volume *
 		return err_set(e, EAGAIN,
 		               "a container that uses the volume cannot be frozen; stop it first");
 	order_all(a, f->nodes, f->count, f->brief ? FREEZE_READY_BRIEF : FREEZE_READY, READY_MS);
+	return 0;
+}
+
+void freezer_apply(struct freezer *f, struct arena *a)
+{
 	f->began_ms = clock_mono_ms();
 	order_all(a, f->nodes, f->count, FREEZE_APPLY, FREEZING_MS);
 	for (const struct frozen_node *n = f->nodes; n < f->nodes + f->count; n++)
@@ -147,10 +156,9 @@ static int freezer_apply(struct freezer *f, struct req *r, const struct volume *
 			f->unfrozen = arena_printf(
 				a, "container %.*s cannot be frozen because its node %s",
 				STR_ARG(n->user), n->lost ? "is lost" : "does not respond in time");
-	return 0;
 }
 
-/* Thaws them, also after an error. Returns whether they had stayed frozen. */
+/* Returns whether they had stayed frozen. */
 static bool freezer_end(struct freezer *f, struct arena *a)
 {
 	bool stayed = true;
@@ -164,26 +172,6 @@ static bool freezer_end(struct freezer *f, struct arena *a)
 		fd_close(&f->nodes[f->count - 1].fd);
 	}
 	return stayed;
-}
-
-/* A container that could not be frozen may still reach the volume. Then the copy is of one instant
- * only if a further pass finds no change. */
-static int last_pass(const struct freezer *f, const struct transfer *t, freezer_pass_fn *pass,
-                     void *ctx, struct err *e)
-{
-	unsigned char digest[COPY_DIGEST];
-
-	if (pass(ctx, e))
-		return -1;
-	memcpy(digest, t->status.digest, COPY_DIGEST);
-	if (f->unfrozen.n && pass(ctx, e))
-		return -1;
-	if (memcmp(digest, t->status.digest, COPY_DIGEST) != 0)
-		return err_set(e, EAGAIN,
-		               "the volume keeps changing, and %.*s; wait for the node, or remove "
-		               "the container with `docker rm -f`",
-		               STR_ARG(f->unfrozen));
-	return 0;
 }
 
 int64_t freezer_limit_ms(const struct freezer *f)
@@ -210,18 +198,17 @@ int freezer_exceed(struct freezer *f, int64_t needed_ms, struct err *e)
 	               FREEZE_MAX_MS / 1000, about);
 }
 
-int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
-                int64_t *frozen_ms, struct err *e)
+int freezer_thaw(struct freezer *f, struct arena *a, int64_t *frozen_ms, struct err *e)
 {
-	const struct volume v = { .account = t->call.account,
-		                  .name = t->call.volume,
-		                  .node = t->source };
-	int rc = freezer_apply(f, t->r, &v, e) || last_pass(f, t, pass, ctx, e) ? -1 : 0;
+	int64_t ms;
 
-	*frozen_ms = f->began_ms ? MIN(clock_mono_ms() - f->began_ms, freezer_limit_ms(f)) : 0;
-	if (freezer_end(f, &t->r->arena) || rc)
-		return rc;
-	if (*frozen_ms < freezer_limit_ms(f))
+	if (!f->count)
+		return 0;
+	ms = f->began_ms ? MIN(clock_mono_ms() - f->began_ms, freezer_limit_ms(f)) : 0;
+	*frozen_ms = MAX(*frozen_ms, ms);
+	if (freezer_end(f, a) || !e)
+		return 0;
+	if (ms < freezer_limit_ms(f))
 		return err_set(e, EAGAIN, "a container was thawed during the snapshot");
 	return freezer_exceed(f, 0, e);
 }

@@ -1,7 +1,9 @@
 /* The caller's side of volume/copy/pack.h. */
 #include "api/volume/packing.h"
 
+#include "api/handler.h"
 #include "base/clock.h"
+#include "base/version.h"
 #include "model/keys.h"
 
 #include <errno.h>
@@ -12,6 +14,7 @@
 #define ROUNDS_MAX     12
 #define SHORT_ROUND_MS 50
 #define BOUND_FIRST_MS 250
+#define STALE_MS       10000 /* after which a tree that has waited for others is read again */
 
 struct run {
 	struct packing *p;
@@ -22,7 +25,21 @@ struct run {
 	bool tracks;      /* a pass reads only the pages that have changed since the one before */
 	int64_t bound_ms; /* of this pause, if another may follow; or 0 */
 	bool may_repeat;  /* the packer may answer PACK_FINISH by asking for more passes */
+	bool changed;     /* its last pass has found that something may have */
+	bool rests;       /* it is not frozen, but looked at again afterwards */
+	bool is_awaited;  /* with the answer to its frozen pass */
+	int64_t passed_ms;
 };
+DEFINE_LIST(runs, struct run);
+
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): the argument is declared */
+#define EACH_RUN(it, all) for (struct run *it = (all)->v; it < (all)->v + (all)->n; it++)
+
+static int blame(struct run *run)
+{
+	run->p->has_failed = true;
+	return -1;
+}
 
 static ssize_t stream_read(void *transfer, void *p, size_t n, struct err *e)
 {
@@ -123,8 +140,7 @@ static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
 	return 0;
 }
 
-/* Returns whether anything may have changed, or -1. */
-static int order(struct run *run, enum pack_order order, struct err *e)
+static int order_send(struct run *run, enum pack_order order, struct err *e)
 {
 	struct copy_frame f = { .type = COPY_PASS, .count = order, .patched = run->may_repeat };
 	struct freezer *freezer = &run->p->freezer;
@@ -133,19 +149,35 @@ static int order(struct run *run, enum pack_order order, struct err *e)
 		f.size = MAX(freezer->began_ms + (run->bound_ms ?: freezer_limit_ms(freezer)) -
 		                     clock_mono_ms(),
 		             1);
-	if (transfer_send_frame(&run->p->transfer, &f, e) < 0)
-		return -1;
+	return transfer_send_frame(&run->p->transfer, &f, e) < 0 ? -1 : 0;
+}
+
+/* Returns whether anything may have changed, or -1. */
+static int order_await(struct run *run, enum pack_order order, struct err *e)
+{
+	struct copy_frame f;
+
 	do
 		if (copy_stream_get(&run->stream, &f, e) || on_frame(run, &f, e))
 			return -1;
 	while (f.type != COPY_VERIFIED && (order != PACK_FINISH || f.type != COPY_PACK || f.rdev));
 	if (order == PACK_FINISH)
 		return f.type != COPY_VERIFIED ? 0 : run->may_repeat ? 1 : confused(e);
+	if (order == PACK_CONFIRM)
+		return f.count > 0;
 	run->pause_ms = MAX(run->pause_ms, f.size);
 	run->tracks = f.rdev && f.mode <= TRACKING_LOST;
+	run->changed = f.count > 0 || f.offset;
+	run->passed_ms = clock_mono_ms();
+	run->p->unchanged &= !run->changed;
 	run->p->tracking = f.mode;
 	run->p->tracked = f.rdev;
-	return f.offset ? freezer_exceed(freezer, 0, e) : f.count > 0;
+	return f.offset ? freezer_exceed(&run->p->freezer, 0, e) : run->changed;
+}
+
+static int order(struct run *run, enum pack_order order, struct err *e)
+{
+	return order_send(run, order, e) ?: order_await(run, order, e);
 }
 
 static int previous_send(struct packing *p, struct err *e)
@@ -172,6 +204,8 @@ static int previous_send(struct packing *p, struct err *e)
 	return rc < 0 ? -1 : 0;
 }
 
+/* --- while the writers run --- */
+
 /* Returns whether the last pass has found changes, or -1. */
 static int converge(struct run *run, struct err *e)
 {
@@ -181,7 +215,6 @@ static int converge(struct run *run, struct err *e)
 	/* If the files are at rest, a second pass shows that, and nothing has to be frozen. */
 	for (; changed > 0 && (transfer_goes_on(&c) || (run->p->gentle && passes < 2)); passes++)
 		changed = order(run, PACK_LIVE, e);
-	run->p->unchanged = !changed && passes == 1;
 	return changed;
 }
 
@@ -222,92 +255,274 @@ static int catch_up(struct run *run, int64_t *took_ms, struct err *e)
 	return changed;
 }
 
-static int frozen_pass(void *ctx, struct err *e)
+/* --- the pause --- */
+
+static int frozen_pass_send(struct run *run, struct err *e)
 {
-	struct run *run = ctx;
 	enum pack_order how = run->bound_ms ? PACK_FROZEN_TRACKED : PACK_FROZEN;
 
-	return order(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : how, e) < 0 ? -1 : 0;
+	return order_send(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : how, e);
 }
 
-static int freeze(struct run *run, int64_t bound_ms, struct err *e)
+static int thaw(struct run *run, struct err *e)
 {
-	struct packing *p = run->p;
-	int64_t frozen_ms = 0;
-	int rc;
+	return freezer_thaw(&run->p->freezer, &run->p->transfer.r->arena, &run->p->frozen_ms, e);
+}
 
-	run->bound_ms = bound_ms;
-	rc = freezer_run(&p->freezer, &p->transfer, frozen_pass, run, &frozen_ms, e);
-	p->frozen_ms = MAX(p->frozen_ms, frozen_ms);
+/* A container that could not be frozen may still reach the volume. Then the copy is of one instant
+ * only if a further pass finds no change. */
+static int check_at_rest(struct run *run, struct err *e)
+{
+	const struct packing *p = run->p;
+	unsigned char digest[COPY_DIGEST];
+
+	memcpy(digest, p->transfer.status.digest, COPY_DIGEST);
+	if (frozen_pass_send(run, e) || order_await(run, PACK_FROZEN, e) < 0)
+		return -1;
+	if (memcmp(digest, p->transfer.status.digest, COPY_DIGEST) == 0)
+		return 0;
+	return err_set(e, EAGAIN,
+	               "the volume keeps changing, and %.*s; wait for the node, or remove the "
+	               "container with `docker rm -f`",
+	               STR_ARG(p->freezer.unfrozen));
+}
+
+/* Of those that are awaited, the one that is likely to answer first. */
+static struct run *quickest(const struct runs *all)
+{
+	struct run *best = NULL;
+
+	EACH_RUN (run, all)
+		if (run->is_awaited && (!best || (run->tracks ? 0 : run->pause_ms) <
+		                                         (best->tracks ? 0 : best->pause_ms)))
+			best = run;
+	return best;
+}
+
+/* Returns 1 if it has only exceeded a bound, which another pause may keep; else -1. */
+static int pause_failure(struct run *run)
+{
+	if (!run->bound_ms || !run->p->freezer.exceeded)
+		return blame(run);
+	run->p->freezer.exceeded = false;
+	return 1;
+}
+
+/* The passes run side by side. All writers were frozen before the first began, so those of a tree
+ * can go on after its own. Returns as pause_failure(), or 0. */
+static int frozen_passes(const struct runs *all, struct err *e)
+{
+	bool any_unfrozen = false;
+	int rc = 0;
+
+	EACH_RUN (run, all) {
+		run->is_awaited = !run->rests;
+		any_unfrozen |= run->is_awaited && run->p->freezer.unfrozen.n;
+		if (run->is_awaited && frozen_pass_send(run, e))
+			return blame(run);
+	}
+	for (struct run *run; rc >= 0 && (run = quickest(all));) {
+		run->is_awaited = false;
+		if (order_await(run, PACK_FROZEN, e) < 0 || (!any_unfrozen && thaw(run, e))) {
+			rc = pause_failure(run);
+			thaw(run, NULL);
+		}
+	}
+	EACH_RUN (run, all)
+		if (!rc && !run->rests && run->p->freezer.unfrozen.n && check_at_rest(run, e))
+			rc = pause_failure(run);
 	return rc;
+}
+
+/* `bound_ms` holds for the trees that are tracked. Returns as frozen_passes(). */
+static int freeze(const struct runs *all, int64_t bound_ms, struct err *e)
+{
+	int rc = 0;
+
+	EACH_RUN (run, all) {
+		run->bound_ms = run->tracks ? bound_ms : 0;
+		if (!rc && !run->rests && freezer_prepare(&run->p->freezer, &run->p->transfer, e))
+			rc = blame(run);
+	}
+	EACH_RUN (run, all)
+		if (!rc && !run->rests)
+			freezer_apply(&run->p->freezer, &run->p->transfer.r->arena);
+	rc = rc ?: frozen_passes(all, e);
+	EACH_RUN (run, all)
+		if (thaw(run, rc ? NULL : e))
+			rc = pause_failure(run);
+	return rc;
+}
+
+/* --- one instant --- */
+
+/* A single tree in which a pass has found no change needs no pause. */
+static bool needs_pause(const struct runs *all)
+{
+	return all->n > 1 || all->v->changed;
 }
 
 /* With tracking, another try costs little. So a pause that meets a burst of writes is given up, and
  * the next may be twice as long. Returns 1 if only the full limit is left. */
-static int freeze_briefly(struct run *run, struct err *e)
+static int freeze_briefly(const struct runs *all, struct err *e)
 {
-	struct freezer *f = &run->p->freezer;
+	int rc = 1;
 
-	for (int64_t bound_ms = BOUND_FIRST_MS, took_ms; run->tracks; bound_ms *= 2) {
-		int rc = catch_up(run, &took_ms, e);
+	for (int64_t bound_ms = BOUND_FIRST_MS, took_ms; rc > 0; bound_ms *= 2) {
+		bool any_tracks = false;
 
-		bound_ms = MAX(bound_ms, MAX(took_ms, run->p->frozen_ms));
-		if (rc <= 0 || !run->tracks || bound_ms > freezer_limit_ms(f) / 2)
-			return rc;
-		rc = freeze(run, bound_ms, e);
-		if (!f->exceeded)
-			return rc;
-		f->exceeded = false;
+		EACH_RUN (run, all) {
+			if (run->rests || !run->tracks)
+				continue;
+			if (catch_up(run, &took_ms, e) < 0)
+				return blame(run);
+			bound_ms = MAX(bound_ms, MAX(took_ms, run->p->frozen_ms));
+			any_tracks |= run->tracks;
+		}
+		if (!needs_pause(all))
+			return 0;
+		if (!any_tracks || bound_ms > freezer_limit_ms(&all->v->p->freezer) / 2)
+			return 1;
+		rc = freeze(all, bound_ms, e);
 	}
-	return 1;
+	return rc;
 }
 
-/* `changed` is as from converge(). Returns 0 once the packer's manifest is of one instant. */
-static int reach_instant(struct run *run, int changed, struct err *e)
+static int rehearse_those(const struct runs *all, bool tracked, struct err *e)
 {
-	if (changed > 0)
-		changed = freeze_briefly(run, e);
-	if (changed > 0)
-		changed = rehearse(run, e);
-	return changed > 0 ? freeze(run, 0, e) : changed;
+	EACH_RUN (run, all)
+		if (!run->rests && run->tracks == tracked && rehearse(run, e) < 0)
+			return blame(run);
+	return 0;
 }
 
-/* If the packer cannot confirm its tracking, as on a disk that is never idle, it reads whole files
- * in a second round. */
-static int finish(struct run *run, struct err *e)
+static int pause_make(const struct runs *all, struct err *e)
 {
-	int rc;
+	int rc = rehearse_those(all, false, e) ?: freeze_briefly(all, e);
 
-	run->may_repeat = true;
-	rc = order(run, PACK_FINISH, e);
-	run->may_repeat = false;
-	if (rc <= 0)
-		return rc;
-	run->pause_ms = 0;
-	return reach_instant(run, converge(run, e), e) ?: order(run, PACK_FINISH, e);
+	if (rc > 0 && (rehearse_those(all, true, e) || rehearse_those(all, false, e)))
+		return -1;
+	return rc <= 0 ? rc : needs_pause(all) ? freeze(all, 0, e) : 0;
 }
 
-int packing_run(struct packing *p, struct err *e)
+/* A tree that is the same before and after the others' pause was so during it. That spares the
+ * writers of many files, which take long to look at, unless they have written meanwhile. */
+static int reach_instant(const struct runs *all, struct err *e)
 {
+	bool any_changed = false, all_unchanged = true, has_stirred = false;
+
+	EACH_RUN (run, all) {
+		any_changed |= run->changed;
+		all_unchanged &= run->p->unchanged;
+	}
+	if (all_unchanged || !needs_pause(all))
+		return 0;
+	EACH_RUN (run, all)
+		run->rests = !run->changed && (!any_changed || run->pause_ms > SHORT_ROUND_MS);
+	if (any_changed && pause_make(all, e))
+		return -1;
+	EACH_RUN (run, all) {
+		if (run->rests && order(run, PACK_LIVE, e) < 0)
+			return blame(run);
+		has_stirred |= run->rests && run->changed;
+		run->rests = false;
+	}
+	return has_stirred ? pause_make(all, e) : 0;
+}
+
+static int round_make(const struct runs *all, struct err *e)
+{
+	EACH_RUN (run, all) {
+		run->pause_ms = 0;
+		if (converge(run, e) < 0)
+			return blame(run);
+	}
+	EACH_RUN (run, all)
+		if (clock_mono_ms() - run->passed_ms > STALE_MS && converge(run, e) < 0)
+			return blame(run);
+	return reach_instant(all, e);
+}
+
+/* --- the end --- */
+
+static bool can_confirm(const struct transfer *t)
+{
+	struct node n = { 0 };
+
+	api_get(t->r, key_make(&t->r->arena, KEY_NODE, t->source), node_fields, &n,
+	        &(struct err){ 0 });
+	return n.records >= RECORDS_0_9;
+}
+
+/* A packer that cannot confirm its tracking, as on a disk that is never idle, reads whole files in
+ * a second round. That is one for all, so none finishes before each has been asked. Returns whether
+ * it is needed, or -1. */
+static int confirm(const struct runs *all, struct err *e)
+{
+	int doubts = 0, rc;
+
+	EACH_RUN (run, all) {
+		rc = run->p->tracked && can_confirm(&run->p->transfer) ? order(run, PACK_CONFIRM, e)
+		                                                       : 0;
+		if (rc < 0)
+			return blame(run);
+		doubts |= rc;
+	}
+	return doubts;
+}
+
+/* Returns as confirm(). */
+static int finish(const struct runs *all, bool may_repeat, struct err *e)
+{
+	int rc = may_repeat && all->n > 1 ? confirm(all, e) : 0;
+
+	for (struct run *run = all->v; !rc && run < all->v + all->n; run++) {
+		struct packing *p = run->p;
+
+		run->may_repeat = may_repeat && run == all->v;
+		rc = p->unchanged && p->skip_unchanged ? check_still_there(&p->transfer, e)
+		                                       : order(run, PACK_FINISH, e);
+		run->may_repeat = false;
+		if (rc < 0)
+			blame(run);
+	}
+	return rc;
+}
+
+static int run_open(struct run *run, struct err *e)
+{
+	struct packing *p = run->p;
 	struct transfer *t = &p->transfer;
-	struct run run = { .p = p, .stream = copy_stream_of(-1) };
-	int rc;
 
-	run.stream.from = (struct source){ stream_read, t };
 	t->source = t->source.n ? t->source : api_of(t->r)->node_id;
 	p->freezer = (struct freezer){ .brief = p->gentle };
 	p->used = (struct packs){ 0 };
 	p->archive_size = p->frozen_ms = 0;
-	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1
-	                                                                     : converge(&run, e);
-	rc = reach_instant(&run, rc, e);
-	if (rc == 0 && p->unchanged && p->skip_unchanged)
-		rc = check_still_there(t, e);
-	else if (rc == 0)
-		rc = finish(&run, e);
-	if (rc < 0 && p->freezer.exceeded && p->wants_draft)
-		p->has_draft = order(&run, PACK_FINISH, &(struct err){ 0 }) == 0;
-	copy_stream_release(&run.stream);
-	transfer_close(t);
-	return rc < 0 ? -1 : 0;
+	p->unchanged = true;
+	return transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? blame(run) : 0;
+}
+
+int packings_run(struct packing *const *packings, size_t count, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const struct runs all = { arena_new_n(&a, struct run, count), count };
+	int rc = 0;
+
+	EACH_RUN (run, &all) {
+		*run = (struct run){ .p = packings[run - all.v], .stream = copy_stream_of(-1) };
+		run->stream.from = (struct source){ stream_read, &run->p->transfer };
+		rc = rc ?: run_open(run, e);
+	}
+	rc = rc ?: round_make(&all, e) ?: finish(&all, true, e);
+	if (rc > 0)
+		rc = round_make(&all, e) ?: finish(&all, false, e);
+	EACH_RUN (run, &all) {
+		struct packing *p = run->p;
+
+		if (p->has_failed && p->freezer.exceeded && p->wants_draft)
+			p->has_draft = order(run, PACK_FINISH, &(struct err){ 0 }) == 0;
+		copy_stream_release(&run->stream);
+		transfer_close(&p->transfer);
+	}
+	return rc;
 }

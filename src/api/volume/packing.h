@@ -1,4 +1,4 @@
-/* Has a node turn a tree into a manifest and packs (volume/copy/manifest.h), as of one instant. It
+/* Has a node turn trees into manifests and packs (volume/copy/manifest.h), as of one instant. It
  * reads only files that have changed since the previous manifest, and delivers only blocks which
  * that lacks. The node needs room for one pack, and for what changes during the run.
  *
@@ -36,12 +36,15 @@ struct packing {
 	uint32_t tracking;    /* enum tracking */
 	bool tracked;         /* it is only as right as the tracking of writes */
 
-	bool has_draft; /* the run has failed, and its manifest is only good as a `previous` */
+	bool has_failed; /* it is the cause of the error */
+	bool has_draft;  /* the run has failed, and its manifest is only good as a `previous` */
 
 	struct freezer freezer; /* private; it has a count while containers are frozen */
 };
 
-/* Closes the transfer. If the previous manifest cannot be read, it goes on without. */
-int packing_run(struct packing *p, struct err *e);
+/* Each tree is brought up to date while its writers run. Then all those are frozen at once, and
+ * each goes on when the last changes of its own trees have been read. Closes the transfers. If a
+ * previous manifest cannot be read, it goes on without. */
+int packings_run(struct packing *const *all, size_t count, struct err *e);
 
 #endif

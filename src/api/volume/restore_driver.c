@@ -20,7 +20,7 @@
 #define ATTEMPTS_MAX   6
 #define RETRY_FIRST_MS 500 /* doubles */
 #define POLL_MS        20
-#define LEASE_POLL_MS  500
+#define SWITCH_POLL_MS 200
 #define START_MS       60000
 
 struct driver {
@@ -104,14 +104,19 @@ static int unpack(struct driver *d, struct err *e)
 	return volume_archive_unpack(&d->transfer, it->target, &archive, e);
 }
 
+static bool is_of_project(const struct volume_restore *it)
+{
+	return it->project.n || it->set.n;
+}
+
 static int switch_over(struct driver *d, struct err *e)
 {
-	if (d->restore.project.n && step(d, "stage", NULL, e))
+	if (is_of_project(&d->restore) && step(d, "stage", NULL, e))
 		return -1;
 	while (step(d, "switch", NULL, e)) {
 		if (e->code != ETIME)
 			return -1;
-		clock_sleep_ms(LEASE_POLL_MS);
+		clock_sleep_ms(SWITCH_POLL_MS);
 	}
 	return 0;
 }
@@ -237,10 +242,10 @@ void restores_scan(struct api *api, struct view_txn *t)
 		if (!restore_is_running(&it) || !background_node_is_ours(api, t, it.target) ||
 		    (it.staging.n &&
 		     background_is_running(standby_update, it.account, it.volume)) ||
-		    background_is_running(it.project.n ? drive : drive_with_project, it.account,
-		                          it.volume))
+		    background_is_running(is_of_project(&it) ? drive : drive_with_project,
+		                          it.account, it.volume))
 			continue;
-		if (it.project.n)
+		if (is_of_project(&it))
 			background_run_within(api, drive_with_project, it.account, it.volume,
 			                      of_projects);
 		else

@@ -71,10 +71,12 @@ int64_t freezer_limit_ms(const struct freezer *f);
 /* Sets `exceeded` and the error, which is EBUSY. `needed_ms` is 0 if it is unknown. */
 int freezer_exceed(struct freezer *f, int64_t needed_ms, struct err *e);
 
-/* Runs `pass`, which sets t->status.digest, while the writers of the transfer's files are frozen.
+/* For the writers of the transfer's files. The first does all that takes time and needs no pause.
  */
-typedef int freezer_pass_fn(void *ctx, struct err *e);
-int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
-                int64_t *frozen_ms, struct err *e);
+int freezer_prepare(struct freezer *f, const struct transfer *t, struct err *e);
+void freezer_apply(struct freezer *f, struct arena *a);
+/* Follows them in any case, and raises *frozen_ms. With `e`, it fails unless they have stayed
+ * frozen. */
+int freezer_thaw(struct freezer *f, struct arena *a, int64_t *frozen_ms, struct err *e);
 
 #endif

@@ -1,4 +1,5 @@
-/* Takes the snapshots of this node's volumes, and of the workers whose deputy it is. */
+/* Takes the snapshots of this node's volumes, and of the workers whose deputy it is. Those of a
+ * project are taken together (store/volume/snapshot_set.h). */
 #include "api/volume/volume_snapshots.h"
 
 #include "api/background.h"
@@ -16,14 +17,17 @@
 #include "model/node/shutdown.h"
 #include "model/volume/write_tracking.h"
 #include "os/fd.h"
+#include "store/state_walk.h"
 #include "store/view_records.h"
 #include "store/volume/snapshot_list.h"
+#include "store/volume/snapshot_set.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #define ATTEMPTS_MAX 3
+#define WITH_MAX     2048 /* bytes of that header */
 
 struct taker {
 	struct snapshot_store store; /* first: see report() */
@@ -34,7 +38,20 @@ struct taker {
 	struct str current;            /* the name of the default snapshot that equals its base */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
+	int attempts;
+	bool has_ended, has_failed;
+	struct err why;
 };
+
+struct takers {
+	struct taker *v;
+	size_t n;
+	bool is_bound;   /* it is all or none */
+	struct str with; /* for SNAPSHOT_WITH_HEADER */
+};
+
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): the argument is declared */
+#define EACH_TAKER(k, set) for (struct taker *k = (set)->v; k < (set)->v + (set)->n; k++)
 
 static int status_send(struct taker *k, struct err *e)
 {
@@ -174,26 +191,37 @@ static int admit_default(struct snapshot_store *s, int64_t bytes, struct err *e)
 	return default_snapshots_admit(api_of(t->r), who(t->r)->login, bytes, e);
 }
 
-static int attempt(struct taker *k, struct err *e)
+static struct str path_of(struct taker *k)
+{
+	const struct volume *v = &k->volume;
+
+	return k->by_default
+	               ? default_snapshot_path(&k->r->arena, v->account, v->name, k->status.name)
+	               : volume_snapshot_path(k->r, v->name, k->status.name);
+}
+
+/* By an attempt that could not report it. 1, 0, -1. */
+static int is_stored(struct taker *k, struct err *e)
+{
+	struct object stored;
+
+	if (object_stat(OBJECTS_OF(k->r), path_of(k), &stored, e))
+		return 0;
+	if (!pairs_get(&stored.meta.headers, STR(SNAPSHOT_FOREIGN_HEADER)))
+		return 1;
+	return err_set(e, EEXIST, "an upload has taken the name %.*s; choose another",
+	               STR_ARG(k->status.name));
+}
+
+static int prepare(struct taker *k, struct str with, struct err *e)
 {
 	const struct volume *v = &k->volume;
 	const struct transfer_call call = { TRANSFER_PACK, v->account, rand_hex(&k->r->arena, 32),
 		                            v->created.ns, v->name,    false };
-	struct str path = k->by_default ? default_snapshot_path(&k->r->arena, v->account, v->name,
-	                                                        k->status.name)
-	                                : volume_snapshot_path(k->r, v->name, k->status.name);
 	struct volume_snapshot latest = { 0 };
 	struct volume_snapshots all;
-	struct object stored;
 	struct err none;
-	int rc;
 
-	if (object_stat(OBJECTS_OF(k->r), path, &stored, e) == 0) {
-		if (!pairs_get(&stored.meta.headers, STR(SNAPSHOT_FOREIGN_HEADER)))
-			return 0; /* by an attempt that could not report it */
-		return err_set(e, EEXIST, "an upload has taken the name %.*s; choose another",
-		               STR_ARG(k->status.name));
-	}
 	if (last_restore(k, &k->restore, e))
 		return -1;
 	if (api_volume_snapshots(k->r, v->name, &all, &none))
@@ -202,7 +230,7 @@ static int attempt(struct taker *k, struct err *e)
 		latest = all.v[all.n - 1];
 	k->store = (struct snapshot_store){
 		.packing.transfer = transfer_of(k->r, call),
-		.write = { .path = path,
+		.write = { .path = path_of(k),
 		           .meta = meta_of(k, &latest),
 		           .conditions.none_match = STR("*"),
 		           .size = -1,
@@ -211,6 +239,9 @@ static int attempt(struct taker *k, struct err *e)
 		.admit = k->by_default ? admit_default : NULL,
 		.confirm = check_not_restored,
 	};
+	if (with.n)
+		pairs_add(&k->r->arena, &k->store.write.meta.headers, STR(SNAPSHOT_WITH_HEADER),
+		          with);
 	if (k->by_default && !k->store.base.snapshot.draft)
 		k->current = default_equal_to(k, &all, &k->store.base);
 	k->store.may_skip = k->current.n;
@@ -219,14 +250,110 @@ static int attempt(struct taker *k, struct err *e)
 	k->store.packing.transfer.tick = report;
 	k->store.packing.transfer.source = v->node;
 	k->status.storing = true;
-	rc = snapshot_store_run(&k->store, e);
+	return 0;
+}
+
+static void outcome_note(struct taker *k)
+{
+	struct err e;
+
 	k->status.frozen_ms = k->store.packing.frozen_ms;
 	k->status.tracking = k->store.packing.tracking;
 	if (k->status.tracking == TRACKING_DISTRUSTED &&
-	    api_volume_snapshots_distrust(k->r, v, &none))
-		log_failed("snapshots that may be wrong could not be marked", &none);
-	return rc;
+	    api_volume_snapshots_distrust(k->r, &k->volume, &e))
+		log_failed("snapshots that may be wrong could not be marked", &e);
 }
+
+/* --- a set of them --- */
+
+/* Those that an attempt has stored are of another instant than the next one would be. */
+static struct taker *leftovers_remove(struct takers *set, struct err *e)
+{
+	EACH_TAKER (k, set) {
+		struct object_change removal = { .path = path_of(k), .parents = true };
+
+		k->has_ended = false;
+		if (is_stored(k, &(struct err){ 0 }) > 0 &&
+		    object_command(OBJECTS_OF(k->r), CMD_OBJECT_REMOVE, &removal, NULL, e))
+			return k;
+	}
+	return NULL;
+}
+
+/* For those that have not ended. Returns the one that has failed, or NULL. */
+static struct taker *attempt(struct takers *set, struct err *e)
+{
+	struct arena *a = &set->v->r->arena;
+	struct snapshot_store **stores = arena_new_n(a, struct snapshot_store *, set->n);
+	struct taker *failed = NULL;
+	size_t count = 0, ended = 0;
+
+	EACH_TAKER (k, set) {
+		int stored = k->has_ended ? 1 : is_stored(k, e);
+
+		if (stored < 0)
+			return k;
+		ended += (size_t)(k->has_ended = stored);
+	}
+	if (ended == set->n || (ended && set->is_bound && (failed = leftovers_remove(set, e))))
+		return failed;
+	EACH_TAKER (k, set) {
+		if (k->has_ended)
+			continue;
+		if (prepare(k, set->with, e))
+			return k;
+		stores[count++] = &k->store;
+	}
+	snapshot_stores_run(stores, count, e);
+	for (size_t i = 0; i < count; i++) {
+		struct taker *k = (struct taker *)stores[i];
+
+		outcome_note(k);
+		k->has_ended = k->store.is_stored;
+		failed = k->store.packing.has_failed ? k : failed;
+	}
+	return failed;
+}
+
+/* Default snapshots must not make one of the account's own fail. They may be deleted under it, and
+ * their packs may hold more than the volume has, which would count against the account's limit. A
+ * default snapshot has only one attempt, because each may pause the containers. */
+static bool retry_prepare(struct taker *k, const struct err *why)
+{
+	bool too_large = why->code == EDQUOT && k->store.base.snapshot.by_default;
+
+	if (k->by_default || ++k->attempts == ATTEMPTS_MAX ||
+	    !(too_large || transfer_may_retry(why)))
+		return false;
+	k->apart |= too_large || (k->store.lost_base && k->attempts + 1 == ATTEMPTS_MAX);
+	clock_sleep_ms(too_large ? 0 : 2000 * k->attempts);
+	return true;
+}
+
+/* Unless the set is bound, the others go on without one that fails. */
+static void attempts_make(struct takers *set)
+{
+	struct taker *failed;
+	struct err why, ignored;
+
+	while ((failed = attempt(set, &why))) {
+		if (retry_prepare(failed, &why))
+			continue;
+		failed->has_ended = failed->has_failed = true;
+		failed->why = why;
+		if (!set->is_bound || set->n == 1)
+			continue;
+		leftovers_remove(set, &ignored);
+		err_wrap(&why, "volume %.*s", STR_ARG(failed->volume.name));
+		EACH_TAKER (k, set) {
+			k->why = k == failed ? k->why : why;
+			k->has_failed = true;
+		}
+		return;
+	}
+}
+
+/* --- those that are scheduled or asked for --- */
 
 /* Only this volume's own: an empty successor of the same name must not push out the good ones. */
 static int prune(struct taker *k, struct err *e)
@@ -270,50 +397,79 @@ static bool is_due(const struct snapshot_plan *plan, const struct volume *v)
 	        plan->due.ns > now_ns + schedule.interval_ns + NS_PER_MINUTE);
 }
 
-/* Default snapshots must not make one of the account's own fail. They may be deleted under it, and
- * their packs may hold more than the volume has, which would count against the account's limit. */
-static int attempts_make(struct taker *k, struct err *e)
+static int set_read(struct object_tree state, const struct volume *v,
+                    const struct snapshot_plan *plan, struct volume_set *out, struct err *e)
 {
-	for (int n = 1; attempt(k, e); n++) {
-		bool too_large = e->code == EDQUOT && k->store.base.snapshot.by_default;
+	return plan->pending ? volumes_requested_with(state, v, plan, out, e)
+	                     : volumes_scheduled_with(state, v, out, e);
+}
 
-		if (n == ATTEMPTS_MAX || !(too_large || transfer_may_retry(e)))
+/* A volume that is held has no writer, and is of any instant. */
+static int takers_make(struct req *r, struct str volume, struct takers *set, struct err *e)
+{
+	struct str name = arena_printf(&r->arena, "auto-%s",
+	                               volume_snapshot_timestamp(&r->arena, agreed_now_ns()).p);
+	struct snapshot_plan first, plan;
+	struct strs names = { 0 };
+	struct volume v = { 0 };
+	struct volume_set all;
+	auto_view t = { 0 };
+
+	if (api_volume_find(r, volume, &v, e) || api_snapshot_plan(r, volume, &first, e) ||
+	    !is_due(&first, &v) || api_view(r, &t, e) ||
+	    set_read(object_tree_of(&t, &r->arena), &v, &first, &all, e))
+		return -1;
+	view_end(&t);
+	for (const struct volume *it = all.v; it < all.v + all.n; it++) {
+		struct taker k = { .r = r, .volume = *it, .status = { .volume = it->name } };
+
+		if (api_snapshot_plan(r, it->name, &plan, e))
 			return -1;
-		k->apart |= too_large || (k->store.lost_base && n + 1 == ATTEMPTS_MAX);
-		clock_sleep_ms(too_large ? 0 : 2000 * n);
+		if (it->hold.n || (!first.pending && !plan.due.ns))
+			continue;
+		k.status.pending = true;
+		k.status.name = first.pending ? first.name : name;
+		k.status.due.ns = first.pending ? 0 : plan.due.ns;
+		ARENA_APPEND(&r->arena, set, k);
+		strs_add(&r->arena, &names, it->name);
 	}
+	set->is_bound = first.pending || volume_follows_project(&v.options);
+	if (set->is_bound && !first.pending && names.n > 1)
+		set->with = strs_join(&r->arena, &names, ',');
+	if (set->with.n > WITH_MAX)
+		set->with = STR_NONE;
 	return 0;
+}
+
+static int taker_report(struct taker *k, struct err *e)
+{
+	if (k->has_failed && k->why.code == EDQUOT && k->status.storing && k->status.due.ns)
+		err_wrap(&k->why, "a schedule needs room for one snapshot more than it keeps");
+	if (k->has_failed || (is_scheduled(k) && prune(k, &k->why))) {
+		log_warn("a snapshot failed", L("account", k->volume.account),
+		         L("volume", k->volume.name), L("why", (const char *)k->why.msg));
+		k->status.error = str_of(k->why.msg);
+	}
+	k->status.pending = false;
+	return status_send(k, e);
 }
 
 static void take(struct req *r, struct str volume)
 {
-	struct taker k = { .r = r, .status = { .volume = volume, .pending = true } };
-	struct snapshot_plan plan;
-	struct err why, e;
-	int rc;
+	struct takers set = { 0 };
+	struct err e;
+	int rc = 0;
 
-	if (api_volume_find(r, volume, &k.volume, &e) || api_snapshot_plan(r, volume, &plan, &e) ||
-	    !is_due(&plan, &k.volume))
+	if (takers_make(r, volume, &set, &e) || !set.n)
 		return;
-	k.status.name = plan.name;
-	if (!plan.pending) {
-		k.status.due = plan.due;
-		k.status.name =
-			arena_printf(&r->arena, "auto-%s",
-		                     volume_snapshot_timestamp(&r->arena, agreed_now_ns()).p);
-	}
-	rc = attempts_make(&k, &why);
-	if (rc && why.code == EDQUOT && k.status.storing && !plan.pending)
-		err_wrap(&why, "a schedule needs room for one snapshot more than it keeps");
-	if (rc || (is_scheduled(&k) && prune(&k, &why))) {
-		log_warn("a snapshot failed", L("account", k.volume.account), L("volume", volume),
-		         L("why", (const char *)why.msg));
-		k.status.error = str_of(why.msg);
-	}
-	k.status.pending = false;
-	if (status_send(&k, &e))
+	attempts_make(&set);
+	EACH_TAKER (k, &set)
+		rc |= taker_report(k, &e);
+	if (rc)
 		clock_sleep_ms(1000);
 }
+
+/* --- default ones --- */
 
 /* By a restore, or by the account's removal of the snapshot that it was building on. */
 static bool was_overtaken(struct taker *k)
@@ -326,31 +482,84 @@ static bool was_overtaken(struct taker *k)
 	return last_restore(k, &now, &ignored) == 0 && restore_has_discarded(&k->restore, &now);
 }
 
-/* There is only one attempt, because each may pause the containers. A single long pause may be due
- * to a busy moment of the disk, and delays nothing. */
-bool default_snapshot_take(struct req *r, const struct volume *v,
-                           const struct snapshot_plan *before, struct snapshot_plan *report)
+/* A single long pause may be due to a busy moment of the disk, and delays nothing. */
+static void turn_report(struct taker *k, int64_t took_ms, struct default_taking *it)
 {
-	struct default_turn turn = { .current.ns = agreed_now_ns() };
-	struct taker k = { .r = r, .volume = *v, .by_default = true };
-	int64_t began_ms = clock_mono_ms(), paused_ms;
-	bool may_pass;
-	struct err why;
+	bool may_pass = !k->has_failed || transfer_may_retry(&k->why);
+	int64_t paused_ms = k->status.frozen_ms;
+	struct default_turn *turn = &it->report.turn;
 
-	k.status.name = arena_printf(&r->arena, "default-%s",
-	                             volume_snapshot_timestamp(&r->arena, turn.current.ns).p);
-	if (attempt(&k, &why))
-		turn.error = arena_str(&r->arena, str_of(why.msg));
-	if (turn.error.n && was_overtaken(&k))
-		return false;
-	turn.snapshot = k.store.skipped ? k.current : k.status.name;
-	may_pass = !turn.error.n || transfer_may_retry(&why);
-	paused_ms = may_pass ? MIN(k.status.frozen_ms, before->last_pause_ms) : k.status.frozen_ms;
-	turn.rest_ns = default_turn_rest(clock_mono_ms() - began_ms, paused_ms, !may_pass);
-	report->frozen_ms = k.status.frozen_ms;
-	report->tracking = k.status.tracking;
-	report->turn = turn;
-	return true;
+	if (may_pass)
+		paused_ms = MIN(paused_ms, it->before.last_pause_ms);
+	if (k->has_failed)
+		turn->error = arena_str(&k->r->arena, str_of(k->why.msg));
+	it->was_overtaken = k->has_failed && was_overtaken(k);
+	turn->snapshot = k->store.skipped ? k->current : k->status.name;
+	turn->rest_ns = default_turn_rest(took_ms, paused_ms, !may_pass);
+	it->report.volume = k->volume.name;
+	it->report.frozen_ms = k->status.frozen_ms;
+	it->report.tracking = k->status.tracking;
+}
+
+/* Those that have succeeded all rest for as long as any has to, since their next turn is one too.
+ */
+void default_snapshots_take(struct req *r, const struct default_takings *all)
+{
+	const int64_t now_ns = agreed_now_ns(), began_ms = clock_mono_ms();
+	struct str name = arena_printf(&r->arena, "default-%s",
+	                               volume_snapshot_timestamp(&r->arena, now_ns).p);
+	struct takers set = { .v = arena_new_n(&r->arena, struct taker, all->n), .n = all->n };
+	int64_t rest_ns = 0;
+
+	for (size_t i = 0; i < all->n; i++)
+		set.v[i] = (struct taker){
+			.r = r, .volume = all->v[i].volume, .by_default = true, .status.name = name
+		};
+	attempts_make(&set);
+	for (size_t i = 0; i < all->n; i++) {
+		all->v[i].report.turn.current.ns = now_ns;
+		turn_report(&set.v[i], clock_mono_ms() - began_ms, &all->v[i]);
+		rest_ns = MAX(rest_ns, set.v[i].has_failed ? 0 : all->v[i].report.turn.rest_ns);
+	}
+	for (size_t i = 0; i < all->n; i++)
+		if (!set.v[i].has_failed)
+			all->v[i].report.turn.rest_ns = rest_ns;
+}
+
+/* --- finding what is due --- */
+
+static bool any_is_being_taken(const struct volume_set *all)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (background_is_running(take, all->v[i].account, all->v[i].name))
+			return true;
+	return false;
+}
+
+/* The thread of a set has the name of any one of its volumes. */
+static bool is_busy(struct view_txn *t, struct str account, struct str volume)
+{
+	auto_arena a = ARENA_INIT;
+	struct object_tree state = object_tree_of(t, &a);
+	struct snapshot_plan plan = { 0 };
+	struct volume_set scheduled, requested;
+	struct volume v = { 0 };
+	struct err e;
+
+	if (background_is_running(take, account, volume) ||
+	    state_get(state, key_make(&a, KEY_VOLUME, account, volume), volume_fields, &v, &e) <
+	            0 ||
+	    volumes_scheduled_with(state, &v, &scheduled, &e) || any_is_being_taken(&scheduled))
+		return true;
+	for (const struct volume *it = scheduled.v; it < scheduled.v + scheduled.n; it++) {
+		plan = (struct snapshot_plan){ 0 };
+		if (state_get(state, key_make(&a, KEY_SNAPSHOT_PLAN, account, it->name),
+		              snapshot_plan_fields, &plan, &e) < 0 ||
+		    (plan.pending && (volumes_requested_with(state, it, &plan, &requested, &e) ||
+		                      any_is_being_taken(&requested))))
+			return true;
+	}
+	return false;
 }
 
 struct candidate {
@@ -391,5 +600,6 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 	if (count)
 		qsort(due, count, sizeof *due, by_due);
 	for (size_t i = 0; i < count; i++)
-		background_run(api, take, due[i].account, due[i].volume);
+		if (!is_busy(t, due[i].account, due[i].volume))
+			background_run(api, take, due[i].account, due[i].volume);
 }

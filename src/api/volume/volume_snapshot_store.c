@@ -166,22 +166,43 @@ static struct object_reader *base_open(struct snapshot_store *s)
 	return manifest;
 }
 
-int snapshot_store_run(struct snapshot_store *s, struct err *e)
+static struct packing *store_open(struct snapshot_store *s)
 {
-	auto_reader *manifest = base_open(s);
-	struct err ignored;
-
-	if (manifest)
-		s->packing.previous = object_source(manifest);
+	if ((s->manifest = base_open(s)))
+		s->packing.previous = object_source(s->manifest);
 	s->shared = s->parts.n;
 	s->packing.store = store_pack;
 	uploads_abandon(s);
-	if (packing_run(&s->packing, e) == 0) {
-		s->skipped = s->packing.unchanged && s->packing.skip_unchanged;
-		if (s->skipped || commit(s, e) == 0)
-			return 0;
-	}
-	if (s->upload.n && !(s->packing.has_draft && commit(s, &ignored) == 0))
+	return &s->packing;
+}
+
+static void store_close(struct snapshot_store *s)
+{
+	struct err ignored;
+
+	if (!s->is_stored && s->upload.n && !(s->packing.has_draft && commit(s, &ignored) == 0))
 		upload_abort(objects_of(s), s->upload, &ignored);
-	return -1;
+	object_close(&s->manifest);
+}
+
+int snapshot_stores_run(struct snapshot_store *const *all, size_t count, struct err *e)
+{
+	struct packing **packings = arena_new_n(objects_of(*all).a, struct packing *, count);
+	int rc;
+
+	for (size_t i = 0; i < count; i++)
+		packings[i] = store_open(all[i]);
+	rc = packings_run(packings, count, e);
+	for (size_t i = 0; i < count; i++) {
+		struct snapshot_store *s = all[i];
+
+		if (!rc) {
+			s->skipped = s->packing.unchanged && s->packing.skip_unchanged;
+			rc = s->skipped ? 0 : commit(s, e);
+			s->is_stored = !rc;
+			s->packing.has_failed = rc;
+		}
+		store_close(s);
+	}
+	return rc;
 }

@@ -15,15 +15,17 @@ struct snapshot_store {
 	int (*confirm)(struct snapshot_store *s, struct err *e); /* before it gets its name */
 	int (*admit)(struct snapshot_store *s, int64_t bytes, struct err *e); /* may be NULL */
 
-	bool skipped;
+	bool is_stored, skipped;
 	bool lost_base; /* it has failed, because that was removed meanwhile */
 
 	/* private */
-	struct str upload, link_id; /* the etag of the base, if a link to that would do */
-	struct blob_parts parts;    /* those of the base, and then the new ones */
+	struct object_reader *manifest; /* of the base */
+	struct str upload, link_id;     /* the etag of the base, if a link to that would do */
+	struct blob_parts parts;        /* those of the base, and then the new ones */
 	size_t shared;
 };
 
-int snapshot_store_run(struct snapshot_store *s, struct err *e);
+/* As of one instant. None gets its name before all have been uploaded. */
+int snapshot_stores_run(struct snapshot_store *const *all, size_t count, struct err *e);
 
 #endif

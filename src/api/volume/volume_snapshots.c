@@ -93,7 +93,8 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 	if (object_stat(OBJECTS_OF(r), s->path, &source, e))
 		return -1;
 	for (size_t i = 0; i < source.meta.headers.n; i++)
-		if (!str_is(source.meta.headers.v[i].key, SNAPSHOT_FOREIGN_HEADER))
+		if (!str_is(source.meta.headers.v[i].key, SNAPSHOT_FOREIGN_HEADER) &&
+		    !str_is(source.meta.headers.v[i].key, SNAPSHOT_WITH_HEADER))
 			ARENA_APPEND(a, headers, source.meta.headers.v[i]);
 	pairs_set(a, headers, STR(SNAPSHOT_AFTER_HEADER),
 	          arena_printf(a, "%lld", (long long)to->origin_installed.ns));
@@ -155,27 +156,34 @@ int api_volume_snapshots_distrust(struct req *r, const struct volume *v, struct 
 	return 0;
 }
 
-int api_volume_snapshot(struct req *r, struct str volume, struct str name,
-                        struct snapshot_plan *out, struct err *e)
+static int name_check_unused(struct req *r, struct str volume, struct str name, struct err *e)
 {
-	struct snapshot_plan q = {
-		.volume = volume,
-		.name = name.n ? name : volume_snapshot_timestamp(&r->arena, agreed_now_ns())
-	};
 	struct object existing;
 	struct err absent;
 
+	if (volume_name_check(volume, e))
+		return -1;
+	if (object_stat(OBJECTS_OF(r), volume_snapshot_path(r, volume, name), &existing, &absent))
+		return 0;
+	return err_set(e, EEXIST, "snapshot %.*s@%.*s exists; choose another name", STR_ARG(volume),
+	               STR_ARG(name));
+}
+
+int api_volume_snapshot(struct req *r, struct snapshot_plan q, struct snapshot_plan *out,
+                        struct err *e)
+{
+	if (!q.name.n)
+		q.name = volume_snapshot_timestamp(&r->arena, agreed_now_ns());
 	if (!str_is_name(q.name, 1, 128) || str_is(q.name, "latest"))
 		return err_set(e, EINVAL,
 		               "invalid snapshot name \"%.*s\": use up to 128 letters, digits, "
 		               "'.', '_' and '-', and not \"latest\"",
-		               STR_ARG(str_head(name, 128)));
-	if (snapshot_name_check_free(q.name, e) || volume_name_check(volume, e))
+		               STR_ARG(str_head(q.name, 128)));
+	if (snapshot_name_check_free(q.name, e) || name_check_unused(r, q.volume, q.name, e))
 		return -1;
-	if (object_stat(OBJECTS_OF(r), volume_snapshot_path(r, volume, q.name), &existing,
-	                &absent) == 0)
-		return err_set(e, EEXIST, "snapshot %.*s@%.*s exists; choose another name",
-		               STR_ARG(volume), STR_ARG(q.name));
+	for (size_t i = 0; i < q.with.n; i++)
+		if (name_check_unused(r, q.with.v[i], q.name, e))
+			return -1;
 	return api_command(r, CMD_VOLUME_SNAPSHOT, snapshot_plan_fields, &q, snapshot_plan_fields,
 	                   out, e);
 }

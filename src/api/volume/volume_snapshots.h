@@ -18,9 +18,9 @@ int api_volume_snapshot_release(struct req *r, const struct volume_snapshot *s, 
 int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e);
 /* After a failed audit on its node: marks those that may be wrong as suspect. */
 int api_volume_snapshots_distrust(struct req *r, const struct volume *v, struct err *e);
-/* Records the request; the volume's node does the work. `name` may be empty. */
-int api_volume_snapshot(struct req *r, struct str volume, struct str name,
-                        struct snapshot_plan *out, struct err *e);
+/* Records the request for q.volume and q.with; their node does the work. q.name may be empty. */
+int api_volume_snapshot(struct req *r, struct snapshot_plan q, struct snapshot_plan *out,
+                        struct err *e);
 int api_snapshot_plan(struct req *r, struct str volume, struct snapshot_plan *out, struct err *e);
 struct str volume_snapshot_timestamp(struct arena *a, int64_t ns); /* 20261227-120000.123 */
 

@@ -231,11 +231,12 @@ bool project_name_is_valid(struct str name)
 
 struct str project_rescue_command(struct arena *a, struct str project, struct str label)
 {
-	struct str copy = arena_printf(a, "rescue-%.*s", STR_ARG(project));
+	const size_t digits = strlen("0103112233"), room = PROJECT_NAME_MAX - strlen("rescue--");
+	struct str time = str_drop(label, label.n > digits ? label.n - digits : 0);
 
-	return arena_printf(a, "triton deploy -p %.*s --from %.*s@%.*s",
-	                    STR_ARG(str_head(copy, PROJECT_NAME_MAX)), STR_ARG(project),
-	                    STR_ARG(label));
+	return arena_printf(a, "triton deploy -p rescue-%.*s-%.*s --from %.*s@%.*s",
+	                    STR_ARG(str_head(project, room - digits)), STR_ARG(time),
+	                    STR_ARG(project), STR_ARG(label));
 }
 
 struct str project_key(struct arena *a, struct str account, struct str name)

@@ -183,8 +183,8 @@ extern const struct field release_record_fields[];
 extern const struct field release_needs_fields[]; /* without the services and inputs */
 
 bool project_name_is_valid(struct str name);
-/* The command that makes a copy from the writes that a failover has lost. Several projects can lose
- * writes at once, so each gets a copy of its own. */
+/* The command that makes a copy from the writes that a failover has lost. Each loss gets a copy
+ * of its own, which is named after the project and the time. */
 struct str project_rescue_command(struct arena *a, struct str project, struct str label);
 struct str project_key(struct arena *a, struct str account, struct str name);
 struct str release_key(struct arena *a, struct str account, struct str project, int64_t number);

@@ -44,6 +44,8 @@ const struct field volume_restore_fields[] = {
 	FIELD(160, volume_restore, actor, "actor", FIELD_NO_JSON),
 	FIELD(161, volume_restore, interrupted, "interrupted", FIELD_NO_JSON),
 	FIELD(162, volume_restore, switch_time, "switch_time", FIELD_NO_JSON),
+	FIELD(170, volume_restore, set, "set", FIELD_NO_JSON),
+	FIELD(171, volume_restore, untouched, "untouched", FIELD_NO_JSON),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,
@@ -82,7 +84,7 @@ bool restore_is_running(const struct volume_restore *r)
 void restore_settle_origin(struct volume_restore *r)
 {
 	if (!r->switch_time.ns || r->installed || r->from_tree || r->removed.n ||
-	    (r->source_lost && !r->project.n))
+	    (r->source_lost && !r->project.n && !r->set.n))
 		return;
 	r->origin = r->snapshot;
 	r->origin_installed = r->switch_time;

@@ -41,7 +41,9 @@ struct volume_restore {
 	/* In the restore of a project, it is `staged` and then waits for that to switch it, for as
 	 * long as `holder` has the project's lock. */
 	struct str project, holder;
+	struct str set; /* of a project's failover: the same for all that switch together */
 	bool staged;
+	bool untouched;   /* it follows one that had switched, and nothing has been written since */
 	struct str actor; /* the operator who has begun it for the account, if any */
 	bool source_lost, switched, installed;
 	struct field_time switch_time;
@@ -79,7 +81,8 @@ extern const struct field undeleted_fields[];
 struct str restore_source_text(const struct volume_restore *r);
 bool restore_is_running(const struct volume_restore *r);
 /* Makes its snapshot the origin if it has switched but not installed, as when its node was lost in
- * between. A failover then takes that snapshot. Restores away from a lost node are left alone. */
+ * between. A failover then takes that snapshot. A single volume that was leaving a lost node is
+ * left alone. */
 void restore_settle_origin(struct volume_restore *r);
 /* Whether it is an undelete of this removed volume, and may still need its files. */
 bool restore_claims(const struct volume_restore *r, struct str removed);

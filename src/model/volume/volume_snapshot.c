@@ -34,6 +34,7 @@ const struct field snapshot_plan_fields[] = {
 	FIELD(13, snapshot_plan, last_pause_ms, "last_pause_ms", FIELD_OMIT_EMPTY),
 	FIELD(14, snapshot_plan, former_pause_ms, "former_pause_ms", FIELD_OMIT_EMPTY),
 	FIELD(20, snapshot_plan, tracking, "tracking", FIELD_OMIT_EMPTY),
+	FIELD(30, snapshot_plan, with, "with", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(snapshot_plan, unknown),
 	FIELD_END,
 };

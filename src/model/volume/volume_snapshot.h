@@ -76,6 +76,7 @@ struct snapshot_plan {
 	/* The latest that the owner asked for. */
 	struct str name, error;
 	bool pending;
+	struct strs with; /* the volumes that were asked for at once, if there are several */
 	/* The next scheduled one (0: none), and why the last failed. */
 	struct field_time due;
 	struct str schedule_error;
@@ -100,7 +101,8 @@ struct volume_snapshot {
 	bool by_default, scheduled, draft;
 	struct str blob;
 	struct str content; /* the same for snapshots between which nothing has changed */
-	struct str tracker; /* these three: see their headers in object/reserved.h */
+	struct str tracker; /* these four: see their headers in object/reserved.h */
+	struct str with;
 	bool audited, suspect;
 	bool foreign; /* an upload that is not the account's own, and so no copy of the volume */
 };

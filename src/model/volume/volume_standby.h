@@ -12,7 +12,7 @@
 
 #define KEY_STANDBY "standby" /* /<account>/<volume>: struct volume_standby */
 
-/* For a node that is down to return, and before a node that was full is tried again. */
+/* For a node that is shut down to return, and before a node that was full is tried again. */
 #define STANDBY_PATIENCE_NS (10 * NS_PER_MINUTE)
 
 struct volume_standby {
@@ -27,7 +27,7 @@ struct volume_standby {
 	struct str error;
 	int64_t failures; /* in a row */
 	struct field_time retry;
-	struct field_time absent; /* since when the node is lost or shut down */
+	struct field_time absent; /* since when the node is shut down */
 	struct strs full;         /* nodes that had no room */
 	struct field_time full_since;
 	struct str unknown;

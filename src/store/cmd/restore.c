@@ -1,10 +1,12 @@
 /* The record of a restore in place and its transitions. */
 #include "store/volume/restore.h"
-#include "store/account/account_limits.h"
 
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup/backup_schedule.h"
 #include "model/volume/binds.h"
+#include "model/volume/volume_snapshot.h"
+#include "store/account/account_limits.h"
 #include "store/backup/restored.h"
 #include "store/cmd.h"
 #include "store/node/node_rescue.h"
@@ -38,7 +40,12 @@ static int save(struct command_env *c, const struct volume_restore *r, struct st
 	return txn_put_raw(c->t, key_of(c, r->account, r->volume), *result, e);
 }
 
-static void end(struct command_env *c, struct volume_restore *r, struct str error)
+int restore_put(struct command_env *c, const struct volume_restore *r, struct err *e)
+{
+	return save(c, r, &(struct str){ 0 }, e);
+}
+
+void restore_end(struct command_env *c, struct volume_restore *r, struct str error)
 {
 	r->state = r->installed ? STR("successful") : STR("failed");
 	r->error = arena_str(c->a, str_head(error, ERR_MSG_MAX));
@@ -89,6 +96,7 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	r->had_origin = old.had_origin;
 	if (str_is(v->hold, HOLD_REPLACE))
 		r->containers = old.containers;
+	r->untouched = str_is(v->hold, HOLD_REPLACE) && !old.removed.n && !old.from_tree;
 	if (v->node.n && !r->source_lost)
 		r->kept = str_is(v->hold, HOLD_REPLACE) ? old.kept : r->id;
 	return 0;
@@ -115,6 +123,7 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 		.from_tree = q->from_tree,
 		.project = q->project,
 		.holder = q->holder,
+		.set = q->set,
 		.actor = c->actor,
 		.disk = q->disk,
 		.removed = q->removed,
@@ -152,14 +161,17 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 	}
 	if (check_volume(c, &v, e) || inherit(c, &v, &r, e))
 		return -1;
-	if (shutdown_check_failover(c, &r, e) ||
-	    (!r.removed.n && (r.source_lost || !r.source.n) && restore_choose_target(c, &r, e))) {
+	if (r.set.n) {
+		r.target = r.target_name = STR_NONE; /* the set chooses */
+	} else if (shutdown_check_failover(c, &r, e) ||
+	           (!r.removed.n && (r.source_lost || !r.source.n) &&
+	            restore_choose_target(c, &r, e))) {
 		if (!r.failover)
 			return -1;
-		end(c, &r, str_of(e->msg)); /* the owner reads it in the record */
+		restore_end(c, &r, str_of(e->msg)); /* the owner reads it in the record */
 	}
 	*q = r;
-	if (save(c, &r, &(struct str){ 0 }, e))
+	if (restore_put(c, &r, e))
 		return -1;
 	return node_needs_rescue(&home) && !r.failover ? restore_anonymous_volumes(c, &r, e) : 0;
 }
@@ -167,10 +179,15 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 COMMAND(cmd_restore_begin)
 {
 	struct volume_restore *r = in;
+	struct volume v = { 0 };
 
-	r->removed = r->project = STR_NONE;
+	r->removed = r->project = r->set = STR_NONE;
 	r->switched = r->from_tree = false;
-	if (restore_begin(c, r, e))
+	if (volume_load(c, r->volume, &v, e))
+		return -1;
+	if (r->failover && volume_follows_project(&v.options) && records_known(c, RECORDS_0_9)
+	            ? failover_set_begin(c, &v, r, e)
+	            : restore_begin(c, r, e))
 		return -1;
 	*result = rec_encode_arena(c->a, volume_restore_fields, r);
 	return 0;
@@ -270,6 +287,8 @@ static int step(struct command_env *c, struct volume_restore *r, const struct re
 		return 0;
 	if (str_is(q->action, "switch") && r->project.n && !r->switched)
 		return err_set(e, ETIME, "it waits for the rest of its project");
+	if (str_is(q->action, "switch") && r->set.n && !r->switched)
+		return failover_set_check_staged(c, r, e) ?: failover_set_switch(c, r, e);
 	if (str_is(q->action, "switch"))
 		return r->switched ? 0 : step_switch(c, r, e);
 	if (str_is(q->action, "release") && r->switched)
@@ -278,8 +297,8 @@ static int step(struct command_env *c, struct volume_restore *r, const struct re
 		return err_set(e, EINVAL, "a step of the restore is out of order");
 	r->interrupted =
 		r->staged || is_abandoned(c, r) || (r->source_lost && !place_lost(c, r->source));
-	end(c, r, q->error);
-	return 0;
+	restore_end(c, r, q->error);
+	return r->set.n && !r->switched ? failover_set_end(c, r, e) : 0;
 }
 
 COMMAND(cmd_restore_step)
@@ -313,7 +332,7 @@ COMMAND(cmd_restore_step)
 
 int restore_switch(struct command_env *c, struct volume_restore *r, struct err *e)
 {
-	return step_switch(c, r, e) ?: save(c, r, &(struct str){ 0 }, e);
+	return step_switch(c, r, e) ?: restore_put(c, r, e);
 }
 
 int restore_forget(struct command_env *c, const struct volume *v, struct err *e)
@@ -342,10 +361,11 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e)
 		if (!restore_is_running(&r) || r.switched || !str_eq(r.target, node))
 			continue;
 		r.interrupted = true;
-		end(c, &r,
-		    arena_printf(c->a, "node %.*s is lost; repeat the restore to use another",
-		                 STR_ARG(r.target_name)));
-		if (save(c, &r, &(struct str){ 0 }, e))
+		restore_end(c, &r,
+		            arena_printf(c->a,
+		                         "node %.*s is lost; repeat the restore to use another",
+		                         STR_ARG(r.target_name)));
+		if (restore_put(c, &r, e))
 			return -1;
 	}
 	return s.rc;

@@ -72,10 +72,11 @@ static int choose_node(struct command_env *c, const struct volume_standby *s, st
 	return -1;
 }
 
-/* A node that is down for a reboot is worth waiting for: another would have to unpack it all. */
+/* A node that is down for a reboot is worth waiting for: another would have to unpack it all. One
+ * that has died is not, since the volume has no standby meanwhile. */
 static bool is_expected_back(struct command_env *c, struct volume_standby *s, const struct node *n)
 {
-	if ((!str_is(n->state, "lost") && !n->shutdown) || str_is(n->availability, "drain"))
+	if (!n->shutdown || str_is(n->availability, "drain"))
 		s->absent.ns = 0;
 	else if (!s->absent.ns)
 		s->absent.ns = c->now_ns;

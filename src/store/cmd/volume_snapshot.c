@@ -277,13 +277,13 @@ COMMAND(cmd_volume_set)
 	return 0;
 }
 
-COMMAND(cmd_volume_snapshot)
+static int request(struct command_env *c, struct str volume, const struct snapshot_plan *q,
+                   struct str *result, struct err *e)
 {
-	const struct snapshot_plan *q = in;
 	struct snapshot_plan plan;
 	struct volume v = { 0 };
 
-	if (load(c, q->volume, &v, &plan, e) || volume_check_not_held(&v, e) ||
+	if (load(c, volume, &v, &plan, e) || volume_check_not_held(&v, e) ||
 	    volume_check_single(&v, e))
 		return -1;
 	if (pairs_get(&v.options, STR("type")))
@@ -302,12 +302,23 @@ COMMAND(cmd_volume_snapshot)
 		return err_set(e, EBUSY, "snapshot %.*s@%.*s is being taken; wait for it",
 		               STR_ARG(v.name), STR_ARG(plan.name));
 	plan.name = q->name;
+	plan.with = q->with;
 	plan.pending = true;
 	plan.error = STR_NONE;
 	plan.storing = false;
 	plan.bytes_total = plan.bytes_done = plan.frozen_ms = 0;
 	*result = rec_encode_arena(c->a, snapshot_plan_fields, &plan);
 	return txn_put_raw(c->t, key_of(c, &v), *result, e);
+}
+
+COMMAND(cmd_volume_snapshot)
+{
+	const struct snapshot_plan *q = in;
+
+	for (const struct str *other = q->with.v; other < q->with.v + q->with.n; other++)
+		if (!str_eq(*other, q->volume) && request(c, *other, q, result, e))
+			return -1;
+	return request(c, q->volume, q, result, e);
 }
 
 /* Keeps the rhythm, but does not catch up on missed turns. */
@@ -384,6 +395,7 @@ COMMAND(cmd_volume_snapshot_report)
 			return -1;
 	} else {
 		plan.pending = q->pending;
+		plan.with.n = q->pending ? plan.with.n : 0;
 		plan.error = q->error;
 		plan.storing = q->storing;
 		plan.bytes_total = q->bytes_total;

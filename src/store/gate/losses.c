@@ -3,6 +3,7 @@
 #include "base/map_values.h"
 #include "model/backup/backup_schedule.h"
 #include "model/container/oom.h"
+#include "model/project/project.h"
 #include "model/service/secret.h"
 #include "model/service/service.h"
 #include "model/volume/drbd_volume.h"
@@ -323,21 +324,55 @@ static int volume_review(struct review *r, const struct change *change, struct e
 	return 0;
 }
 
+/* The volume was still equal to the snapshot that it had been restored from, when that was done. */
+static int64_t lost_since_ns(const struct volume_restore *restore)
+{
+	return restore->snapshot.n && str_eq(restore->snapshot, restore->origin)
+	               ? restore->origin_installed.ns
+	               : restore->taken.ns;
+}
+
+/* One record stands for all volumes of the set. */
+static void project_rollback_add(struct review *r, const struct volume *v, struct loss l,
+                                 const struct volume_restore *restore)
+{
+	struct str warning = loss_release_warning(command_state(r->c), v, restore->taken.ns);
+
+	l.kind = STR("project");
+	l.name = volume_project(v);
+	for (size_t i = 0; i < r->found.n; i++) {
+		struct loss *other = &r->found.v[i];
+
+		if (!str_eq(other->kind, l.kind) || !str_eq(other->name, l.name))
+			continue;
+		if (other->since.ns <= l.since.ns)
+			return;
+		*other = r->found.v[--r->found.n];
+	}
+	add(r, l, "node %.*s was lost, so it went on without the writes since %s%s%s",
+	    STR_ARG(restore->source_name), loss_instant_text(r->c->a, l.since.ns).p,
+	    warning.n ? ". " : "", warning.p);
+}
+
 static struct str rollback_text(struct review *r, const struct volume *v,
                                 const struct volume_restore *restore)
 {
-	const struct volume_copy copy = volume_copy_of_restore(restore);
+	struct volume_copy copy = volume_copy_of_restore(restore);
 	struct str warning = loss_release_warning(command_state(r->c), v, copy.time_ns);
 	struct arena *a = r->c->a;
+	struct str source;
 
 	if (!copy.time_ns)
 		return STR("an earlier copy, without the writes since then");
-	return arena_printf(
-		a, "%s, without the writes of the last %s%s%s", volume_copy_describe(a, &copy).p,
-		volume_copy_loss(a, &copy, r->c->now_ns).p, warning.n ? ". " : "", warning.p);
+	source = volume_copy_describe(a, &copy);
+	copy.time_ns = lost_since_ns(restore);
+	return arena_printf(a, "%s, without the writes of the last %s%s%s", source.p,
+	                    volume_copy_loss(a, &copy, r->c->now_ns).p, warning.n ? ". " : "",
+	                    warning.p);
 }
 
-/* A failover after a shutdown takes the last snapshot, which lacks no write. */
+/* A failover after a shutdown takes the last snapshot, which lacks no write. Nor is any
+ * lost by one that completes a restore. */
 static int restore_review(struct review *r, const struct change *change, struct err *e)
 {
 	struct volume_restore before = { 0 }, after = { 0 };
@@ -356,12 +391,15 @@ static int restore_review(struct review *r, const struct change *change, struct 
 	              volume_fields, &v, e) < 0)
 		return -1;
 	home = former_node(r, v.node);
-	if (!home.server || (after.failover && home.shutdown))
+	if (!home.server || (after.failover && home.shutdown) ||
+	    (after.failover && after.untouched && str_eq(after.snapshot, after.origin)))
 		return 0;
 	l = volume_loss(r, &v, EFFECT_ROLLED_BACK);
-	l.since = after.taken;
+	l.since.ns = after.source_lost ? lost_since_ns(&after) : after.taken.ns;
 	l.cause = after.source_lost ? STR(CAUSE_NODE_LOST) : STR(CAUSE_OPERATOR);
-	if (after.source_lost)
+	if (after.set.n)
+		project_rollback_add(r, &v, l, &after);
+	else if (after.source_lost)
 		add(r, l, "node %.*s was lost, so it went back to %s", STR_ARG(home.name),
 		    rollback_text(r, &v, &after).p);
 	else

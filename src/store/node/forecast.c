@@ -217,13 +217,18 @@ static int restore_try(struct command_env *c, const struct volume *v, struct err
 	struct volume_restore r = { 0 };
 	struct restore_step step = { .volume = v->name, .action = STR("switch") };
 	struct command_env target = *c;
+	struct volume now = { 0 };
 	struct str result;
 
+	if (volume_load(c, v->name, &now, why) == 0 && !str_eq(now.node, v->node))
+		return 0; /* with its project */
 	if (command_nest(c, CMD_RESTORE_BEGIN, volume_restore_fields, &q, &result, why) ||
 	    rec_decode(c->a, result, volume_restore_fields, &r, why))
 		return -1;
 	if (!restore_is_running(&r))
 		return err_set(why, EBUSY, "%.*s", STR_ARG(r.error));
+	if (r.set.n)
+		return failover_set_switch(c, &r, why);
 	step.id = r.id;
 	target.node = r.target;
 	target.server = 1; /* so that it may also speak for a worker */

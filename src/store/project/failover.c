@@ -6,6 +6,7 @@
 #include "model/node/node_kind.h"
 #include "model/volume/drbd_volume.h"
 #include "model/volume/node_volume.h"
+#include "model/volume/volume_restore.h"
 #include "store/project/data.h"
 #include "store/project/project.h"
 
@@ -111,8 +112,13 @@ int lost_writes_label(struct command_env *c, struct removed_volume *it, struct e
 {
 	char time[sizeof "20270103112233"];
 	struct removed_volumes earlier;
+	struct volume_restore now = { 0 };
 	struct tm t;
 
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_RESTORE, it->volume.account, it->volume.name),
+	            volume_restore_fields, &now, e) < 0)
+		return -1;
+	it->unsaved &= !(now.failover && now.untouched && restore_is_running(&now));
 	if (!it->unsaved || !volume_follows_project(&it->volume.options))
 		return 0;
 	if (lost_writes_read(command_state(c), it->volume.account, volume_project(&it->volume),

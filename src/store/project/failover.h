@@ -1,7 +1,7 @@
 /* A project's failover switch. While it is on, each of its lasting volumes has the option
  * OPTION_PROJECT_FAILOVER beside whatever schedule its owner has given it
- * (model/volume/volume_snapshot.h). The rest is the failover of single volumes, whose standbys and
- * targets follow the project's other volumes (gather.h). */
+ * (model/volume/volume_snapshot.h). Their standbys share a node (gather.h), and they fail over
+ * together (store/volume/failover_set.c). */
 #ifndef STORE_PROJECT_FAILOVER_H
 #define STORE_PROJECT_FAILOVER_H
 

@@ -12,11 +12,23 @@ int restore_load(struct command_env *c, struct str volume, struct volume_restore
 /* `r` has what CMD_RESTORE_BEGIN takes, or for an undelete also its target, and becomes the record.
  */
 int restore_begin(struct command_env *c, struct volume_restore *r, struct err *e);
+int restore_put(struct command_env *c, const struct volume_restore *r, struct err *e);
+void restore_end(struct command_env *c, struct volume_restore *r, struct str error);
 int restore_switch(struct command_env *c, struct volume_restore *r, struct err *e); /* saves it */
 int restore_forget(struct command_env *c, const struct volume *v, struct err *e);   /* it is gone */
 /* Gives up those that have not switched to this node, lest they surprise anybody when it is back.
  */
 int restores_node_lost(struct command_env *c, struct str node, struct err *e);
+
+/* --- the failover of a whole project (failover_set.c) --- */
+
+/* As restore_begin() for `v`, and for the others of its project. */
+int failover_set_begin(struct command_env *c, const struct volume *v, struct volume_restore *r,
+                       struct err *e);
+/* These concern the others of r->set. ETIME: one is still being unpacked. */
+int failover_set_check_staged(struct command_env *c, const struct volume_restore *r, struct err *e);
+int failover_set_switch(struct command_env *c, struct volume_restore *r, struct err *e); /* r too */
+int failover_set_end(struct command_env *c, const struct volume_restore *failed, struct err *e);
 
 /* --- the volume's containers, and those that share their namespaces (restore_users.c) --- */
 
@@ -24,6 +36,8 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e);
 
 /* For a volume whose home is lost, or that has none. ENOSPC. */
 int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e);
+int restore_take_target(struct command_env *c, struct volume_restore *r, struct str node,
+                        struct err *e); /* of a failover, if that node would do */
 /* The containers that a failover from s->home would move. `partner` is the node that one of their
  * other volumes would draw them to, or "". */
 int restore_foresee(struct command_env *c, const struct volume_standby *s, struct migration *m,

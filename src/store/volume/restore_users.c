@@ -346,10 +346,25 @@ static bool can_take(struct command_env *c, struct migration *m, struct str node
 	return node.n && group_check_target(c, m, &(struct err){ 0 }) == 0;
 }
 
-/* It must have room also for those that wait for another volume. A standby whose last update has
- * failed is no better than any other node. After the loss of all nodes, a volume returns to the
- * machine with its home's name, which is what constraints and the names of node volumes mean. */
-int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e)
+/* A standby whose last update has failed is no better than any other node. After the loss of all
+ * nodes, a volume returns to the machine with its home's name, which is what constraints and the
+ * names of node volumes mean. */
+static int target_find(const struct users *all, const struct volume_standby *standby,
+                       struct migration *m, struct err *e)
+{
+	struct command_env *c = all->c;
+
+	if (can_take(c, m, node_of_siblings(all)) ||
+	    can_take(c, m, node_successor(c, all->r->source)) ||
+	    can_take(c, m, drbd_volume_restore_target(c, all->r->volume)) ||
+	    group_joins_project(c, m) || (!standby->error.n && can_take(c, m, standby->node)))
+		return 0;
+	return group_choose_target(c, m, e);
+}
+
+/* It must have room also for those that wait for another volume. */
+int restore_take_target(struct command_env *c, struct volume_restore *r, struct str node,
+                        struct err *e)
 {
 	struct volume_standby standby;
 	struct migration m;
@@ -361,16 +376,18 @@ int restore_choose_target(struct command_env *c, struct volume_restore *r, struc
 	if (r->failover && check_benefit(&all, e))
 		return -1;
 	m = group_from(&all, r->source);
-	if (!can_take(c, &m, node_of_siblings(&all)) &&
-	    !can_take(c, &m, node_successor(c, r->source)) &&
-	    !can_take(c, &m, drbd_volume_restore_target(c, r->volume)) &&
-	    !group_joins_project(c, &m) && (standby.error.n || !can_take(c, &m, standby.node)) &&
-	    group_choose_target(c, &m, e))
+	m.target = node;
+	if (node.n ? group_check_target(c, &m, e) : target_find(&all, &standby, &m, e))
 		return -1;
 	r->target = m.target;
 	r->target_name = m.target_name;
 	r->staging = str_eq(r->target, standby.node) ? standby.id : STR_NONE;
 	return 0;
+}
+
+int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e)
+{
+	return restore_take_target(c, r, STR_NONE, e);
 }
 
 /* One that cannot begin, or has begun already, does not hold up the volume that was asked for. */

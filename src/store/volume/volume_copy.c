@@ -25,6 +25,7 @@ struct search {
 	struct volume_restore last;
 	int64_t since_ns; /* what is older is of an earlier volume, or a restore has discarded it */
 	struct volume_copy best;
+	bool whole_only; /* it passes over snapshots that the rest of its project lacks */
 };
 
 static int record_get(const struct search *s, const char *kind, const struct field *f, void *out,
@@ -202,6 +203,43 @@ static int64_t time_of(const struct search *s, const struct volume_snapshot *it)
 	return MAX(began_ns(it), s->since_ns);
 }
 
+/* A volume that is gone lacks nothing. 1, 0, -1. */
+static int sibling_has(const struct search *s, struct str volume, struct str name, struct err *e)
+{
+	const struct volume_snapshot *it;
+	struct volume_snapshots all;
+	struct volume v = { 0 };
+
+	if (state_get(s->state, key_make(s->state.a, KEY_VOLUME, s->v->account, volume),
+	              volume_fields, &v, e) < 0 ||
+	    snapshots_list_own(s->state, s->v->account, volume, &all, e))
+		return -1;
+	it = FIND_BY(&all, name, name);
+	if (!volume_follows_project(&v.options))
+		return 1;
+	return it && !it->suspect ? snapshot_is_readable(s->state, it, s->q, e) : 0;
+}
+
+/* Its node may have died before it had stored those of the other volumes. 1, 0, -1. */
+static int snapshot_is_whole(const struct search *s, const struct volume_snapshot *it,
+                             struct err *e)
+{
+	int whole = it->scheduled;
+
+	for (struct str rest = it->with, volume; whole > 0 && str_next(&rest, ',', &volume);)
+		if (volume.n && !str_eq(volume, it->volume))
+			whole = sibling_has(s, volume, it->name, e);
+	return whole;
+}
+
+static bool any_has_siblings(const struct volume_snapshots *all)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].with.n)
+			return true;
+	return false;
+}
+
 static int snapshot_find(struct search *s, struct err *e)
 {
 	const struct files_origin origin = { s->last.origin, { s->since_ns } };
@@ -214,11 +252,14 @@ static int snapshot_find(struct search *s, struct err *e)
 	    record_get(s, KEY_SNAPSHOT_PLAN, snapshot_plan_fields, &plan, e) < 0)
 		return -1;
 	confirmed = FIND_BY(&all, name, plan.turn.snapshot);
+	s->whole_only &= any_has_siblings(&all);
 	for (size_t i = all.n; !found && i-- > 0 && all.v[i].order >= s->since_ns;) {
 		const struct volume_snapshot *it = &all.v[i];
 		int64_t time_ns = it == confirmed ? plan.turn.current.ns : time_of(s, it);
 
-		found = snapshot_offer(s, it, time_ns, e);
+		found = s->whole_only ? snapshot_is_whole(s, it, e) : 1;
+		if (found > 0)
+			found = snapshot_offer(s, it, time_ns, e);
 	}
 	if (!found &&
 	    plan.turn.current.ns > s->since_ns) /* restored, and found equal to it since */
@@ -338,8 +379,14 @@ static int search_run(struct search *s, struct err *e)
 		return -1;
 	restore_settle_origin(&s->last);
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
+	s->whole_only = s->q.unattended && volume_follows_project(&s->v->options);
 	if (snapshot_find(s, e))
 		return -1;
+	if (s->whole_only && s->best.kind == VOLUME_COPY_NONE) {
+		s->whole_only = false;
+		if (snapshot_find(s, e))
+			return -1;
+	}
 	if (s->q.snapshots)
 		return 0;
 	if (s->q.unattended && s->best.kind == VOLUME_COPY_SNAPSHOT &&

@@ -16,6 +16,7 @@
  *    Where a failover may come before a removal, the plan names the older of their copies.
  * 7. Retention never deletes the newest copy of a volume whose node is lost, or the source of a
  *    restore. Of the newest default snapshot, a full disk gives up only its own copy.
+ * 8. A project fails over to the newest instant of which all its volumes have a snapshot.
  */
 #ifndef STORE_VOLUME_COPY_H
 #define STORE_VOLUME_COPY_H

@@ -4,9 +4,11 @@
 
 #include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/messages.h"
 #include "model/object/bucket.h"
+#include "model/project/project.h"
 #include "store/backup/backup.h"
 #include "tool/backup/expand.h"
 
@@ -126,27 +128,53 @@ struct arriving_tree {
 	struct blob snapshot; /* the packs that it may share */
 };
 
-/* Sends the previous manifest, and which of its packs are still in use
+/* The volumes that a project has on one node, which are read as of one instant; or a single tree.
+ */
+struct tree_set {
+	const struct state_tree *v[PROJECT_VOLUMES_MAX];
+	size_t n;
+};
+
+struct arriving_set {
+	struct arriving_tree v[PROJECT_VOLUMES_MAX];
+	size_t n, current;
+};
+
+/* Sends the previous manifests, and which of their packs are still in use
  * (admin/backup/backup_data.h). */
-static int tree_request(struct saver *s, struct str name, struct str target, struct err *e)
+static int trees_request(struct saver *s, const struct tree_set *set, struct str target,
+                         struct err *e)
 {
-	const struct saved_tree *old = inventory_tree(&s->previous, name);
+	struct file_range manifests[PROJECT_VOLUMES_MAX] = { 0 };
 	struct http_upload body = { .fd = scratch_file(e) };
-	struct file_range manifest = { 0 };
-	struct tree_packs packs = { 0 };
 	auto_arena a = ARENA_INIT;
 	auto_fd fd = body.fd;
 
-	/* If it is damaged, the node reads and sends everything. */
-	if (old && tree_packs(&s->previous, old, &a, &packs, &(struct err){ 0 }) == 0)
-		manifest = tree_manifest(&s->previous, old);
-	if (fd < 0 || scratch_write(&fd, &(uint64_t){ packs.present.n }, sizeof(uint64_t), e) ||
-	    scratch_write(&fd, packs.present.v, packs.present.n * sizeof(struct pack), e) ||
-	    (manifest.left && scratch_append(fd, (struct source){ file_range_read, &manifest }, e)))
+	if (fd < 0)
 		return -1;
+	for (size_t i = 0; i < set->n; i++) {
+		const struct saved_tree *old = inventory_tree(&s->previous, set->v[i]->name);
+		struct tree_packs packs = { 0 };
+
+		/* If it is damaged, the node reads and sends everything. */
+		if (old && tree_packs(&s->previous, old, &a, &packs, &(struct err){ 0 }) == 0)
+			manifests[i] = tree_manifest(&s->previous, old);
+		if (scratch_write(&fd, &(uint64_t){ packs.present.n }, sizeof(uint64_t), e) ||
+		    scratch_write(&fd, packs.present.v, packs.present.n * sizeof(struct pack), e) ||
+		    (set->n > 1 && scratch_write(&fd, &(uint64_t){ (uint64_t)manifests[i].left },
+		                                 sizeof(uint64_t), e)))
+			return -1;
+	}
+	for (struct file_range *it = manifests; it < manifests + set->n; it++)
+		if (it->left && scratch_append(fd, (struct source){ file_range_read, it }, e))
+			return -1;
 	body.size = lseek(fd, 0, SEEK_CUR);
 	lseek(fd, 0, SEEK_SET);
-	return admin_upload(s->c, "POST", target, &body, e);
+	if (admin_upload(s->c, "POST", target, &body, e) == 0)
+		return 0;
+	if (set->n > 1) /* a node of 0.8.0 may break the connection off */
+		e->code = EIO;
+	return -1;
 }
 
 static int snapshot_note(struct arriving_tree *tree, const struct tar_entry *entry,
@@ -165,7 +193,8 @@ static int snapshot_note(struct arriving_tree *tree, const struct tar_entry *ent
 static int tree_entry(struct saver *s, const struct tar_entry *entry, void *ctx, struct err *e)
 {
 	struct source bytes = { entry_read, s };
-	struct arriving_tree *arriving = ctx;
+	struct arriving_set *set = ctx;
+	struct arriving_tree *arriving = &set->v[set->current];
 	struct saved_tree *tree = &arriving->saved;
 	auto_arena a = ARENA_INIT;
 	char message[ERR_MSG_MAX] = "";
@@ -175,6 +204,11 @@ static int tree_entry(struct saver *s, const struct tar_entry *entry, void *ctx,
 	if (str_to_u64(entry->name, &id))
 		return inventory_add(&s->next, pack_piece(&a, tree->name, id), entry->size, bytes,
 		                     e);
+	if (str_starts(entry->name, STR("tree/"))) {
+		if (!str_to_u64(str_drop(entry->name, strlen("tree/")), &id) || id >= set->n)
+			return err_set(e, EIO, "its node sent another volume");
+		set->current = id;
+	}
 	if (str_starts(entry->name, STR("snapshot/")))
 		return snapshot_note(arriving, entry, bytes, e);
 	if (str_is(entry->name, "manifest")) {
@@ -208,42 +242,70 @@ static int pack_take_over(struct saver *s, const struct arriving_tree *tree, uin
 	return err_set(e, EIO, "its node did not send all its blocks");
 }
 
-/* Returns as pack_take_over(). */
-static int tree_save(struct saver *s, const struct state_tree *w, bool shares, struct err *e)
+static struct str trees_target(struct saver *s, struct arena *a, const struct tree_set *set,
+                               bool shares)
 {
-	const struct saved_tree *old = inventory_tree(&s->previous, w->name);
-	auto_arena a = ARENA_INIT;
-	struct arriving_tree tree = {
-		{ arena_str(&s->next.a, w->name), .created_ns = w->volume.created.ns }, .a = &a
-	};
-	struct str target = arena_printf(&a, "/triton/v1/backup/trees?patches=1&account=%s&%s=%s",
-	                                 w->account.p, w->kind, w->id.p);
+	const struct state_tree *first = *set->v;
+	struct strs ids = { 0 }, afters = { 0 };
+
+	for (size_t i = 0; i < set->n; i++) {
+		const struct saved_tree *old = inventory_tree(&s->previous, set->v[i]->name);
+
+		strs_add(a, &ids, set->v[i]->id);
+		strs_add(a, &afters,
+		         arena_printf(a, "%lld", (long long)(old ? old->snapshot_ns : 0)));
+	}
+	return arena_printf(a, "/triton/v1/backup/trees?patches=1&account=%s&%s=%s%s%s",
+	                    first->account.p, set->n > 1 ? "volumes" : first->kind,
+	                    arena_cstr(a, strs_join(a, &ids, ',')),
+	                    shares ? "&snapshot_after=" : "",
+	                    shares ? arena_cstr(a, strs_join(a, &afters, ',')) : "");
+}
+
+/* Returns as pack_take_over(). */
+static int tree_complete(struct saver *s, struct arriving_tree *tree, struct err *e)
+{
 	struct tree_packs packs;
 	int rc = 0;
 
-	if (shares)
-		target = arena_printf(&a, "%s&snapshot_after=%lld", target.p,
-		                      (long long)(old ? old->snapshot_ns : 0));
-	if (tree_request(s, w->name, target, e) || each_entry(s, tree_entry, &tree, e))
-		return -1;
-	if (tree_packs(&s->next, &tree.saved, &a, &packs, e))
+	if (tree_packs(&s->next, &tree->saved, tree->a, &packs, e))
 		return err_set(e, EIO, "its node sent no valid manifest");
 	for (size_t i = 0; !rc && i < packs.absent.n; i++)
-		rc = pack_take_over(s, &tree, packs.absent.v[i].id, e);
-	if (rc)
-		return rc;
-	tree.saved.size = packs.bytes;
-	ARENA_APPEND(&s->next.a, &s->next.lists.trees, tree.saved);
-	s->next.totals->volumes += !w->is_disk;
-	return 0;
+		rc = pack_take_over(s, tree, packs.absent.v[i].id, e);
+	tree->saved.size = packs.bytes;
+	return rc;
+}
+
+/* Saves all of them or none. Returns as pack_take_over(). */
+static int trees_save(struct saver *s, const struct tree_set *set, bool shares, struct err *e)
+{
+	struct arriving_set arriving = { .n = set->n };
+	auto_arena a = ARENA_INIT;
+	int rc = 0;
+
+	for (size_t i = 0; i < set->n; i++)
+		arriving.v[i] =
+			(struct arriving_tree){ { arena_str(&s->next.a, set->v[i]->name),
+			                          .created_ns = set->v[i]->volume.created.ns },
+			                        .a = &a };
+	if (trees_request(s, set, trees_target(s, &a, set, shares), e) ||
+	    each_entry(s, tree_entry, &arriving, e))
+		return -1;
+	for (size_t i = 0; !rc && i < set->n; i++)
+		rc = tree_complete(s, &arriving.v[i], e);
+	for (size_t i = 0; !rc && i < set->n; i++) {
+		ARENA_APPEND(&s->next.a, &s->next.lists.trees, arriving.v[i].saved);
+		s->next.totals->volumes += !set->v[i]->is_disk;
+	}
+	return rc;
 }
 
 /* A damaged snapshot must not keep its volume out of the backup. */
-static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
+static int add_set(struct saver *s, const struct tree_set *set, struct err *e)
 {
-	int rc = tree_save(s, w, !w->is_disk, e);
+	int rc = trees_save(s, set, !set->v[0]->is_disk, e);
 
-	return rc > 0 ? tree_save(s, w, false, e) : rc;
+	return rc > 0 ? trees_save(s, set, false, e) : rc;
 }
 
 /* A volume may have been replaced by another of its name since it was read. */
@@ -271,24 +333,54 @@ static int read_state(struct saver *s, struct err *e)
 	return 0;
 }
 
-/* Returns how many it has tried. */
-static int add_missing_trees(struct saver *s, struct err *e)
+static struct tree_set set_of(const struct saver *s, const struct state_tree *first)
+{
+	const struct state_tree *end = s->contents.trees.v + s->contents.trees.n;
+	struct str project = first->is_disk ? STR_NONE : volume_project(&first->volume);
+	struct tree_set set = { { first }, 1 };
+
+	for (const struct state_tree *w = first + 1; project.n && w < end; w++)
+		if (set.n < PROJECT_VOLUMES_MAX && str_eq(w->account, first->account) &&
+		    str_eq(w->volume.node, first->volume.node) &&
+		    str_eq(volume_project(&w->volume), project) && !saved_as(s, w))
+			set.v[set.n++] = w;
+	return set;
+}
+
+/* Returns how many it has tried. In the last round, a project that cannot be read as a whole is
+ * read volume by volume, which is better than nothing. */
+static int add_missing_trees(struct saver *s, bool is_last, struct err *e)
 {
 	struct arena *a = &s->next.a;
+	auto_map failed = { 0 };
 	int tried = 0;
 
 	for (size_t i = 0; i < s->contents.trees.n; i++) {
 		const struct state_tree *w = &s->contents.trees.v[i];
+		struct tree_set set;
 
-		if (saved_as(s, w))
+		if (saved_as(s, w) || map_get(&failed, w->name))
 			continue;
 		tried++;
 		scratch_remove(&s->next.state); /* it holds secrets, and will be out of date */
-		if (add_tree(s, w, e) == 0)
+		set = set_of(s, w);
+		if (is_last && set.n > 1) {
+			backup_progress_end();
+			fprintf(stderr,
+			        "triton: warning: volume %.*s is not of the same instant as the "
+			        "rest of its project\n",
+			        STR_ARG(w->shown));
+			set.n = 1;
+		}
+		if (add_set(s, &set, e) == 0)
 			continue;
 		if (!backup_was_rejected(e))
 			return -1;
-		pairs_set(a, &s->failures, arena_str(a, w->name), arena_str(a, str_of(e->msg)));
+		for (size_t k = 0; k < set.n; k++) {
+			map_put(&failed, set.v[k]->name, s);
+			pairs_set(a, &s->failures, arena_str(a, set.v[k]->name),
+			          arena_str(a, str_of(e->msg)));
+		}
 	}
 	return tried;
 }
@@ -301,7 +393,7 @@ static int add_trees(struct saver *s, struct err *e)
 
 	for (int round = 0, tried = 1; tried && round < ROUNDS_MAX; round++) {
 		clock_sleep_ms(s->failures.n ? 1000 * round : 0);
-		tried = add_missing_trees(s, e);
+		tried = add_missing_trees(s, round == ROUNDS_MAX - 1, e);
 		if (tried < 0 || (tried && read_state(s, e)))
 			return -1;
 	}

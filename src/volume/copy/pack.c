@@ -524,6 +524,17 @@ static int walk(struct packer *p, struct copy_frame *f, struct err *e)
 	return 0;
 }
 
+/* Replaces an order that does not end the run with its answer. */
+static int answer(struct packer *p, struct copy_frame *f, struct err *e)
+{
+	if (f->count != PACK_CONFIRM)
+		return (f->count == PACK_FINISH ? finish_refuse : walk)(p, f, e);
+	*f = (struct copy_frame){ .type = COPY_VERIFIED,
+		                  .count = !is_confirmed(p),
+		                  .data = str_make(p->copy->digest, COPY_DIGEST) };
+	return 0;
+}
+
 static int obey(struct packer *p, struct err *e)
 {
 	struct copy_stream *s = &p->copy->stream;
@@ -532,8 +543,7 @@ static int obey(struct packer *p, struct err *e)
 	if (previous_receive(p, &f, e) || previous_load(p, e))
 		return -1;
 	for (; f.count != PACK_FINISH || !is_confirmed(p); p->passes++)
-		if ((f.count == PACK_FINISH ? finish_refuse : walk)(p, &f, e) ||
-		    copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
+		if (answer(p, &f, e) || copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
 			return -1;
 	p->order = PACK_FINISH;
 	return finish(p, e);

@@ -44,6 +44,9 @@ enum pack_order {
 	PACK_FINISH,
 	PACK_REHEARSE,       /* a live pass that reads all that a frozen one would have to */
 	PACK_FROZEN_TRACKED, /* as PACK_FROZEN, but it clones no file that is tracked */
+	/* No pass. The count of its COPY_VERIFIED is 0 if PACK_FINISH would be accepted now. 0.8.0
+	 * lacks it. */
+	PACK_CONFIRM,
 };
 
 struct pack_scratch {

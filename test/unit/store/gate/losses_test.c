@@ -304,9 +304,9 @@ TEST(each_failover_is_a_record_that_offers_the_files_while_they_are_kept)
 
 		state_set(home, "lost");
 		restore("data");
-		CHECK(str_contains(
-			losses(),
-			"without the writes of the last 60 minutes. If that node returns"));
+		/* The second time, it was equal to that snapshot a moment ago. */
+		CHECK_INT(str_contains(losses(), "of the last 60 minutes. If that node returns"),
+		          !round);
 		state_set(home, "up");
 		REQUIRE(fixture_get(&f, STR(KEY_VOLUME "/alice/data"), volume_fields, &v));
 	}

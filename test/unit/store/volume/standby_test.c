@@ -113,7 +113,7 @@ TEST(one_containers_volumes_share_a_standby_within_its_constraints)
 	fixture_close(&f);
 }
 
-TEST(a_drained_standby_is_replaced_at_once_and_a_lost_one_after_ten_minutes)
+TEST(a_standby_that_is_lost_or_drained_is_replaced_at_once)
 {
 	struct volume_standby first, second, third;
 
@@ -121,8 +121,6 @@ TEST(a_drained_standby_is_replaced_at_once_and_a_lost_one_after_ten_minutes)
 	run("a", "none");
 	first = after_snapshot("aa");
 	set_node(first.node, "lost", NULL);
-	CHECK_STR(after_review("aa").id, first.id);
-	f.now_ns += STANDBY_PATIENCE_NS;
 	second = after_review("aa");
 	CHECK(second.node.n && !str_eq(second.node, first.node));
 	CHECK_INT(report(first), ESTALE);
