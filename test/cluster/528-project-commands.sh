@@ -77,25 +77,54 @@ test_a_restore_takes_code_and_data_back_and_can_be_undone() {
 	is "$(by owner volume snapshots | grep -c @first)" 0
 }
 
-# The slow volume's snapshot is held up, as if that volume were large.
-test_a_snapshot_saves_the_quick_volumes_after_the_slow_one() {
-	local api
-	people_begin
-	volume_on n1 pair_quick && volume_on n2 pair_slow
-	project_begin pair <<-'END'
-		services: {one: {<<: *idle, volumes: [quick:/v]}, two: {<<: *idle, volumes: [slow:/v]}}
-		volumes: {quick: {}, slow: {}}
+# The writer adds a line to one volume and then to the other, as fast as it can.
+pair_deploy() { # NAME
+	project_begin "$1" <<-'END'
+		services:
+		  web:
+		    <<: *idle
+		    command: sh -c 'trap exit TERM; while :; do echo >>/uploads/n; echo >>/rows/n; done'
+		    volumes: [uploads:/uploads, rows:/rows]
+		volumes: {uploads: {}, rows: {}}
 	END
 	by owner deploy --yes --no-snapshot
-	api=$(awk '$1 == "api" { print $2 }' "$RUN/2/roles")
-	kill -STOP "$api"
-	by owner project snapshot pair both >"$C/said" &
-	until_ok 60 says 'pair_quick@b' by owner volume snapshots
-	until_ok 20 grep '^pair_slow: ' "$C/said" # the client has waited for it
-	kill -CONT "$api"
-	wait $!
-	is "$(by owner volume snapshots --json | jq -r 'map(select(.name | startswith("b"))) | sort_by(.created)[] |
-		select(.volume | startswith("pair")) | .volume + "@" + .name' | xargs)" "pair_slow@both pair_quick@both"
+}
+lines_in() { by owner volume get "$1" n | tar xO | wc -l; } # VOLUME@SNAPSHOT
+counts_fit() { (($2 > 0 && $1 - $2 <= 1 && $1 >= $2)) || fail "there are $1 uploads and $2 rows"; }
+is_of_one_instant() { counts_fit "$(lines_in "$1_uploads@$2")" "$(lines_in "$1_rows@$2")"; } # PROJECT LABEL
+
+test_a_snapshot_is_of_one_instant_even_on_two_nodes() {
+	people_begin
+	volume_on n1 pair_uploads && volume_on n2 pair_rows
+	pair_deploy pair
+	is "$(shown pair '[.volumes[].node] | unique | length')" 2 homes
+	by owner project snapshot pair both
+	is_of_one_instant pair both
+	by owner project remove pair --yes
+}
+
+test_default_snapshots_and_backups_are_of_one_instant() {
+	local label volume
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	people_begin
+	pair_deploy twin
+	operator datacenter set default-snapshot 2s
+	until_ok 30 says default- by owner volume snapshots twin_rows
+	operator datacenter set default-snapshot 5m
+	label=$(by owner volume snapshots twin_rows --json | jq -r 'map(select(.default))[-1].name')
+	until_ok 10 says "$label" by owner volume snapshots twin_uploads
+	is_of_one_instant twin "$label"
+
+	echo secret >"$C/key"
+	operator backup --key "$C/key" --data "$C/dest"
+	by owner volume snapshot twin_rows base # the second backup builds on that, and on the first
+	operator backup --key "$C/key" --data "$C/dest"
+	by owner project remove twin --yes
+	for volume in uploads rows; do
+		operator restore --key "$C/key" --data "$C/dest" --volume "ann/twin_$volume" --to "saved_$volume"
+	done
+	# shellcheck disable=SC2046
+	counts_fit $(ann run --rm -v saved_uploads:/u -v saved_rows:/r bb:1 sh -c 'wc -l </u/n; wc -l </r/n')
 }
 
 test_a_port_that_a_program_of_the_server_has_is_a_problem_and_no_address() {

@@ -590,7 +590,9 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 			continue;
 		if (view_get(t, &all.a, key_make(&all.a, KEY_VOLUME, plan.account, plan.volume),
 		             volume_fields, &v, NULL) != 1 ||
-		    !is_due(&plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))
+		    !is_due(&plan, &v) || v.hold.n ||
+		    !background_node_is_ours(api, t,
+		                             snapshot_taker(object_tree_of(t, &all.a), &v, &plan)))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);
 		due[count++] =

@@ -35,6 +35,7 @@ const struct field snapshot_plan_fields[] = {
 	FIELD(14, snapshot_plan, former_pause_ms, "former_pause_ms", FIELD_OMIT_EMPTY),
 	FIELD(20, snapshot_plan, tracking, "tracking", FIELD_OMIT_EMPTY),
 	FIELD(30, snapshot_plan, with, "with", FIELD_NO_JSON),
+	FIELD(31, snapshot_plan, taker, "taker", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(snapshot_plan, unknown),
 	FIELD_END,
 };

@@ -77,6 +77,7 @@ struct snapshot_plan {
 	struct str name, error;
 	bool pending;
 	struct strs with; /* the volumes that were asked for at once, if there are several */
+	struct str taker; /* the node that takes all those, wherever they are; or empty */
 	/* The next scheduled one (0: none), and why the last failed. */
 	struct field_time due;
 	struct str schedule_error;

@@ -14,6 +14,7 @@
 #include "store/volume/node_volume.h"
 #include "store/volume/places.h"
 #include "store/volume/restore.h"
+#include "store/volume/snapshot_set.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -303,6 +304,7 @@ static int request(struct command_env *c, struct str volume, const struct snapsh
 		               STR_ARG(v.name), STR_ARG(plan.name));
 	plan.name = q->name;
 	plan.with = q->with;
+	plan.taker = q->taker;
 	plan.pending = true;
 	plan.error = STR_NONE;
 	plan.storing = false;
@@ -313,8 +315,12 @@ static int request(struct command_env *c, struct str volume, const struct snapsh
 
 COMMAND(cmd_volume_snapshot)
 {
-	const struct snapshot_plan *q = in;
+	struct snapshot_plan *q = in;
+	struct volume first = { 0 };
 
+	if (volume_load(c, q->volume, &first, e))
+		return -1;
+	q->taker = q->with.n > 1 && records_known(c, RECORDS_0_9) ? first.node : STR_NONE;
 	for (const struct str *other = q->with.v; other < q->with.v + q->with.n; other++)
 		if (!str_eq(*other, q->volume) && request(c, *other, q, result, e))
 			return -1;
@@ -386,7 +392,7 @@ COMMAND(cmd_volume_snapshot_report)
 		plan.tracking = q->tracking;
 	if (q->turn.current.ns)
 		return default_turn_end(c, &v, &plan, q->turn, e);
-	if (!sender_acts_for(c, v.node) ||
+	if (!sender_acts_for(c, q->due.ns ? v.node : snapshot_taker(command_state(c), &v, &plan)) ||
 	    (q->due.ns ? q->due.ns != plan.due.ns : !plan.pending || !str_eq(q->name, plan.name)))
 		return err_set(e, ENOENT, "the snapshot is no longer this node's to take");
 	if (q->due.ns) {
@@ -395,7 +401,6 @@ COMMAND(cmd_volume_snapshot_report)
 			return -1;
 	} else {
 		plan.pending = q->pending;
-		plan.with.n = q->pending ? plan.with.n : 0;
 		plan.error = q->error;
 		plan.storing = q->storing;
 		plan.bytes_total = q->bytes_total;
@@ -406,6 +411,8 @@ COMMAND(cmd_volume_snapshot_report)
 			plan.due.ns = MIN(plan.due.ns, c->now_ns);
 		plan.turn.retry |= !q->pending && !q->error.n && plan.turn.error.n;
 	}
+	if (!plan.pending)
+		plan.with.n = plan.taker.n = 0;
 	if (!q->pending && standby_refresh(c, v.name, e))
 		return -1;
 	return txn_put(c->t, key_of(c, &v), snapshot_plan_fields, &plan, e);

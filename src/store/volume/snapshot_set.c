@@ -40,6 +40,17 @@ int volumes_scheduled_with(struct object_tree state, const struct volume *v, str
 	return more;
 }
 
+struct str snapshot_taker(struct object_tree state, const struct volume *v,
+                          const struct snapshot_plan *plan)
+{
+	struct node n = { 0 };
+
+	if (plan->pending && plan->taker.n)
+		state_get(state, key_make(state.a, KEY_NODE, plan->taker), node_fields, &n,
+		          &(struct err){ 0 });
+	return n.id.n && !str_is(n.state, "lost") ? n.id : v->node;
+}
+
 int volumes_requested_with(struct object_tree state, const struct volume *v,
                            const struct snapshot_plan *plan, struct volume_set *out, struct err *e)
 {
@@ -55,7 +66,8 @@ int volumes_requested_with(struct object_tree state, const struct volume *v,
 		    state_get(state, key_make(state.a, KEY_SNAPSHOT_PLAN, v->account, *name),
 		              snapshot_plan_fields, &other, e) < 0)
 			return -1;
-		if (other.pending && str_eq(other.name, plan->name) && str_eq(it.node, v->node))
+		if (other.pending && str_eq(other.name, plan->name) &&
+		    str_eq(snapshot_taker(state, &it, &other), snapshot_taker(state, v, plan)))
 			ARENA_APPEND(state.a, out, it);
 	}
 	return 0;

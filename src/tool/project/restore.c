@@ -90,7 +90,7 @@ static void plan_show(struct restore *r)
 			           step_changes_text(d->a, step));
 	if (r->volumes.n)
 		deploy_say(d,
-		           "  Data: %s, each without what was written after some instant from %s "
+		           "  Data: %s, without what was written after some instant from %s "
 		           "to %s",
 		           words_join(d->a, r->volumes),
 		           project_time(d->a, json_at(r->order, "taken")),
