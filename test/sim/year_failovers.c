@@ -211,7 +211,8 @@ static void restore_plan_read(const struct project_record *p, struct project_res
 	    restore_plan_make(object_tree_of(&t, &year.lasting), p, q->snapshot, &plan, &year.e))
 		year_fail("the restore has no plan: %s", year.e.msg);
 	q->taken = plan.taken;
-	q->volumes = plan.volumes;
+	EACH_IN (volume, plan.volumes)
+		strs_add(&year.lasting, &q->volumes, arena_str(&year.lasting, *volume));
 }
 
 /* The home dies at any step. What the restore takes back is no loss. */

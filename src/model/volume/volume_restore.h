@@ -43,7 +43,7 @@ struct volume_restore {
 	struct str project, holder;
 	struct str set; /* of a project's failover: the same for all that switch together */
 	bool staged;
-	bool untouched;   /* it follows one that had switched, and nothing has been written since */
+	bool untouched;   /* the one before had switched to `origin`, and got no further */
 	struct str actor; /* the operator who has begun it for the account, if any */
 	bool source_lost, switched, installed;
 	struct field_time switch_time;

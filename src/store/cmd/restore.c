@@ -96,7 +96,9 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	r->had_origin = old.had_origin;
 	if (str_is(v->hold, HOLD_REPLACE))
 		r->containers = old.containers;
-	r->untouched = str_is(v->hold, HOLD_REPLACE) && !old.removed.n && !old.from_tree;
+	r->untouched =
+		str_is(v->hold, HOLD_REPLACE) && old.origin.n &&
+		(old.switched ? old.origin_installed.ns == old.switch_time.ns : old.untouched);
 	if (v->node.n && !r->source_lost)
 		r->kept = str_is(v->hold, HOLD_REPLACE) ? old.kept : r->id;
 	return 0;

@@ -18,7 +18,8 @@
 
 /* --- the beginning --- */
 
-/* Without any, its driver says so. */
+/* Without any, its driver says so. One that was stored during a switch is of the discarded files.
+ */
 static int snapshot_choose(struct command_env *c, const struct volume *v, struct volume_restore *r,
                            struct err *e)
 {
@@ -30,6 +31,8 @@ static int snapshot_choose(struct command_env *c, const struct volume *v, struct
 
 	if (volume_newest_copy(command_state(c), v, q, &copy, e))
 		return -1;
+	if (r->untouched)
+		copy.ref = r->origin;
 	if (r->snapshot.n || !str_cut(copy.ref, '@', &volume, &name))
 		return 0;
 	if (snapshots_list(command_state(c), v->account, volume, &all, e))
