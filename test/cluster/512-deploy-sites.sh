@@ -33,6 +33,8 @@ acme_begin() {
 	operator door enable --acme "$ACME" --acme-ca "$C/pebble.crt"
 }
 
+operation_problem() { operator status --json | jq -r ".problems[] | select(.name | startswith(\"$1/\")).text"; }
+
 test_a_site_that_answers_5xx_is_no_success_even_without_a_certificate() {
 	site_begin errors
 	operator door enable --acme none
@@ -93,7 +95,9 @@ test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 	{ until_ok 30 eval 'as ann service ls | grep "late_app.*1/1"' || :; sleep 2; kill -CONT "$agent"; } &
 	STATUS=500 refused "it answers with status 500" project_deploy --host late.example.test=app
 	wait $!
+	has "$(operation_problem late)" "the deploy of late by ann has failed"
 	STATUS=500 DELAY='0; exit 1' MONITOR=1m refused "before, but late.example.test still fails" project_deploy
+	has "$(operation_problem late)" "late is back at the version before. See"
 	as ann service rm late_app
 	has "$(project_deploy --dry-run)" "Open to the world: https://late.example.test"
 	sed -i 's/^  app:/  renamed:/' "$FOLDER/compose.yaml"

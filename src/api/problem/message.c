@@ -312,7 +312,8 @@ static void write_problem(struct writer *w, const struct problem *p, bool resolv
 	if (is_incident(p)) {
 		text = arena_printf(w->a, "%s%s %.*s", incident_headline(w->a, p, resolved).p,
 		                    resolved ? "" : ":", STR_ARG(text));
-		line = arena_printf(w->a, "%s (account %.*s)", text.p, STR_ARG(p->account));
+		line = arena_printf(w->a, "%.*s (account %.*s)", STR_ARG(text),
+		                    STR_ARG(p->account));
 	}
 	line = str_head(defuse(w->a, line), w->room - 1);
 	if (w->lines.n + line.n < w->room)
