@@ -6,6 +6,7 @@
 #define NEW_IMAGE  "new image"
 #define NEW_FILES  "files"
 #define DEPENDENTS "what waits for it"
+#define SUBPATH    "VolumeOptions/Subpath"
 #define RETRY      "it has failed"
 
 const struct json *task_newest(const struct json *tasks)
@@ -231,6 +232,49 @@ static void order_visit(struct arena *a, const struct json *release, const struc
 	strs_add(a, order, str_of(spec->name));
 }
 
+static bool keeps_data(const struct json *one, const struct json *other)
+{
+	JSON_EACH (mount, json_at(one, CONTAINER "Mounts")) {
+		const struct json *same = json_find(json_at(other, CONTAINER "Mounts"), "Target",
+		                                    json_text(mount, "Target"));
+
+		if (mount_holds_data(mount) &&
+		    !(json_is(same, "Source", json_text(mount, "Source")) &&
+		      json_alike(json_at(same, SUBPATH), json_at(mount, SUBPATH))))
+			return false;
+	}
+	return true;
+}
+
+static bool depends_at_all(struct arena *a, const struct json *release, const struct json *spec,
+                           struct str name)
+{
+	struct strs seen = { 0 }, order = { 0 };
+
+	order_visit(a, release, spec, &seen, &order);
+	return strs_has(&seen, name);
+}
+
+/* A migration is done only for the data that it ran on. */
+static void data_follow(struct arena *a, const struct json *release, const struct plan *plan,
+                        struct step *job)
+{
+	if (job->action != ACTION_NONE || !spec_runs_once(job->spec) || is_parked(job->spec) ||
+	    !json_has(job->spec, SPEC_PREPARES))
+		return;
+	for (const struct step *it = plan->steps.v; it < plan->steps.v + plan->steps.n; it++) {
+		const struct json *was = json_at(it->present, "Spec");
+
+		if (spec_is_job(it->spec) ||
+		    (keeps_data(it->spec, was) && keeps_data(was, it->spec)) ||
+		    !(was || depends_at_all(a, release, job->spec, it->name)))
+			continue;
+		job->action = ACTION_RUN;
+		add_once(a, &job->changes,
+		         arena_printf(a, "%s gets other data", spec_key(it->spec)));
+	}
+}
+
 /* A renamed database must not run twice on the same files. */
 bool spec_takes_over(const struct json *spec, const struct json *present,
                      const struct json *leaving)
@@ -373,6 +417,8 @@ struct plan release_plan(struct arena *a, const struct stack *s, const struct js
 		addresses_follow(a, &plan, &step, returning);
 		ARENA_APPEND(a, &plan.steps, step);
 	}
+	for (size_t i = 0; i < plan.steps.n && !returning; i++)
+		data_follow(a, release, &plan, &plan.steps.v[i]);
 	if (plan.steps.n)
 		snapshots_plan(a, s, &plan, false);
 	JSON_EACH (service, s->services)

@@ -362,7 +362,8 @@ void rollout_conclude(struct operation_step *s, struct verdict v)
 		s->state = v.kind == VERDICT_FAILED ? STEP_FAILED : STEP_DONE;
 }
 
-/* A job that runs has no time limit. One that goes back keeps the failure that it has had. */
+/* A job that runs has no time limit. One that goes back keeps the failure that it has had, unless
+ * its data lacks it: then it does not settle. */
 static struct verdict job_observe(struct rollout *r, const struct operation_step *s,
                                   const struct json *service)
 {
@@ -375,7 +376,7 @@ static struct verdict job_observe(struct rollout *r, const struct operation_step
 	                  (r->watches_all && !r->is_undo && !s->is_sent);
 	if (json_has(task, "Status/ContainerStatus/ContainerID"))
 		clock->moved_ms = r->now_ms;
-	if (json_has(service, "Progress/failed") && clock->has_run)
+	if (json_has(service, "Progress/failed") && (clock->has_run || !settled))
 		return give_up(r, s, message);
 	if (settled)
 		return (struct verdict){ VERDICT_DONE, "done" };

@@ -58,6 +58,12 @@ struct str rerun_failure(const struct service *job, struct str obstacle)
 
 /* --- who waits for whom --- */
 
+static bool holds_others(const struct service *job)
+{
+	return rerun_is_due(job) &&
+	       !(job->rerun.overdue && compose_has_rule(&job->spec, RULE_OPTIONAL));
+}
+
 /* A migration that is due also waits for an overdue one, since it builds on that one's work. */
 const struct service *rerun_awaited(struct arena *a, const struct services *project,
                                     const struct service *s)
@@ -75,7 +81,7 @@ const struct service *rerun_awaited(struct arena *a, const struct services *proj
 			if (!job || seen[job - project->v] || str_eq(job->id, s->id) ||
 			    !service_runs_once(&job->spec))
 				continue;
-			if (rerun_is_due(s) ? rerun_is_due(job) : rerun_holds_others(job))
+			if (rerun_is_due(s) ? rerun_is_due(job) : holds_others(job))
 				return job;
 			seen[job - project->v] = true;
 			ARENA_APPEND(a, &queue, job);

@@ -1,5 +1,5 @@
 /* A migration is done only for the data that it ran on. A migration is a job of a project that runs
- * once, and for which other services wait. When the project's data goes back, the migration becomes
+ * once, and for which other services wait. When the project gets other data, the migration becomes
  * due (store/project/rerun.h), and these rules hold until one of its runs has succeeded. Pure.
  *
  *   1. A new run begins at once, so every run that can still succeed is on the new data. It has
@@ -8,8 +8,8 @@
  *   3. The services that wait for it, also through other jobs, are held. A held service launches no
  *      task, and the nodes start none of its containers. What runs goes on.
  *   4. A run that fails is repeated, with a backoff.
- *   5. After too many failures or too long a time it is overdue. Then it holds no other service,
- *      and is a critical problem, but it stays due. */
+ *   5. After too many failures or too long a time it is overdue, and so are the services that it
+ *      holds. That is a critical problem. It lets them go only if none of them requires it. */
 #ifndef SCHED_RERUN_H
 #define SCHED_RERUN_H
 
@@ -18,6 +18,7 @@
 #define RERUN_FAILURES    5                   /* of its tasks; their backoffs add up to 30 s */
 #define RERUN_STUCK_NS    (5 * NS_PER_MINUTE) /* without a task that runs */
 #define RERUN_HOLD_MAX_NS NS_PER_HOUR
+#define RERUN_AWAITS_START "it waits until the project's services are started"
 
 bool service_runs_once(const struct service_spec *spec);
 bool service_is_migration(const struct service_spec *spec);
@@ -25,11 +26,6 @@ bool service_is_migration(const struct service_spec *spec);
 static inline bool rerun_is_due(const struct service *s)
 {
 	return s->rerun.due.ns && !s->removed;
-}
-
-static inline bool rerun_holds_others(const struct service *s)
-{
-	return rerun_is_due(s) && !s->rerun.overdue;
 }
 
 /* How many slots a service has that is not global. */

@@ -43,6 +43,9 @@ void io_weights_warn(struct arena *a, const struct node_statuses *nodes, FILE *o
 
 void storage_health_print(struct arena *a, const struct storage_health *h);
 
+/* service.c: follows the migrations that a restore of the volume has made due. */
+int migrations_await(struct admin *c, struct str volume, struct err *e);
+
 /* storage_adopt.c: brings the blob files below `from` into the local node's directory. */
 int storage_import(struct admin *c, const char *from, struct err *e);
 int storage_bucket_set(struct admin *c, struct str url, struct err *e); /* or "off" */

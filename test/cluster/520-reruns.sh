@@ -65,6 +65,7 @@ test_the_site_starts_on_its_schema_after_a_restore_and_a_failover() {
 	until_is 20 2 scheduled_count
 
 	has "$(by owner volume restore shop_db "$label" 2>&1)" "the migrations of project shop run again"
+	is "$(by owner service list shop_migrate --json | jq '.[0].settled')" true "the restore has waited"
 	by owner service wait shop
 	is "$(seen shop)" "v2 on 2"
 	until_is 20 3 scheduled_count

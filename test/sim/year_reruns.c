@@ -1,4 +1,4 @@
-/* A project with a database, a migration and a site goes through whatever takes its data back. Each
+/* A project with a database, a migration and a site goes through whatever changes its data. Each
  * migration writes one bit into the volume. The site never starts while its migration is due, and a
  * while after each event the data has the present migration, and the site serves. */
 #include "sim/year.h"
@@ -7,7 +7,6 @@
 #include "model/project/deploy.h"
 #include "model/project/project.h"
 
-#define VOLUME     "shop_rows"
 #define EVENTS     5
 #define OPEN_HOSTS 3
 #define LOST_TICKS 60
@@ -18,7 +17,7 @@ static const struct app db = { .name = STR("shop_db") }, job = { .name = STR("sh
 static struct shop {
 	int version; /* of the migration that was deployed last; 0: there is no project */
 	bool web_has_volume, migration_fails;
-	struct str old_snapshot;
+	struct str volume, old_snapshot;
 } shop;
 
 static bool is_task_of(const struct container *c, const struct app *app)
@@ -45,12 +44,7 @@ bool serves(const struct app *app)
 
 void reruns_see_start(const struct container *c)
 {
-	struct job_rerun rerun;
-
-	if (!is_task_of(c, &web))
-		return;
-	rerun = service_of(&job).rerun;
-	if (rerun.due.ns && !rerun.overdue)
+	if (is_task_of(c, &web) && service_of(&job).rerun.due.ns)
 		year_fail("the site starts while its migration is due");
 }
 
@@ -58,9 +52,9 @@ int reruns_see_end(const struct container *c)
 {
 	if (!is_task_of(c, &job))
 		return 0;
-	if (shop.migration_fails || !serves(&db) || !host_is_working(home_of(STR(VOLUME))))
+	if (shop.migration_fails || !serves(&db) || !host_is_working(home_of(shop.volume)))
 		return 1;
-	data_write_bits(STR(VOLUME), schema_bit());
+	data_write_bits(shop.volume, schema_bit());
 	return 0;
 }
 
@@ -73,7 +67,7 @@ static void put(const struct app *app, const struct app *after, int64_t replicas
 		                 .spec = { .name = app->name, .replicas = replicas } };
 	struct container *c = &q.template.container;
 	struct pairs *labels = &q.spec.labels;
-	struct mount_point m = { STR("volume"), STR(VOLUME), .destination = STR("/v"), .rw = true };
+	struct mount_point m = { STR("volume"), shop.volume, .destination = STR("/v"), .rw = true };
 	struct arena *a = &year.tick;
 
 	pairs_add(a, labels, STR(LABEL_STACK), STR("shop"));
@@ -82,7 +76,7 @@ static void put(const struct app *app, const struct app *after, int64_t replicas
 	if (after)
 		pairs_add(a, labels, STR(LABEL_DEPLOY_AFTER), after->name);
 	q.spec.template = q.template.hash =
-		arena_printf(a, "v%d-0", app == &job ? shop.version : 0);
+		app == &job ? arena_printf(a, "v%d-0", shop.version) : arena_printf(a, "%s-0", shop.volume.p);
 	c->image_id = arena_printf(a, "sha256:d%063d", 0);
 	c->host.network_mode = STR("none");
 	pairs_add(a, &m.options, STR("snapshot"), STR("1h"));
@@ -105,7 +99,7 @@ static bool is_whole(void)
 	struct service s = service_of(&job);
 
 	return s.run.state == RUN_SUCCEEDED && !s.rerun.due.ns && serves(&db) && serves(&web) &&
-	       (data_of(STR(VOLUME)) & schema_bit());
+	       (data_of(shop.volume) & schema_bit());
 }
 
 static bool comes_to(bool (*condition)(void), int ticks)
@@ -113,11 +107,6 @@ static bool comes_to(bool (*condition)(void), int ticks)
 	for (; ticks > 0 && !year.failed && !condition(); ticks--)
 		year_tick();
 	return ticks > 0;
-}
-
-static bool site_serves(void)
-{
-	return serves(&web);
 }
 
 static bool database_serves(void)
@@ -144,8 +133,8 @@ void hosts_provide(void)
 static void deploy(void)
 {
 	shop.old_snapshot =
-		arena_printf(&year.lasting, VOLUME "@manual-%lld", (long long)year_revision());
-	owner_snapshots(STR(VOLUME));
+		arena_printf(&year.lasting, "%s@manual-%lld", shop.volume.p, (long long)year_revision());
+	owner_snapshots(shop.volume);
 	year_wait(2);
 	shop.version++;
 	put(&job, &db, 1);
@@ -154,14 +143,14 @@ static void deploy(void)
 static void restore(void)
 {
 	told(AS_OWNER(NULL, CMD_RESTORE_BEGIN, volume_restore,
-	              { .volume = STR(VOLUME), .snapshot = shop.old_snapshot }));
+	              { .volume = shop.volume, .snapshot = shop.old_snapshot }));
 	year_wait(1 + year_chance(8));
 }
 
 /* It may come so early that the migration is still running, or has no snapshot yet. */
 static void deploy_and_fail_over(void)
 {
-	struct host *home = home_of(STR(VOLUME));
+	struct host *home = home_of(shop.volume);
 
 	deploy();
 	year_wait(year_chance(8));
@@ -191,14 +180,24 @@ static void restore_and_fail(void)
 	shop.migration_fails = true;
 	restore();
 	year_wait(SETTLE_TICKS / 2);
-	if (!comes_to(site_serves, SETTLE_TICKS))
-		year_fail("a migration that fails keeps the site down");
+	year_wait(SETTLE_TICKS);
 	shop.migration_fails = false;
+}
+
+static void change_volume(void)
+{
+	shop.volume = arena_printf(&year.lasting, "shop_rows%d", shop.version);
+	put(&db, NULL, 1);
+	if (shop.web_has_volume)
+		put(&web, &job, 1);
+	if (!comes_to(is_whole, 3 * SETTLE_TICKS) && serves(&db))
+		year_fail("the shop's new volume lacks its migration");
+	deploy();
 }
 
 static void remove_home(void)
 {
-	struct host *home = home_of(STR(VOLUME));
+	struct host *home = home_of(shop.volume);
 
 	data_give_up_host(home);
 	home->removed = told(AS_OPERATOR(&year.hosts[home == year.hosts], CMD_NODE_REMOVE,
@@ -209,11 +208,11 @@ static void shop_lives(const void *unused)
 {
 	static void (*const events[])(void) = {
 		restore,          deploy_and_fail_over, restore_and_roll_back, restore_and_reboot,
-		restore_and_fail, remove_home,
+		restore_and_fail, remove_home, change_volume,
 	};
 
 	(void)unused;
-	shop = (struct shop){ .version = 1, .web_has_volume = year_chance(2) };
+	shop = (struct shop){ .version = 1, .volume = STR("shop_rows"), .web_has_volume = year_chance(2) };
 	settle();
 	hosts_provide();
 	put(&db, NULL, 1);

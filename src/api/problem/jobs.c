@@ -71,7 +71,7 @@ static int overdue_report(struct problem_search *q, struct problem p, const stru
 {
 	struct str volume = s->rerun.volume;
 	struct str data = volume.n ? arena_printf(q->a, "volume %.*s", STR_ARG(volume))
-	                           : STR("the project's data");
+	                           : STR("the project");
 	struct service_progress progress;
 
 	if (service_progress_read(q->t, q->a, s, &progress, e))
@@ -79,8 +79,8 @@ static int overdue_report(struct problem_search *q, struct problem p, const stru
 	p.level = PROBLEM_CRITICAL;
 	p.wait = WAIT_NONE;
 	problem_reportf(q, p,
-	                "%s has gone back, and this migration has not succeeded since: %.*s. The "
-	                "services that wait for it were started without it. It is tried again by "
+	                "%s has other data now, and this migration has not succeeded since: %.*s. The "
+	                "services that wait for it stay down. It is tried again by "
 	                "itself; see `docker service logs %.*s`, and mend the cause, deploy a "
 	                "version that works, or restore a snapshot of `triton project show %.*s`",
 	                data.p, STR_ARG(progress.message), STR_ARG(s->spec.name),
@@ -95,7 +95,7 @@ int check_job_run(struct problem_search *q, const void *record, struct err *e)
 
 	if (s->removed)
 		return 0;
-	if (s->rerun.overdue)
+	if (rerun_is_due(s) && s->rerun.overdue)
 		return overdue_report(q, p, s, e);
 	if (s->spec.schedule.n && s->run.next.ns &&
 	    q->now_ns - s->run.next.ns > PROBLEM_PATIENCE_NS) {

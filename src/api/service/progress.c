@@ -198,6 +198,7 @@ static void describe_rerun(const struct service *s, const struct survey *seen,
                            struct service_progress *p)
 {
 	p->failed = s->rerun.overdue;
+	p->due_for = str_is(s->held, RERUN_AWAITS_START) ? STR_NONE : s->rerun.volume;
 	p->state = p->failed              ? str_of(run_state_name(RUN_FAILED))
 	           : seen->counts.running ? str_of(run_state_name(RUN_ACTIVE))
 	                                  : STR("starting");
@@ -232,8 +233,8 @@ static void describe_service(struct arena *a, const struct service *s, const str
 		p->settled = p->failed = p->finished = true;
 		return;
 	}
-	p->failed =
-		(seen->crashing && !seen->held) || (lacking && !rolling && !seen->moving && !due);
+	p->failed = (seen->held ? s->rerun.overdue : seen->crashing) ||
+	            (lacking && !rolling && !seen->moving && !due);
 	p->settled = p->failed || !(rolling || lacking || seen->moving);
 	p->state = str_of(p->failed    ? "failed"
 	                  : rolling    ? update_state_name(update)

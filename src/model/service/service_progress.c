@@ -9,6 +9,7 @@ const struct field service_progress_fields[] = {
 	FIELD(0, service_progress, failed, "failed", 0),
 	FIELD(0, service_progress, held, "held", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, finished, "finished", FIELD_OMIT_EMPTY),
+	FIELD(0, service_progress, due_for, "due_for", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, schedule, "schedule", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, zone, "zone", FIELD_OMIT_EMPTY),
 	FIELD(0, service_progress, last_run, "last_run", FIELD_OMIT_EMPTY),

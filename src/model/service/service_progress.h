@@ -15,6 +15,7 @@ struct service_progress {
 	bool held;     /* a task may not start yet; `message` says what it waits for */
 	bool compose;  /* it follows Compose's rules */
 	bool stopping; /* a task uses its grace period */
+	struct str due_for; /* a migration is under way, or failing, for the data of this volume */
 	struct str schedule, zone;
 	struct field_time last_run, next_run;
 	struct pairs taken_ports; /* "80/tcp" -> why that published port does not lead to it */

@@ -271,6 +271,8 @@ COMMAND(cmd_service_put)
 		return -1;
 	if (!q->rollback && template_save(c, &s, q->template, e))
 		return -1;
+	if (!same && reruns_follow_mounts(c, &s, q->release, e))
+		return -1;
 	change.undone_author = s.previous.schedules_author;
 	if (volumes_follow(c, &change, e))
 		return -1;

@@ -16,6 +16,10 @@ int reruns_follow_restore(struct command_env *c, const struct volume *v, struct 
 /* The services that mount the volume will get an empty one. */
 int reruns_follow_removal(struct command_env *c, const struct volume *v, struct err *e);
 
+/* Call it for an update, once the template is saved and before its volumes are created. */
+int reruns_follow_mounts(struct command_env *c, const struct service *s, int64_t release,
+                         struct err *e);
+
 /* The release whose migrations the data of that snapshot has, or 0 if that is not known. */
 int64_t snapshot_data_release(const struct project_record *p, struct str label);
 /* At the switch of a project, whose current release is the new one. The caller saves `p`. */

@@ -108,25 +108,30 @@ static int any_writes(struct command_env *c, const struct services *project, con
 }
 
 /* Returns whether any of its migrations has become due, or -1. */
+static int migrations_begin(struct command_env *c, const struct services *project,
+                            struct str volume, int64_t taken_ns, struct err *e)
+{
+	bool any = false;
+
+	for (struct service *job = project->v; job < project->v + project->n; job++) {
+		if (!service_is_migration(&job->spec) ||
+		    rerun_is_needless(job, taken_ns, c->now_ns))
+			continue;
+		rerun_begin(job, volume, c->now_ns);
+		if (job_save(c, job, e))
+			return -1;
+		any = true;
+	}
+	return any ? project_services_hold(c, project, STR_NONE, e) ?: 1 : 0;
+}
+
 static int project_follow_volume(struct command_env *c, struct str name, const struct volume *v,
                                  int64_t taken_ns, struct err *e)
 {
 	struct services project;
 	int writes = project_services_read(c, name, &project, e) ?: any_writes(c, &project, v, e);
-	bool any = false;
 
-	if (writes <= 0)
-		return writes;
-	for (struct service *job = project.v; job < project.v + project.n; job++) {
-		if (!service_is_migration(&job->spec) ||
-		    rerun_is_needless(job, taken_ns, c->now_ns))
-			continue;
-		rerun_begin(job, v->name, c->now_ns);
-		if (job_save(c, job, e))
-			return -1;
-		any = true;
-	}
-	return any ? project_services_hold(c, &project, STR_NONE, e) ?: 1 : 0;
+	return writes <= 0 ? writes : migrations_begin(c, &project, v->name, taken_ns, e);
 }
 
 /* The removal of a node comes here with each of its volumes, so this frees what it reads. */
@@ -177,6 +182,46 @@ int reruns_follow_restore(struct command_env *c, const struct volume *v, struct 
 int reruns_follow_removal(struct command_env *c, const struct volume *v, struct err *e)
 {
 	return pairs_get(&v->options, STR("type")) ? 0 : volume_went_back(c, v, 0, NULL, e);
+}
+
+static bool mount_is_new(const struct container *was, const struct mount_point *m)
+{
+	const struct mount_point *old = FIND_BY(&was->mounts, destination, m->destination);
+
+	return str_is(m->type, "volume") && m->rw && m->name.n &&
+	       !(old && str_eq(old->name, m->name));
+}
+
+/* A deploy runs the migrations as its own steps (deploy/plan.c), and a release has had its own on
+ * the volumes that it names, unless those are gone. */
+int reruns_follow_mounts(struct command_env *c, const struct service *s, int64_t release,
+                         struct err *e)
+{
+	struct str name = service_project(&s->spec);
+	struct project_change change;
+	struct container was, now;
+	struct services project;
+	struct project_record p;
+
+	if (!name.n || mode_is_job(s->spec.mode) || !s->previous.name.n)
+		return 0;
+	if (project_get(command_state(c), s->account, name, &p, e) < 0 ||
+	    project_change_get(command_state(c), &p, &change, e) ||
+	    template_container_get(command_state(c), s, s->previous.template, &was, e) ||
+	    template_container_get(command_state(c), s, s->spec.template, &now, e))
+		return -1;
+	if (change.has_begun && !release)
+		return 0;
+	for (const struct mount_point *m = now.mounts.v; m < now.mounts.v + now.mounts.n; m++) {
+		if (!mount_is_new(&was, m) ||
+		    (release && (str_find(m->name, '{') >= 0 ||
+		                 txn_has(c->t, key_make(c->a, KEY_VOLUME, s->account, m->name)))))
+			continue;
+		if (project_services_read(c, name, &project, e))
+			return -1;
+		return migrations_begin(c, &project, m->name, 0, e) < 0 ? -1 : 0;
+	}
+	return 0;
 }
 
 /* --- a whole project --- */

@@ -74,7 +74,7 @@ static int project_obstacle(struct command_env *c, const struct service *job,
 	round->facts.timeless = backup.restoring.n;
 	if ((!change.has_begun || before_switch) && are_all_stopped(&round->project)) {
 		round->facts.timeless |= !change.has_begun;
-		*out = STR("it waits until the project's services are started");
+		*out = STR(RERUN_AWAITS_START);
 	} else if (change.release && !before_switch &&
 	           !migration_is_of_release(c, job, p.current) &&
 	           !migration_is_of_release(c, job, change.release)) {
@@ -155,12 +155,13 @@ static int hold_follow(struct command_env *c, struct service *s, struct rerun_ro
 
 	round->facts.awaited = job;
 	s->held = STR_NONE;
+	if (!rerun_is_due(s))
+		s->rerun.overdue = job && job->rerun.overdue;
 	if (job)
-		s->held =
-			arena_printf(c->a,
-		                     "it waits for the migration %.*s, which runs again since the "
-		                     "data has gone back",
-		                     STR_ARG(job->spec.name));
+		s->held = arena_printf(c->a, "it waits for the migration %.*s, which %s",
+		                       STR_ARG(job->spec.name),
+		                       job->rerun.overdue ? "has not succeeded on the present data"
+		                                          : "runs again since the data has changed");
 	if (rerun_is_due(s) && job_obstacle(c, s, round, &s->held, e))
 		return -1;
 	return was_held == (s->held.n > 0) ? 0 : containers_hold(c, s, e);

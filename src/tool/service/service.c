@@ -9,6 +9,7 @@
 #include "tool/docker_command.h"
 #include "tool/request.h"
 #include "tool/service/service_streams.h"
+#include "tool/verbs.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -169,6 +170,38 @@ static int await(struct admin *c, const char *name, struct err *e)
 		                   STR_ARG(table_clean(&a, p->name)), STR_ARG(line_of(&a, p)))
 		         : 0;
 	}
+}
+
+int migrations_await(struct admin *c, struct str volume, struct err *e)
+{
+	int64_t retry_until_ms = clock_mono_ms() + OUTAGE_MS;
+
+	for (bool is_due = true; is_due; clock_sleep_ms(is_due ? POLL_MS : 0)) {
+		auto_arena a = ARENA_INIT;
+		struct service_progresses now;
+
+		if (fetch(c, &a, STR(SERVICES), &now, e)) {
+			if (e->code == EIO || clock_mono_ms() > retry_until_ms)
+				return err_wrap(e, "the data is restored, but its migrations "
+				                   "cannot be followed");
+			http_client_release(&c->http);
+			continue;
+		}
+		retry_until_ms = clock_mono_ms() + OUTAGE_MS;
+		is_due = false;
+		for (const struct service_progress *p = now.v; p < now.v + now.n; p++) {
+			if (!str_eq(p->due_for, volume))
+				continue;
+			if (p->failed)
+				return err_set(e, EIO,
+				               "the data is restored, but what needs its migration "
+				               "stays down; see `docker service logs %.*s`; %.*s",
+				               STR_ARG(table_clean(&a, p->name)),
+				               STR_ARG(line_of(&a, p)));
+			is_due = true;
+		}
+	}
+	return 0;
 }
 
 /* --- run --- */

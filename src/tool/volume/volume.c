@@ -472,7 +472,9 @@ static int restore(struct admin *c, char **word, struct err *e)
 		               r.switched ? "and its containers wait for another restore"
 		                          : "and nothing was changed",
 		               STR_ARG(table_clean(a, r.error)));
-	return r.error.n ? err_set(e, EIO, "%.*s", STR_ARG(table_clean(a, r.error))) : 0;
+	if (r.error.n)
+		return err_set(e, EIO, "%.*s", STR_ARG(table_clean(a, r.error)));
+	return r.notes.n ? migrations_await(c, r.volume, e) : 0;
 }
 
 int tool_volume(int argc, char **argv)

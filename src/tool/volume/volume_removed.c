@@ -170,6 +170,8 @@ int volume_undelete(struct admin *c, char **word, struct err *e)
 		if (r->installed)
 			volume_follow_rejoin(c, r);
 	}
+	for (const struct volume_restore *r = all.v; !rc && r < all.v + all.n; r++)
+		rc = r->notes.n ? migrations_await(c, r->volume, e) : 0;
 	buf_char(&json, ']');
 	if (c->json)
 		admin_puts(buf_as_str(&json));

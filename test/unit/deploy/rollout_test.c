@@ -262,6 +262,34 @@ TEST(rollout_gives_more_time_to_a_service_that_still_prints_up_to_its_cap)
 	          ROLLOUT_PATIENCE_MS / TIMEOUT_MS + 1);
 }
 
+static struct json *shop_of(struct arena *a, const char *volume)
+{
+	return json_make(a,
+	                 "{'p_s0':{'Name':'p_s0','Labels':{'deploy.triton.service':'db'},"
+	                 "'TaskTemplate':{'ContainerSpec':{'Mounts':["
+	                 "{'Type':'volume','Source':'%s','Target':'/data'}]}}},"
+	                 "'p_s1':{'Name':'p_s1','Mode':{'ReplicatedJob':{'TotalCompletions':1}},"
+	                 "'Labels':{'deploy.triton.for':'1','deploy.triton.after':'p_s0'}}}",
+	                 volume);
+}
+
+TEST(plan_runs_an_unchanged_migration_on_another_volume)
+{
+	auto_arena a = ARENA_INIT;
+	struct world w = { &a, json_make(&a, "{}") };
+	const struct stack stack = { .services = w.services };
+	struct step job;
+
+	JSON_EACH (spec, shop_of(&a, "old"))
+		service_set(&w, spec, "running");
+	CHECK(!release_plan(&a, &stack, shop_of(&a, "old"), false).changes);
+	job = release_plan(&a, &stack, shop_of(&a, "new"), false).steps.v[1];
+	CHECK_INT(job.action, ACTION_RUN);
+	CHECK_STR(str_of(step_changes_text(&a, &job)), "db gets other data");
+	json_set(&a, w.services, "p_s0", NULL);
+	CHECK_INT(release_plan(&a, &stack, shop_of(&a, "old"), false).steps.v[1].action, ACTION_RUN);
+}
+
 TEST(release_that_is_too_large_or_of_another_project_is_refused)
 {
 	auto_arena a = ARENA_INIT;

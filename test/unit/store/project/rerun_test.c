@@ -471,7 +471,7 @@ TEST(rerun_keeps_the_order_of_jobs_and_outlasts_their_updates)
 	CHECK_STR(started(), "db v3 seed web");
 }
 
-TEST(rerun_that_fails_lets_the_site_start_and_is_a_problem_until_it_succeeds)
+TEST(rerun_that_fails_keeps_the_site_down_and_is_a_problem_until_it_succeeds)
 {
 	open_shop();
 	job_status = 3;
@@ -479,35 +479,54 @@ TEST(rerun_that_fails_lets_the_site_start_and_is_a_problem_until_it_succeeds)
 	rounds(20, NS_PER_SECOND);
 	CHECK(progress("web").held && !progress("migrate").failed);
 	rounds(25, NS_PER_SECOND);
-	CHECK_STR(started(), "db v1 v1 v1 v1 v1 web");
+	CHECK_STR(started(), "db v1 v1 v1 v1 v1");
+	CHECK_STR(progress("migrate").due_for, "rows");
+	CHECK(progress("web").failed && !progress("web").held);
+	CHECK(str_contains(progress("web").message, "migrate, which has not succeeded"));
 	CHECK(progress("migrate").failed && !progress("migrate").settled);
 	CHECK(strstr(
 		reader_problems(view, &f.a, f.account),
-		"job migrate: volume rows has gone back, and this migration has not succeeded"));
+		"job migrate: volume rows has other data now, and this migration has not"));
 	CHECK(str_contains(progress("migrate").message, "non-zero exit (3)"));
 	job_status = 0;
 	rounds(30, NS_PER_SECOND);
-	CHECK_STR(started(), "v1");
+	CHECK_STR(started(), "v1 web");
+	CHECK(!progress("web").failed);
 	CHECK(!strstr(reader_problems(view, &f.a, f.account), "migrate"));
 }
 
-TEST(rerun_that_hangs_or_cannot_start_holds_the_site_only_for_a_while)
+TEST(rerun_that_hangs_or_cannot_start_fails_after_a_while)
 {
 	open_shop();
 	job_status = -1;
 	restore("rows@old", 1);
 	rounds(58, NS_PER_MINUTE);
 	CHECK_STR(started(), "db v1");
+	CHECK(!progress("web").failed);
 	rounds(4, NS_PER_MINUTE);
-	CHECK_STR(started(), "web");
+	CHECK_STR(started(), "");
+	CHECK(progress("web").failed);
 	put(DB(0));
 	started();
 	restore("rows@old", 1);
 	rounds(4, NS_PER_MINUTE);
 	CHECK_STR(started(), "");
+	CHECK(!progress("migrate").failed);
 	rounds(2, NS_PER_MINUTE);
-	CHECK_STR(started(), "web");
+	CHECK_STR(started(), "");
+	CHECK(progress("migrate").failed);
 	CHECK_STR(progress("migrate").message, "it waits until db is ready");
+}
+
+TEST(rerun_follows_another_volume_that_a_service_gets_outside_a_deploy)
+{
+	struct service_put q;
+
+	open_shop();
+	q = with_replicas(spec("db", "db2", ""), 1);
+	q.template.container.mounts.v->name = STR("empty");
+	put(q);
+	CHECK_STR(started(), "db v1");
 }
 
 TEST(rerun_waits_out_a_suspension)
