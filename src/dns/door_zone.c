@@ -11,9 +11,10 @@
 
 #define KEEP_MS 200
 
-/* The answer is the managers of the highest rank. So the name keeps its addresses while no door is
- * ready, and a node that is cut off names no other, which may be dead. */
-enum door_rank { DOOR_LOST, DOOR_CLOSED, DOOR_OPEN, DOOR_OWN };
+/* The answer is the managers of the highest rank, so the name keeps its addresses while no door is
+ * ready. A node without a leader cannot tell whether it or the others are cut off. It names all
+ * that it last knew to serve, and a client passes over those that do not answer. */
+enum door_rank { DOOR_LOST, DOOR_CLOSED, DOOR_OPEN };
 
 static enum door_rank rank_of(const struct door_survey *s, const struct node *n)
 {
@@ -21,7 +22,7 @@ static enum door_rank rank_of(const struct door_survey *s, const struct node *n)
 		return DOOR_LOST;
 	if (node_is_leaving(n) || !strs_has(&s->serving, n->id))
 		return DOOR_CLOSED;
-	return str_eq(n->id, s->isolated) ? DOOR_OWN : DOOR_OPEN;
+	return DOOR_OPEN;
 }
 
 /* A lost manager stays a name server: the parent zone lists it too, and resolvers pass over it. */
@@ -78,14 +79,12 @@ static int survey(struct view_txn *t, struct arena *a, struct door_survey *s, st
 	return all.failed || (s->name.n && view_nodes(t, a, &s->nodes, e)) ? -1 : 0;
 }
 
-const struct zone *door_zone_get(struct door_zone *d, struct view_txn *t, struct str isolated,
-                                 struct err *e)
+const struct zone *door_zone_get(struct door_zone *d, struct view_txn *t, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct door_survey s = { .isolated = isolated };
+	struct door_survey s = { 0 };
 
-	if (d->isolated == (isolated.n > 0) &&
-	    (d->revision == view_revision(t) || clock_mono_ms() < d->keep_until_ms))
+	if (d->revision == view_revision(t) || clock_mono_ms() < d->keep_until_ms)
 		return &d->zone;
 	if (survey(t, &a, &s, e))
 		return NULL;
@@ -93,7 +92,6 @@ const struct zone *door_zone_get(struct door_zone *d, struct view_txn *t, struct
 	door_zone_fill(&d->zone, &s);
 	d->revision = view_revision(t);
 	d->zone.serial = (uint32_t)d->revision;
-	d->isolated = isolated.n > 0;
 	d->keep_until_ms = clock_mono_ms() + KEEP_MS;
 	return &d->zone;
 }

@@ -10,7 +10,6 @@ struct door_survey {
 	struct str name;
 	struct nodes nodes;
 	struct strs serving; /* ids of the nodes whose door is in rotation */
-	struct str isolated; /* this node's id while it knows no leader, so the rest may be stale */
 };
 
 /* Fills an empty zone. It stays empty without a name, or if no manager is public. Pure. */
@@ -19,12 +18,10 @@ void door_zone_fill(struct zone *z, const struct door_survey *s);
 struct door_zone {
 	struct zone zone;
 	int64_t revision, keep_until_ms;
-	bool isolated;
 };
 
-/* Rebuilds it if the state has changed, at most five times a second. `isolated` is as above. The
+/* Rebuilds it if the state has changed, at most five times a second. The
  * result is valid until the next call. */
-const struct zone *door_zone_get(struct door_zone *d, struct view_txn *t, struct str isolated,
-                                 struct err *e);
+const struct zone *door_zone_get(struct door_zone *d, struct view_txn *t, struct err *e);
 
 #endif

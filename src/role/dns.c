@@ -32,7 +32,6 @@
 #define RESERVED_EACH   2                             /* clients ask for A and AAAA at once */
 #define RESERVED_MAX    512
 #define STALE_MS        30000                         /* without a leader */
-#define ISOLATED_MS     3000                          /* the same, for the door's name */
 
 struct dns {
 	struct loop       loop;
@@ -134,12 +133,11 @@ static const struct zone *current_zone(struct dns *d)
 
 static const struct zone *door_zone(struct dns *d)
 {
-	struct str isolated = clock_mono_ms() - d->leader_ms > ISOLATED_MS ? d->node_id : STR_NONE;
 	const struct zone *z;
 	auto_view t = { 0 };
 	struct err e;
 
-	z = view_begin(d->names.view, &t, &e) ? NULL : door_zone_get(&d->door, &t, isolated, &e);
+	z = view_begin(d->names.view, &t, &e) ? NULL : door_zone_get(&d->door, &t, &e);
 	if (!z)
 		log_failed("the zone of the door's name cannot be built", &e);
 	return z;

@@ -85,8 +85,8 @@ test_a_dead_server_leaves_the_answers_of_a_real_resolver() {
 	until_is 5 hello shop
 	echo "the dead server has left the resolver's answers after $(($(now_ms) - began)) ms"
 	server 2 systemctl stop triton
-	until_is 10 3 doors_at 3
-	until_is 10 198.51.100.3 resolved shop.example.test
+	sleep 4
+	is "$(doors_at 3)" "2 3" "without a majority, it names the doors that it last knew"
 
 	# The name stays through a restart, and its port is tried until it is free.
 	port_53_take 2 late 198.51.100.2

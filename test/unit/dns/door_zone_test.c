@@ -51,7 +51,7 @@ TEST(the_answer_is_the_public_doors_that_are_up)
 	for (int round = 0; round < 2000; round++) {
 		struct node nodes[5];
 		struct door_survey s = { STR(NAME), .nodes = { nodes, 5 } };
-		unsigned managers = 0, up = 0, open = 0, own = 0;
+		unsigned managers = 0, up = 0, open = 0;
 
 		for (unsigned i = 0; i < 5; i++) {
 			struct node *n = &nodes[i];
@@ -72,11 +72,7 @@ TEST(the_answer_is_the_public_doors_that_are_up)
 			up |= managers & (unsigned)str_is(n->state, "up") << i;
 			open |= up & (unsigned)(serves && !n->shutdown) << i;
 		}
-		if (one_in(2)) {
-			s.isolated = STR("n2");
-			own = open & 1u << 2;
-		}
-		CHECK_INT(answer(&s), own ?: open ?: up ?: managers);
+		CHECK_INT(answer(&s), open ?: up ?: managers);
 		s.name = STR_NONE;
 		CHECK_INT(answer(&s), 0);
 	}
