@@ -3,6 +3,8 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/door/route_labels.h"
+#include "model/node/failover.h"
 #include "model/account/rbac.h"
 #include "model/service/template.h"
 #include "model/volume/binds.h"
@@ -169,6 +171,40 @@ static int64_t restart_paid_until(struct command_env *c, const struct rollout *r
 	return last->retired ? last->paid_until.ns : ledger_paid_until(c, last->container);
 }
 
+static bool has_port(const struct rollout *r, const struct task *t, const struct container *ct)
+{
+	const struct service_spec *spec = &r->service->spec;
+
+	return spec->ports.n || ct->config.exposed_ports.n || ct->task.probe_port ||
+	       t->compose.expected.n || pairs_get(&spec->labels, STR(LABEL_HTTP_HOST)) ||
+	       pairs_get(&ct->config.labels, STR(LABEL_HTTP_HOST));
+}
+
+static bool is_pinned(const struct rollout *r)
+{
+	size_t open = 0;
+
+	for (size_t i = 0; i < r->node_count; i++)
+		open += !r->nodes[i].excluded;
+	return open < 2 && open < r->node_count;
+}
+
+/* Nobody can turn away from a worker that is cut off, so two copies would both act. The label stops
+ * only what could be replaced, and a volume that fails over has rules of its own. */
+static void worker_fence(struct arena *a, const struct rollout *r, const struct task *t,
+                         struct container *ct)
+{
+	const struct service_spec *spec = &r->service->spec;
+	struct container running = *ct;
+
+	running.want = WANT_RUNNING;
+	if (spec->compose && spec->mode == MODE_REPLICATED && spec->replicas == 1 &&
+	    !spec->scale.max && !has_port(r, t, ct) && !is_pinned(r) &&
+	    !container_follows_failover(&running) &&
+	    !pairs_get(&ct->config.labels, STR(LABEL_ON_PARTITION)))
+		pairs_set(a, &ct->config.labels, STR(LABEL_ON_PARTITION), STR("stop"));
+}
+
 /* On failure the caller undoes what was written. `t` is the task as it is afterwards. `woken` is
  * the dormant task that it continues, or NULL. */
 static int start(struct command_env *c, const struct rollout *r, struct task *t, struct str gone,
@@ -193,8 +229,10 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	    (woken && dormant_volumes_inherit(c, woken, &create.c, e)) ||
 	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,
 	                 e) ||
-	    rec_decode(c->a, created, container_fields, &ct, e) ||
-	    complete(c, r->service, t, &ct, e))
+	    rec_decode(c->a, created, container_fields, &ct, e))
+		return -1;
+	worker_fence(c->a, r, t, &ct);
+	if (complete(c, r->service, t, &ct, e))
 		return -1;
 	t->container = ct.id;
 	t->node = ct.node;

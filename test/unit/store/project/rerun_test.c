@@ -4,6 +4,7 @@
 
 #include "base/find.h"
 #include "model/account/suspension.h"
+#include "model/node/failover.h"
 #include "model/project/compose_rules.h"
 #include "model/project/deploy.h"
 #include "model/project/operation.h"
@@ -539,6 +540,31 @@ TEST(rerun_waits_out_a_suspension)
 	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_RESUME, account_resume, { f.account, .impatient = true }),
 	           f.e);
 	CHECK_STR(started(), "db v1 web");
+}
+
+static bool is_fenced(const char *name, int replicas, const char *exposed)
+{
+	struct service_put q = with_replicas(spec("web", name, ""), replicas);
+	struct containers all = { 0 };
+
+	q.id = STR_NONE;
+	q.spec.name = str_of(name);
+	q.template.container.mounts.n = 0;
+	if (exposed)
+		pairs_add(&f.a, &q.template.container.config.exposed_ports, str_of(exposed), STR(""));
+	put(q);
+	READ(KEY_CONTAINER, container, all);
+	REQUIRE(FIND_BY(&all, config.image, q.spec.name));
+	return container_is_fenced(FIND_BY(&all, config.image, q.spec.name),
+	                           &(struct cluster){ .on_partition = STR("keep") });
+}
+
+TEST(project_stops_its_sole_worker_on_a_node_that_is_cut_off)
+{
+	open_shop();
+	CHECK(is_fenced("mailer", 1, NULL));
+	CHECK(!is_fenced("pool", 2, NULL));
+	CHECK(!is_fenced("cache", 1, "6379/tcp"));
 }
 
 /* --- the whole project --- */
