@@ -1,6 +1,7 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
 #include "api/container/create_steps.h"
 #include "api/auth/resource.h"
+#include "api/auth/variables.h"
 #include "base/agreed_time.h"
 #include "docker/compose_tasks.h"
 #include "docker/docker.h"
@@ -93,6 +94,7 @@ int container_inspect(struct req *r, struct err *e)
 	links_update_names(r, &t, &c);
 	if (compose_task_show(r, &t, &c, e) || (c.health.n && health_of(r, &t, &c, &env.health, e)))
 		return -1;
+	container_variables_conceal(r, &t, &c);
 	view_end(&t);                                 /* counting takes its time, and so may the client */
 	if (req_query_bool(r, "size") && container_sizes(r, &c, -1, &env, e))
 		return -1;

@@ -1,6 +1,7 @@
 /* /services: the wire format. The operations are in api/service/services.c. */
 #include "docker/swarm.h"
 
+#include "api/auth/variables.h"
 #include "api/handler.h"
 #include "api/project/operations.h"
 #include "api/project/projects.h"
@@ -121,15 +122,15 @@ static int endpoint_fill(struct arena *a, struct view_txn *t, const struct servi
 	return 0;
 }
 
-static struct service_json service_json_of(struct arena *a, const struct service *s)
+static struct service_json service_json_of(struct req *r, struct view_txn *t, struct arena *a, const struct service *s, bool with_defaults)
 {
 	struct service_json j = {
 		.id = s->id,
 		.version = swarm_version(a, s->version),
 		.created = s->created,
 		.updated = s->updated,
-		.spec = service_read_back(a, &s->spec, false),
-		.previous = service_read_back(a, &s->previous, false),
+		.spec = service_variables_conceal(r, t, a, s->id, service_read_back(a, &s->spec, with_defaults)),
+		.previous = service_variables_conceal(r, t, a, s->id, service_read_back(a, &s->previous, false)),
 		.status = { str_of(update_state_name(s->status.state)), s->status.message,
 		            s->status.started, s->status.completed },
 	};
@@ -151,7 +152,7 @@ static int render_listed(struct req *r, struct view_txn *t, const struct service
                          struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct service_json j = service_json_of(&a, s);
+	struct service_json j = service_json_of(r, t, &a, s, false);
 	struct service_counts n;
 	struct tasks tasks;
 
@@ -212,13 +213,11 @@ int service_inspect(struct req *r, struct err *e)
 
 	if (api_view(r, &t, e) || service_find(r, &t, req_var(r, "id"), &s, e))
 		return -1;
-	j = service_json_of(&r->arena, &s);
+	j = service_json_of(r, &t, &r->arena, &s, req_query_bool(r, "insertDefaults"));
 	if (endpoint_fill(&r->arena, &t, &s, &j.endpoint, e))
 		return -1;
 	view_end(&t);
 	j.status.message = update_message_quote(r, &s, j.status.message);
-	if (req_query_bool(r, "insertDefaults"))
-		j.spec = service_read_back(&r->arena, &s.spec, true);
 	return reply(r, 200, service_json_fields, &j, e);
 }
 

@@ -2,6 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/auth/resource.h"
+#include "api/auth/variables.h"
 #include "api/handler.h"
 #include "api/problem/problems.h"
 #include "api/project/projects.h"
@@ -104,7 +105,7 @@ static struct str attachments_of(struct arena *a, const struct task *task)
 	return b.n ? json_format(a, "[%.*s]", STR_ARG(buf_as_str(&b))) : STR_NONE;
 }
 
-static int render_task(struct view_txn *t, const struct service *s, const struct task *task,
+static int render_task(struct req *r, struct view_txn *t, const struct service *s, const struct task *task,
                        struct buf *b, struct err *e)
 {
 	static const struct field only_json[] = { FIELD(2, task_template, json, "json", 0),
@@ -146,7 +147,7 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 	                              service_endpoint_brief_fields, &endpoint, e) < 0)
 		return -1;
 	j.status.ports.ports = service_endpoint_ports(&a, &endpoint, true);
-	j.spec = template.json;
+	j.spec = service_variables_conceal(r, t, &a, s->id, template.json);
 	if (mode_is_job(s->spec.mode))
 		j.iteration = swarm_version(&a, task->iteration);
 	j.networks.json = attachments_of(&a, task);
@@ -216,7 +217,7 @@ int tasks_get(struct req *r, struct err *e)
 			return -1;
 		for (size_t k = 0; k < tasks.n && buf_ok(&b); k++)
 			if (is_listed(r, &t, &nodes, &f, s, &tasks.v[k]) &&
-			    render_task(&t, s, &tasks.v[k], json_array_next(&b), e))
+			    render_task(r, &t, s, &tasks.v[k], json_array_next(&b), e))
 				return -1;
 	}
 	view_end(&t);
@@ -231,7 +232,7 @@ int task_inspect(struct req *r, struct err *e)
 	struct task task;
 
 	if (api_view(r, &t, e) || task_find(r, &t, req_var(r, "id"), &s, &task, e) ||
-	    render_task(&t, &s, &task, &b, e))
+	    render_task(r, &t, &s, &task, &b, e))
 		return -1;
 	view_end(&t);
 	return resource_authorize(r, "getservice", STR("services"), s.id, e)

@@ -58,6 +58,22 @@ test_each_role_can_do_its_work_and_no_more() {
 	refused "no account goes with" typed_by job 'docker ps'
 }
 
+test_a_viewer_sees_only_the_names_of_variables() {
+	local ask
+	users_begin
+	colleague job --role deploy
+	colleague viewer --role read-only
+	docker service create -d --no-resolve-image --name vault --stop-grace-period 0s -e PASSWORD=first=word busybox sleep 99
+	wait_for 10 eval 'docker ps -qf name=vault | grep .'
+	docker service update -d --no-resolve-image --label-add a=b vault
+	for ask in "service inspect vault" "inspect $(docker service ps -q vault)" "inspect $(docker ps -qf name=vault)"; do
+		has "$(typed_by viewer "docker $ask")" '"PASSWORD"'
+		has_not "$(typed_by viewer "docker $ask")" first=word
+		has "$(typed_by job "docker $ask")" PASSWORD=first=word
+	done
+	docker service rm vault
+}
+
 test_a_user_with_other_rules_gets_a_role_that_goes_with_it() {
 	local before
 	users_begin

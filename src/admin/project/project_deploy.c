@@ -1,6 +1,7 @@
 #include "admin/project/projects.h"
 
 #include "admin/project/deploy.h"
+#include "api/auth/variables.h"
 #include "api/client_release.h"
 #include "api/container/create_steps.h"
 #include "api/handler.h"
@@ -196,14 +197,16 @@ int admin_release_show(struct req *r, struct err *e)
 		return -1;
 	json_printf(&b, "{'lost':%s,'inputs':",
 	            json_strings(&r->arena, services_lost(r, &t, &release)).p);
-	view_end(&t);
 	buf_str(&b, release.inputs.json.n ? release.inputs.json : STR("null"));
 	json_printf(&b, ",'services':[");
 	for (const struct release_service *s = release.services.v;
 	     s < release.services.v + release.services.n; s++) {
+		struct raw spec = service_read_back(&r->arena, &s->spec, false);
+
 		buf_puts(&b, s == release.services.v ? "" : ",");
-		buf_str(&b, service_read_back(&r->arena, &s->spec, false).json);
+		buf_str(&b, service_variables_conceal(r, &t, &r->arena, s->name, spec).json);
 	}
+	view_end(&t);
 	buf_puts(&b, "]}");
 	return reply_json(r, 200, &b, e);
 }
