@@ -9,6 +9,7 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/crypto/sha256.h"
+#include "manta/s3/s3.h"
 #include "manta/signature.h"
 
 #include <errno.h>
@@ -107,7 +108,8 @@ static bool is_public(struct req *r, const struct object_path *p)
 
 int manta_authorize(struct req *r, const char *action, struct str path, struct err *e)
 {
-	return manta_authorize_name(r, action, (struct object_name){ .path = path }, e);
+	return manta_authorize_name(r, action, (struct object_name){ .path = path }, e)
+ ?: s3_deny_check(r, action, path, e);
 }
 
 int manta_authorize_name(struct req *r, const char *action, struct object_name name, struct err *e)

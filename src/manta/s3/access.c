@@ -157,6 +157,50 @@ int s3_authorize_at(struct s3 *s, const char *permission, const char *action, st
 	return own ? -1 : s3_denied(s, permission, e);
 }
 
+static const char *permission_of(struct str action, bool is_bucket)
+{
+	if (str_is(action, "getdirectory"))
+		return "ListBucket";
+	if (str_starts(action, STR("delete")))
+		return is_bucket ? "DeleteBucket" : "DeleteObject";
+	return is_bucket ? NULL : str_starts(action, STR("get")) ? "GetObject" : "PutObject";
+}
+
+int s3_deny_check(struct req *r, const char *action, struct str path, struct err *e)
+{
+	static const struct s3_route no_route = { .parameters = "" };
+	auto_arena a = ARENA_INIT;
+	struct s3 s = { .r = r, .o = { .api = api_of(r), .a = &a }, .route = &no_route };
+	const char *permission;
+	struct object_path p;
+	struct pairs facts;
+
+	if (object_path_parse(&a, path, &p, e))
+		return -1;
+	if (!object_path_in(&p, "stor") || p.names.n < 2 ||
+	    !(permission = permission_of(str_of(action), p.names.n == 2)))
+		return 0;
+	s.bucket = p.names.v[1];
+	if (s3_bucket_find(&s, p.login, STR_NONE, e) || s3_policy_load(&s, e))
+		return -1;
+	if (!s.policy->n)
+		return 0;
+	if (p.names.n > 2)
+		s.key = str_drop(p.text, object_path_head(&p, 2).n + 1);
+	if (s.key.n && str_ends(str_of(action), STR("directory")))
+		s.key = arena_printf(&a, "%.*s/", STR_ARG(s.key));
+	facts = facts_of(&s, &a);
+	if (strcmp(permission, "ListBucket") == 0) {
+		pairs_add(&a, &facts, STR("s3:prefix"), s.key.n ? s.key : STR(""));
+		pairs_add(&a, &facts, STR("s3:delimiter"), STR("/"));
+		s.key = STR_NONE;
+	}
+	if (policy_judge(&s, permission, s.key, facts) != BUCKET_DENIES)
+		return 0;
+	return err_set(e, EPERM, "the policy of bucket %.*s denies s3:%s", STR_ARG(s.bucket),
+	               permission);
+}
+
 int s3_authorize_keys(struct s3 *s, const char *action, struct str prefix, struct err *e)
 {
 	const struct policy_resource keys = {

@@ -18,6 +18,8 @@ void s3_claim(struct req *r);     /* routes it to a handler that also authentica
 /* For an error that the server itself answers. */
 void s3_error_body(struct req *r, int status, const struct err *e, struct buf *b);
 bool s3_right_is_lost(struct api *api, struct principal *caller, struct str record); /* rights.c */
+/* access.c: EPERM if a bucket's policy denies what a request of the Manta API does at `path`. */
+int s3_deny_check(struct req *r, const char *action, struct str path, struct err *e);
 
 /* --- within manta/ --- */
 
