@@ -419,8 +419,11 @@ test_git_by_ssh_and_on_a_node_without_git() {
 	servers+=($!)
 	trap 'kill "${servers[@]}"; forget_builds' EXIT
 	wait_for 10 test -s "$TMP/pid"
-	refused "Permission denied" buildx build --ssh "default=$E2E/keys/me" "root@192.0.2.2:$E2E/www/app.git#main:web"
-	build --ssh default=../key "root@192.0.2.2:$E2E/www/app.git#main:web"
+	refused "host key is unknown" buildx build --ssh default=../key "root@192.0.2.2:$E2E/www/app.git#main:web"
+	echo "192.0.2.2 $(dropbearkey -y -f "$TMP/host" | grep ^ssh-)" >../known
+	local known=(--secret "id=GIT_KNOWN_HOSTS,src=../known")
+	refused "Permission denied" buildx build "${known[@]}" --ssh "default=$E2E/keys/me" "root@192.0.2.2:$E2E/www/app.git#main:web"
+	build "${known[@]}" --ssh default=../key "root@192.0.2.2:$E2E/www/app.git#main:web"
 	is "$(in_image 'cat /app/f /app/lib/l')" "main lib"
 
 	serve_stop TERM

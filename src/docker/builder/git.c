@@ -7,7 +7,16 @@
 
 #include <errno.h>
 
-#define GIT_IMAGE "alpine/git"
+#define GIT_IMAGE    "alpine/git"
+#define HOSTS_SECRET "GIT_KNOWN_HOSTS"
+#define OWN_HOSTS    "/run/known_hosts"
+
+/* As these two publish them. */
+static const char known_hosts[] =
+	"github.com ssh-ed25519 "
+	"AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl\n"
+	"gitlab.com ssh-ed25519 "
+	"AAAAC3NzaC1lZDI1NTE5AAAAIAfuCHKVTjquxvt6CM6tdG4SLp1Btn/nOeHHE5UOzRdf\n";
 
 /* For any POSIX shell. The address comes in variables, so none of it is read as code, and
  * credentials reach git by its environment, so none of them is written to the disk. A server that
@@ -17,7 +26,8 @@ static const char script[] =
 	"set -e\n"
 	"exec 3>&1 1>&2\n"
 	"export HOME=/tmp GIT_TERMINAL_PROMPT=0 GIT_ALLOW_PROTOCOL=git:http:https:ssh\n"
-	"export GIT_SSH_COMMAND='ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new'\n"
+	"export GIT_SSH_COMMAND='ssh -o BatchMode=yes -o StrictHostKeyChecking=yes"
+	" -o UserKnownHostsFile=" OWN_HOSTS " -o GlobalKnownHostsFile=/etc/known_hosts'\n"
 	"n=0\n"
 	"config() {\n"
 	"  export \"GIT_CONFIG_KEY_$n=$1\" \"GIT_CONFIG_VALUE_$n=$2\"\n"
@@ -89,6 +99,9 @@ static int plan_mounts(struct build *b, const struct remote *from, struct run_mo
 		is_plain &= str_name_char(from->host.p[k], false) || from->host.p[k] == ':';
 	pairs_add(b->a, &i.flags, STR("mount"),
 	          from->origin.n ? STR("type=tmpfs,target=/tmp") : STR("type=ssh"));
+	if (!from->origin.n)
+		pairs_add(b->a, &i.flags, STR("mount"),
+		          STR("type=secret,id=" HOSTS_SECRET ",target=" OWN_HOSTS));
 	for (size_t k = 0; from->origin.n && k < 2; k++) {
 		pairs_add(b->a, &i.flags, STR("mount"),
 		          arena_printf(b->a, "type=secret,id=GIT_AUTH_%s,env=%s", kinds[k],
@@ -127,6 +140,9 @@ static struct str reason_of(const struct run *run)
 	struct str rest = str_of(run->last_words), line, reason = STR("git failed");
 	bool is_fatal = false;
 
+	if (str_find_str(rest, STR("Host key verification failed")) >= 0)
+		return STR("its SSH host key is unknown, or has changed; pass the right one with "
+		           "--secret id=" HOSTS_SECRET ",src=$HOME/.ssh/known_hosts");
 	while (str_next(&rest, '\n', &line))
 		if (line.n && !is_fatal) {
 			reason = line;
@@ -165,12 +181,13 @@ static int run_git(struct build *b, const struct remote *from, bool of_node, int
 static int check_out(void *ctx, int tar, struct err *e)
 {
 	/* ssh wants to know its user. */
-	struct pair passwd = { STR("passwd"), STR("root:x:0:0::/tmp:/bin/sh\n") };
+	struct pair files[] = { { STR("passwd"), STR("root:x:0:0::/tmp:/bin/sh\n") },
+		                { STR("known_hosts"), str_of(known_hosts) } };
 	const struct checkout *c = ctx;
 	struct build *b = c->b;
 
 	if (build_stage_begin(b, &(struct build_exit){ 0 }, e) ||
-	    build_copy_texts(b, &(struct pairs){ &passwd, 1 }, STR("/etc/"), e))
+	    build_copy_texts(b, &(struct pairs){ files, 2 }, STR("/etc/"), e))
 		return -1;
 	if (run_git(b, c->from, true, tar, e) == 0)
 		return 0;
