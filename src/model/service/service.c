@@ -122,6 +122,7 @@ const struct field service_fields[] = {
 	FIELD(109, service, stop_phase, "stop_phase", FIELD_OMIT_EMPTY),
 	FIELD(110, service, stop_asked, "stop_asked", FIELD_OMIT_EMPTY),
 	FIELD(111, service, firm, "firm", FIELD_OMIT_EMPTY),
+	FIELD(171, service, guarded, "guarded", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service, unknown),
 	FIELD_END,
 };

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "firewall/rule.h"
 #include "model/network/firewall.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 
@@ -97,12 +98,34 @@ int firewall_from_label(struct command_env *c, const struct container *ct, struc
 	return guarded ? firewall_guard(c, ct, true, e) : 0;
 }
 
+/* Tasks come and go, so the setting belongs to their service. */
+static int service_guard(struct command_env *c, struct str id, bool on, struct err *e)
+{
+	struct service s = { 0 };
+	struct tasks all = { 0 };
+
+	if (service_load(c, id, &s, e) ||
+	    record_list(c, key_prefix(c->a, KEY_TASK, s.account, s.id), task_fields, sizeof *all.v,
+	                &all, e))
+		return -1;
+	for (const struct task *t = all.v; t < all.v + all.n; t++) {
+		struct container ct = { 0 };
+
+		if (t->container.n && !task_has_ended(t) &&
+		    (container_load(c, t->container, &ct, e) || firewall_guard(c, &ct, on, e)))
+			return -1;
+	}
+	s.guarded = on;
+	return txn_put(c->t, service_key(c->a, s.account, s.id), service_fields, &s, e);
+}
+
 COMMAND(cmd_firewall_set)
 {
 	const struct firewall_set *q = in;
 	struct container ct = { 0 };
 
-	if (container_load(c, q->id, &ct, e) || firewall_guard(c, &ct, q->enabled, e))
+	if (container_load(c, q->id, &ct, e) || firewall_guard(c, &ct, q->enabled, e) ||
+ (ct.task.id.n && service_guard(c, ct.task.service, q->enabled, e)))
 		return -1;
 	return event_container(c, &ct, q->enabled ? "enable_firewall" : "disable_firewall", NULL,
 	                       e);

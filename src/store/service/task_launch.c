@@ -232,7 +232,8 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	    rec_decode(c->a, created, container_fields, &ct, e))
 		return -1;
 	worker_fence(c->a, r, t, &ct);
-	if (complete(c, r->service, t, &ct, e))
+	if (complete(c, r->service, t, &ct, e) ||
+ (r->service->guarded && firewall_guard(c, &ct, true, e)))
 		return -1;
 	t->container = ct.id;
 	t->node = ct.node;

@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "model/door/door.h"
-#include "model/network/firewall.h"
 #include "model/volume/binds.h"
 #include "tool/request.h"
 
@@ -194,30 +193,6 @@ static void pauses_note(struct deploy *d, const struct plan *plan)
 		     words_join(d->a, keys));
 }
 
-/* A user who may not list the guarded containers gets no note. */
-static void guards_note(struct deploy *d, const struct plan *plan)
-{
-	struct err ignored;
-	const struct json *guarded =
-		remote_get(&d->dc, d->a, STR("/triton/v1/firewall/containers"), &ignored);
-
-	for (size_t i = 0; i < plan->steps.n; i++) {
-		const struct step *step = &plan->steps.v[i];
-
-		if (!(gets_new_tasks(step) || step->in_the_way) || step->action == ACTION_REMOVE ||
-		    json_has(step->spec, CONTAINER "Labels/" LABEL_FIREWALL))
-			continue;
-		JSON_EACH (task, json_at(step->present, "Tasks"))
-			if (json_is(task, "DesiredState", "running") &&
-			    json_find(guarded, "id",
-			              json_text(task, "Status/ContainerStatus/ContainerID")))
-				note(&d->findings,
-				     "%s: the firewall will not guard its new tasks; to keep the "
-				     "guard, add the label " LABEL_FIREWALL "=on",
-				     spec_key(step->spec));
-	}
-}
-
 /* The name of an anonymous volume says nothing, so its service and path are added. */
 static struct str volume_shown(struct arena *a, const struct plan *plan, struct str name)
 {
@@ -315,7 +290,6 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		stale_checkout_note(d);
 	former_hosts_note(d, plan);
 	pauses_note(d, plan);
-	guards_note(d, plan);
 	differences_note(d, plan);
 	tree_note(d, plan);
 	running_migrations_note(d, plan);
