@@ -122,15 +122,18 @@ static int endpoint_fill(struct arena *a, struct view_txn *t, const struct servi
 	return 0;
 }
 
-static struct service_json service_json_of(struct req *r, struct view_txn *t, struct arena *a, const struct service *s, bool with_defaults)
+static struct service_json service_json_of(struct req *r, struct view_txn *t, struct arena *a,
+                                           const struct service *s, bool with_defaults)
 {
 	struct service_json j = {
 		.id = s->id,
 		.version = swarm_version(a, s->version),
 		.created = s->created,
 		.updated = s->updated,
-		.spec = service_variables_conceal(r, t, a, s->id, service_read_back(a, &s->spec, with_defaults)),
-		.previous = service_variables_conceal(r, t, a, s->id, service_read_back(a, &s->previous, false)),
+		.spec = service_variables_conceal(r, t, a, s->id,
+		                                  service_read_back(a, &s->spec, with_defaults)),
+		.previous = service_variables_conceal(r, t, a, s->id,
+		                                      service_read_back(a, &s->previous, false)),
 		.status = { str_of(update_state_name(s->status.state)), s->status.message,
 		            s->status.started, s->status.completed },
 	};

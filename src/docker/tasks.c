@@ -105,8 +105,8 @@ static struct str attachments_of(struct arena *a, const struct task *task)
 	return b.n ? json_format(a, "[%.*s]", STR_ARG(buf_as_str(&b))) : STR_NONE;
 }
 
-static int render_task(struct req *r, struct view_txn *t, const struct service *s, const struct task *task,
-                       struct buf *b, struct err *e)
+static int render_task(struct req *r, struct view_txn *t, const struct service *s,
+                       const struct task *task, struct buf *b, struct err *e)
 {
 	static const struct field only_json[] = { FIELD(2, task_template, json, "json", 0),
 		                                  FIELD_END };

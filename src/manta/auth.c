@@ -109,7 +109,7 @@ static bool is_public(struct req *r, const struct object_path *p)
 int manta_authorize(struct req *r, const char *action, struct str path, struct err *e)
 {
 	return manta_authorize_name(r, action, (struct object_name){ .path = path }, e)
- ?: s3_deny_check(r, action, path, e);
+	               ?: s3_deny_check(r, action, path, e);
 }
 
 int manta_authorize_name(struct req *r, const char *action, struct object_name name, struct err *e)

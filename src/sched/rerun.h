@@ -15,9 +15,9 @@
 
 #include "sched/rollout.h"
 
-#define RERUN_FAILURES    5                   /* of its tasks; their backoffs add up to 30 s */
-#define RERUN_STUCK_NS    (5 * NS_PER_MINUTE) /* without a task that runs */
-#define RERUN_HOLD_MAX_NS NS_PER_HOUR
+#define RERUN_FAILURES     5                   /* of its tasks; their backoffs add up to 30 s */
+#define RERUN_STUCK_NS     (5 * NS_PER_MINUTE) /* without a task that runs */
+#define RERUN_HOLD_MAX_NS  NS_PER_HOUR
 #define RERUN_AWAITS_START "it waits until the project's services are started"
 
 bool service_runs_once(const struct service_spec *spec);

@@ -75,8 +75,8 @@ static void put(const struct app *app, const struct app *after, int64_t replicas
 	pairs_add(a, labels, STR(LABEL_DEPLOY_RULES), STR(RULE_COMPOSE));
 	if (after)
 		pairs_add(a, labels, STR(LABEL_DEPLOY_AFTER), after->name);
-	q.spec.template = q.template.hash =
-		app == &job ? arena_printf(a, "v%d-0", shop.version) : arena_printf(a, "%s-0", shop.volume.p);
+	q.spec.template = q.template.hash = app == &job ? arena_printf(a, "v%d-0", shop.version)
+	                                                : arena_printf(a, "%s-0", shop.volume.p);
 	c->image_id = arena_printf(a, "sha256:d%063d", 0);
 	c->host.network_mode = STR("none");
 	pairs_add(a, &m.options, STR("snapshot"), STR("1h"));
@@ -132,8 +132,8 @@ void hosts_provide(void)
 
 static void deploy(void)
 {
-	shop.old_snapshot =
-		arena_printf(&year.lasting, "%s@manual-%lld", shop.volume.p, (long long)year_revision());
+	shop.old_snapshot = arena_printf(&year.lasting, "%s@manual-%lld", shop.volume.p,
+	                                 (long long)year_revision());
 	owner_snapshots(shop.volume);
 	year_wait(2);
 	shop.version++;
@@ -208,11 +208,13 @@ static void shop_lives(const void *unused)
 {
 	static void (*const events[])(void) = {
 		restore,          deploy_and_fail_over, restore_and_roll_back, restore_and_reboot,
-		restore_and_fail, remove_home, change_volume,
+		restore_and_fail, remove_home,          change_volume,
 	};
 
 	(void)unused;
-	shop = (struct shop){ .version = 1, .volume = STR("shop_rows"), .web_has_volume = year_chance(2) };
+	shop = (struct shop){ .version = 1,
+		              .volume = STR("shop_rows"),
+		              .web_has_volume = year_chance(2) };
 	settle();
 	hosts_provide();
 	put(&db, NULL, 1);

@@ -70,21 +70,22 @@ static int overdue_report(struct problem_search *q, struct problem p, const stru
                           struct err *e)
 {
 	struct str volume = s->rerun.volume;
-	struct str data = volume.n ? arena_printf(q->a, "volume %.*s", STR_ARG(volume))
-	                           : STR("the project");
+	struct str data =
+		volume.n ? arena_printf(q->a, "volume %.*s", STR_ARG(volume)) : STR("the project");
 	struct service_progress progress;
 
 	if (service_progress_read(q->t, q->a, s, &progress, e))
 		return -1;
 	p.level = PROBLEM_CRITICAL;
 	p.wait = WAIT_NONE;
-	problem_reportf(q, p,
-	                "%s has other data now, and this migration has not succeeded since: %.*s. The "
-	                "services that wait for it stay down. It is tried again by "
-	                "itself; see `docker service logs %.*s`, and mend the cause, deploy a "
-	                "version that works, or restore a snapshot of `triton project show %.*s`",
-	                data.p, STR_ARG(progress.message), STR_ARG(s->spec.name),
-	                STR_ARG(service_project(&s->spec)));
+	problem_reportf(
+		q, p,
+		"%s has other data now, and this migration has not succeeded since: %.*s. The "
+		"services that wait for it stay down. It is tried again by "
+		"itself; see `docker service logs %.*s`, and mend the cause, deploy a "
+		"version that works, or restore a snapshot of `triton project show %.*s`",
+		data.p, STR_ARG(progress.message), STR_ARG(s->spec.name),
+		STR_ARG(service_project(&s->spec)));
 	return 0;
 }
 

@@ -222,7 +222,7 @@ struct service {
 	bool removed; /* clients see it no more; the record goes with its last task */
 	int64_t stop_phase;
 	struct field_time stop_asked; /* while it waits: of it, or last of another in its project */
-	bool guarded; /* by `triton fwrule guard` on a task: so is each later one */
+	bool guarded;                 /* by `triton fwrule guard` on a task: so is each later one */
 	bool firm; /* it was created under the terms for tenants (store/container/booking.h) */
 	struct str unknown;
 };

@@ -12,9 +12,9 @@ struct service_progress {
 	/* It has ended with status 0, and is done. For the clients that know no better, `failed` is
 	 * set all the same, and `state` is "failed". */
 	bool finished;
-	bool held;     /* a task may not start yet; `message` says what it waits for */
-	bool compose;  /* it follows Compose's rules */
-	bool stopping; /* a task uses its grace period */
+	bool held;          /* a task may not start yet; `message` says what it waits for */
+	bool compose;       /* it follows Compose's rules */
+	bool stopping;      /* a task uses its grace period */
 	struct str due_for; /* a migration is under way, or failing, for the data of this volume */
 	struct str schedule, zone;
 	struct field_time last_run, next_run;

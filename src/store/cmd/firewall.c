@@ -125,7 +125,7 @@ COMMAND(cmd_firewall_set)
 	struct container ct = { 0 };
 
 	if (container_load(c, q->id, &ct, e) || firewall_guard(c, &ct, q->enabled, e) ||
- (ct.task.id.n && service_guard(c, ct.task.service, q->enabled, e)))
+	    (ct.task.id.n && service_guard(c, ct.task.service, q->enabled, e)))
 		return -1;
 	return event_container(c, &ct, q->enabled ? "enable_firewall" : "disable_firewall", NULL,
 	                       e);

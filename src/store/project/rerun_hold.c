@@ -158,10 +158,10 @@ static int hold_follow(struct command_env *c, struct service *s, struct rerun_ro
 	if (!rerun_is_due(s))
 		s->rerun.overdue = job && job->rerun.overdue;
 	if (job)
-		s->held = arena_printf(c->a, "it waits for the migration %.*s, which %s",
-		                       STR_ARG(job->spec.name),
-		                       job->rerun.overdue ? "has not succeeded on the present data"
-		                                          : "runs again since the data has changed");
+		s->held = arena_printf(
+			c->a, "it waits for the migration %.*s, which %s", STR_ARG(job->spec.name),
+			job->rerun.overdue ? "has not succeeded on the present data"
+					   : "runs again since the data has changed");
 	if (rerun_is_due(s) && job_obstacle(c, s, round, &s->held, e))
 		return -1;
 	return was_held == (s->held.n > 0) ? 0 : containers_hold(c, s, e);

@@ -3,9 +3,9 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/account/rbac.h"
 #include "model/door/route_labels.h"
 #include "model/node/failover.h"
-#include "model/account/rbac.h"
 #include "model/service/template.h"
 #include "model/volume/binds.h"
 #include "store/backup/restored.h"
@@ -233,7 +233,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 		return -1;
 	worker_fence(c->a, r, t, &ct);
 	if (complete(c, r->service, t, &ct, e) ||
- (r->service->guarded && firewall_guard(c, &ct, true, e)))
+	    (r->service->guarded && firewall_guard(c, &ct, true, e)))
 		return -1;
 	t->container = ct.id;
 	t->node = ct.node;

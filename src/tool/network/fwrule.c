@@ -191,7 +191,8 @@ static int guard(struct admin *c, char **word, struct err *e)
 	if (change(c, "PUT", CONTAINERS "/", word[0], "", e))
 		return -1;
 	if (!c->json)
-		fputs("triton fwrule: a service keeps the guard for all its tasks. Any other container "
+		fputs("triton fwrule: a service keeps the guard for all its tasks. Any other "
+		      "container "
 		      "that replaces this one is guarded only if it has the label " LABEL_FIREWALL
 		      "=on\n",
 		      stderr);

@@ -287,7 +287,8 @@ TEST(plan_runs_an_unchanged_migration_on_another_volume)
 	CHECK_INT(job.action, ACTION_RUN);
 	CHECK_STR(str_of(step_changes_text(&a, &job)), "db gets other data");
 	json_set(&a, w.services, "p_s0", NULL);
-	CHECK_INT(release_plan(&a, &stack, shop_of(&a, "old"), false).steps.v[1].action, ACTION_RUN);
+	CHECK_INT(release_plan(&a, &stack, shop_of(&a, "old"), false).steps.v[1].action,
+	          ACTION_RUN);
 }
 
 TEST(release_that_is_too_large_or_of_another_project_is_refused)

@@ -485,9 +485,8 @@ TEST(rerun_that_fails_keeps_the_site_down_and_is_a_problem_until_it_succeeds)
 	CHECK(progress("web").failed && !progress("web").held);
 	CHECK(str_contains(progress("web").message, "migrate, which has not succeeded"));
 	CHECK(progress("migrate").failed && !progress("migrate").settled);
-	CHECK(strstr(
-		reader_problems(view, &f.a, f.account),
-		"job migrate: volume rows has other data now, and this migration has not"));
+	CHECK(strstr(reader_problems(view, &f.a, f.account),
+	             "job migrate: volume rows has other data now, and this migration has not"));
 	CHECK(str_contains(progress("migrate").message, "non-zero exit (3)"));
 	job_status = 0;
 	rounds(30, NS_PER_SECOND);
@@ -551,7 +550,8 @@ static bool is_fenced(const char *name, int replicas, const char *exposed)
 	q.spec.name = str_of(name);
 	q.template.container.mounts.n = 0;
 	if (exposed)
-		pairs_add(&f.a, &q.template.container.config.exposed_ports, str_of(exposed), STR(""));
+		pairs_add(&f.a, &q.template.container.config.exposed_ports, str_of(exposed),
+		          STR(""));
 	put(q);
 	READ(KEY_CONTAINER, container, all);
 	REQUIRE(FIND_BY(&all, config.image, q.spec.name));
