@@ -349,6 +349,7 @@ test_an_open_transfer_ends_with_the_right_that_admitted_it() {
 	allow_or_deny denied Deny ann
 	until_is 10 "10000 10001 10002 10003" open_ports
 	is "$(download_end survivor)" whole
+	has "$(manta /ann/stor/denied/big)" "the policy of bucket denied denies s3:GetObject"
 
 	# An upload that is complete before its connection is closed is not stored either.
 	is "$(s3_curl /drop -X PUT -H 'x-amz-acl: public-read-write')" 200

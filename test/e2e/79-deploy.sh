@@ -434,7 +434,7 @@ test_an_update_names_what_it_costs_and_waits_for_dependencies() {
 	V=2 exits 0 deploy
 	has "$out" "app *pauses, since it writes to /data"
 	has_not "$out" "connections fail"
-	has "$("$TRITON" fwrule guarded --json --as me)" "$(docker ps -lqf name=chain_proxy)"
+	has "$("$TRITON" fwrule containers --json --as me)" "$(docker ps -lqf name=chain_proxy)"
 	local opened updated
 	opened=$(in_service app 'stat -c %Y /data/version')
 	updated=$(date +%s -d "$(docker inspect -f '{{.Created}}' "$(docker ps -lqf name=chain_proxy)")")

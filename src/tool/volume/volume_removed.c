@@ -5,6 +5,7 @@
 #include "model/volume/binds.h"
 #include "model/volume/migration.h"
 #include "model/volume/removed_volume.h"
+#include "tool/verbs.h"
 
 #include <errno.h>
 
