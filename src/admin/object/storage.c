@@ -55,6 +55,8 @@ static int buckets_report(struct view_txn *t, struct arena *a, const struct blob
 
 		*n = node_report(&(struct holders){ 0 }, &h, groups);
 		n->state = str_eq(h.id, out->settings.bucket) ? STR("current") : STR("former");
+		if (all.v[i].inherited)
+			n->state = STR("read-only");
 		n->versioned = all.v[i].versioned;
 	}
 	return 0;

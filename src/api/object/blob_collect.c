@@ -8,6 +8,7 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "model/backup/backup.h"
+#include "model/object/bucket.h"
 #include "os/proc.h"
 #include "store/view_records.h"
 
@@ -33,6 +34,8 @@ static int garbage_due(struct objects o, struct str holder, struct str first, in
 	if (view_begin(o.api->view, &t, e) ||
 	    view_get(&t, o.a, STR(KEY_BACKUP), backup_status_fields, &backup, e) < 0)
 		return -1;
+	if (holder_is_bucket(holder) && !bucket_is_writable(&t, o.a, holder))
+		return 0;
 	before_ns = MIN(before_ns, backup_hold_ns(&backup, agreed_known_ns()) - 1);
 	for (int wrapped = 0, seen = 0; wrapped < 2; wrapped++) {
 		if (view_scan_from(&t, &s, prefix, wrapped ? prefix : start, e))

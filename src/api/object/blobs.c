@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/node/room.h"
+#include "model/object/bucket.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -32,6 +33,14 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
 	return 0;
 }
 
+bool bucket_is_writable(struct view_txn *t, struct arena *a, struct str id)
+{
+	struct bucket b = { 0 };
+
+	return view_get(t, a, key_make(a, KEY_BUCKET, id), bucket_public_fields, &b, NULL) > 0 &&
+	       !b.inherited;
+}
+
 int storage_view_read(struct view_txn *t, struct arena *a, struct storage_view *out, struct err *e)
 {
 	struct nodes nodes = { 0 };
@@ -42,6 +51,8 @@ int storage_view_read(struct view_txn *t, struct arena *a, struct storage_view *
 	found = view_get(t, a, STR(KEY_STORAGE), storage_fields, &out->settings, e);
 	if (found < 0 || view_cluster(t, a, &dc, e) < 0 || view_nodes(t, a, &nodes, e))
 		return -1;
+	if (out->settings.bucket.n && !bucket_is_writable(t, a, out->settings.bucket))
+		out->settings.bucket = STR_NONE;
 	out->generation = dc.generation.n ? dc.generation : dc.id;
 	for (size_t i = 0; i < nodes.n; i++) {
 		struct holder *h = holders_add(a, &out->holders, &nodes.v[i]);

@@ -74,6 +74,7 @@ struct storage_view {
 	struct str generation;
 };
 
+bool bucket_is_writable(struct view_txn *t, struct arena *a, struct str id);
 int storage_view_read(struct view_txn *t, struct arena *a, struct storage_view *out, struct err *e);
 int blob_groups_read(struct view_txn *t, struct arena *a, struct blob_groups *out, struct err *e);
 /* These have a transaction of their own. */

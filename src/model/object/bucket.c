@@ -9,5 +9,6 @@ const struct field bucket_fields[] = {
 	FIELD(5, bucket, region, "region", 0),
 	FIELD(6, bucket, key_id, "key_id", 0),
 	FIELD(7, bucket, versioned, "versioned", 0),
+	FIELD(8, bucket, inherited, "inherited", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };

@@ -12,6 +12,7 @@
 struct bucket {
 	struct str id, url, region, key_id, secret;
 	struct str ca;  /* PEM */
+	bool inherited; /* from a backup, whose data center may still use it: it is only read */
 	bool versioned; /* when it was set, a deletion there freed nothing */
 	struct str
 		sealed; /* in the state, in place of `secret` (model/account/sealed_credential.h) */

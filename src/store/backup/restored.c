@@ -8,6 +8,7 @@
 #include "model/container/reach.h"
 #include "model/keys.h"
 #include "model/network/serial.h"
+#include "model/object/bucket.h"
 #include "store/state_walk.h"
 #include "store/txn.h"
 #include "store/view_records.h"
@@ -141,12 +142,24 @@ static int mark_backup(struct arena *a, struct str *val, struct str data, struct
 	return 0;
 }
 
+static int mark_bucket(struct arena *a, struct str *val, struct err *e)
+{
+	struct bucket b = { 0 };
+
+	if (rec_decode(a, *val, bucket_fields, &b, e))
+		return -1;
+	b.inherited = true;
+	*val = rec_encode_arena(a, bucket_fields, &b);
+	return 0;
+}
+
 int restored_mark(struct arena *a, struct str key, struct str *val, struct str node,
                   int64_t made_ns, struct str data, struct err *e)
 {
 	if ((str_starts(key, STR(KEY_IMAGE "/")) && mark_image(a, val, node, e)) ||
 	    (str_is(key, KEY_CLUSTER) && mark_cluster(a, val, node, made_ns, e)) ||
 	    (str_is(key, KEY_BACKUP) && mark_backup(a, val, data, e)) ||
+	    (str_starts(key, STR(KEY_BUCKET "/")) && mark_bucket(a, val, e)) ||
 	    (str_starts(key, STR(KEY_VOLUME "/")) && mark_volume(a, val, e)) ||
 	    (str_starts(key, STR(KEY_CONTAINER "/")) &&
 	     mark_container(a, val, made_ns, data.n > 0, e)))

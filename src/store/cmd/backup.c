@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/backup/backup_rotation.h"
+#include "model/object/bucket.h"
 #include "store/cmd.h"
 #include "store/project/project.h"
 
@@ -139,6 +140,21 @@ static int read_back(struct command_env *c, struct backup_status *s, const struc
 	return 0;
 }
 
+/* Who resumes the same schedule after a restore says that the original is gone. */
+static int buckets_claim(struct command_env *c, struct err *e)
+{
+	struct buckets all = { 0 };
+
+	if (record_list(c, STR(KEY_BUCKET "/"), bucket_fields, sizeof *all.v, &all, e))
+		return -1;
+	for (struct bucket *b = all.v; b < all.v + all.n; b++) {
+		b->inherited = false;
+		if (txn_put(c->t, key_make(c->a, KEY_BUCKET, b->id), bucket_fields, b, e))
+			return -1;
+	}
+	return 0;
+}
+
 static int step(struct command_env *c, struct backup_status *s, const struct backup_step *q,
                 struct err *e)
 {
@@ -156,6 +172,8 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		return copies_remove_unrestored(c, e);
 	}
 	if (str_is(q->action, "scheduled")) {
+		if (s->inherited && is_of_schedule(s, q) && buckets_claim(c, e))
+			return -1;
 		former_note(&s->scheduled, q);
 		schedule_note(s, q->place);
 		return 0;

@@ -4,6 +4,8 @@
 #include "cluster/engine.h"
 #include "codec/rec.h"
 #include "model/image/image.h"
+#include "model/object/bucket.h"
+#include "store/backup/restored.h"
 #include "store/db.h"
 #include "store/snapshot.h"
 #include "store/txn.h"
@@ -178,4 +180,17 @@ TEST(snapshots_of_logs_and_later_formats_are_refused)
 	CHECK_ERR(backup_check(file, &a, &h, &revision, &e), e, "made by a later build (9.9)");
 	snapshot_with(test_dir(), 0);
 	CHECK_ERR(backup_check(file, &a, &h, &revision, &e), e, "not a backup");
+}
+
+TEST(restore_leaves_an_external_bucket_to_the_original)
+{
+	auto_arena arena = ARENA_INIT;
+	struct bucket was = { STR("s3:1"), .sealed = STR("key") }, now = { 0 };
+	struct str val = rec_encode_arena(&arena, bucket_fields, &was);
+	struct err why;
+
+	REQUIRE_OK(restored_mark(&arena, STR(KEY_BUCKET "/s3:1"), &val, STR("n"), 1, STR_NONE, &why), why);
+	REQUIRE_OK(rec_decode(&arena, val, bucket_fields, &now, &why), why);
+	CHECK(now.inherited);
+	CHECK_STR(now.sealed, "key");
 }
