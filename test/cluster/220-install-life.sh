@@ -174,6 +174,7 @@ test_a_restore_fails_if_a_service_stays_down() {
 	servers_lose 1
 	out=$(triton_install --yes --restore $BUCKET $N2 2>&1 || echo "status $?")
 	has "$out" "these services do not run: deploy/pinned" "The change of servers is complete." "status 1"
+	has "$out" "account deploy gets in with the key"
 }
 
 context_host() { laptop docker context inspect -f '{{.Endpoints.docker.Host}}' triton-deploy; }

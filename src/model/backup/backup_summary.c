@@ -17,5 +17,6 @@ const struct field backup_summary_fields[] = {
 	FIELD_LIST(8, backup_summary, nodes, "nodes", 0, node_fields, struct node),
 	FIELD_LIST(9, backup_summary, trees, "trees", 0, backup_tree_fields, struct backup_tree),
 	FIELD(10, backup_summary, other_bytes, "other_bytes", 0),
+	FIELD(11, backup_summary, keys, "keys", 0),
 	FIELD_END,
 };

@@ -16,6 +16,7 @@ struct backup_summary {
 	bool has_door;
 	struct nodes nodes;
 	LIST_OF(struct backup_tree) trees;
+	struct strs keys;    /* for people: who gets in, and with which key */
 	int64_t other_bytes; /* of objects and images */
 };
 extern const struct field backup_summary_fields[];

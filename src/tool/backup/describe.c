@@ -4,6 +4,8 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
+#include "model/account/account.h"
+#include "model/account/rbac.h"
 #include "model/backup/backup_summary.h"
 #include "model/door/door.h"
 #include "model/keys.h"
@@ -19,7 +21,41 @@ struct reading {
 	struct arena *a;
 	struct backup_summary out;
 	struct door door;
+	struct rbac_entries users;
+	LIST_OF(struct account_key) keys;
 };
+
+static int access_note(struct reading *r, struct str key, struct str val, struct err *e)
+{
+	struct account_key k = { 0 };
+	struct rbac_entry user = { 0 };
+
+	if (str_starts(key, STR(KEY_USER "/"))) {
+		if (rec_decode(r->a, arena_str(r->a, val), rbac_entry_fields, &user, e))
+			return -1;
+		ARENA_APPEND(r->a, &r->users, user);
+	} else if (str_starts(key, STR(KEY_ACCOUNT_KEY "/")) ||
+	           str_starts(key, STR(KEY_USER_KEY "/"))) {
+		if (rec_decode(r->a, arena_str(r->a, val), account_key_fields, &k, e))
+			return -1;
+		ARENA_APPEND(r->a, &r->keys, k);
+	}
+	return 0;
+}
+
+static void keys_describe(struct reading *r)
+{
+	for (const struct account_key *k = r->keys.v; k < r->keys.v + r->keys.n; k++) {
+		const struct rbac_entry *user = FIND_BY(&r->users, id, k->user);
+		struct str who =
+			user ? arena_printf(r->a, "user %.*s of ", STR_ARG(user->name)) : STR("");
+
+		strs_add(r->a, &r->out.keys,
+		         arena_printf(r->a, "%saccount %.*s gets in with the key %.*s (%.*s)",
+		                      who.p, STR_ARG(k->account), STR_ARG(k->name),
+		                      STR_ARG(k->sha256)));
+	}
+}
 
 static int record_note(void *ctx, struct str key, struct str val, struct err *e)
 {
@@ -29,7 +65,7 @@ static int record_note(void *ctx, struct str key, struct str val, struct err *e)
 	if (str_is(key, KEY_DOOR))
 		return rec_decode(r->a, arena_str(r->a, val), door_fields, &r->door, e);
 	if (!str_starts(key, STR(KEY_NODE "/")))
-		return 0;
+		return access_note(r, key, val, e);
 	if (rec_decode(r->a, arena_str(r->a, val), node_fields, &n, e))
 		return -1;
 	ARENA_APPEND(r->a, &r->out.nodes, n);
@@ -77,6 +113,7 @@ static int describe(struct restic *repo, struct err *e)
 	r.out.ca_pem = head.ca_cert;
 	r.out.encryption = encryption_state(&contents.cluster);
 	r.out.has_door = r.door.enabled;
+	keys_describe(&r);
 	sizes_note(&r, &from, &contents);
 	admin_print_json(backup_summary_fields, &r.out);
 	return 0;

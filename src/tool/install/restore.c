@@ -91,6 +91,8 @@ static void losses_announce(struct install *i)
 	                 "data center %.*s goes back to backup %.*s; keys that were removed "
 	                 "since then are valid again",
 	                 STR_ARG(b->datacenter), STR_ARG(b->name));
+	for (size_t k = 0; k < b->keys.n; k++)
+		install_announce(i, "%.*s", STR_ARG(table_clean(i->a, b->keys.v[k])));
 	for (size_t k = 0; k < b->trees.n; k++)
 		install_announce(i, "%.*s loses the writes since its last backup, %s ago",
 		                 STR_ARG(b->trees.v[k].name), age.p);

@@ -276,7 +276,7 @@ static struct json *shop_of(struct arena *a, const char *volume)
 TEST(plan_runs_an_unchanged_migration_on_another_volume)
 {
 	auto_arena a = ARENA_INIT;
-	struct world w = { &a, json_make(&a, "{}") };
+	struct world w = { .a = &a, .services = json_make(&a, "{}") };
 	const struct stack stack = { .services = w.services };
 	struct step job;
 
