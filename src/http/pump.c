@@ -224,6 +224,8 @@ static int move_down(struct stream *s)
 		n = read(s->fd, p->scratch + FRAME, p->turn < STEP ? p->turn : STEP);
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			break;
+		if (n < 0 && errno == ECONNRESET && s->mode != PUMP_BOTH) /* its writer has died */
+			return -1;
 		if (n < 0 && errno != EIO && errno != ECONNRESET)
 			log_debug("pump: read", L("errno", errno));
 		if (n <= 0 && s->witness >= 0 && eventfd_read(s->witness, &(eventfd_t){ 0 }))

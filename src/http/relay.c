@@ -26,6 +26,7 @@ struct side {
 	bool       reads, writes;                     /* directions that are still open: from the descriptor, into it */
 	bool       ending;                            /* the last byte is in `pending` */
 	bool       is_socket;
+	bool       was_fed;                           /* then a reset may only mean that those bytes were not wanted */
 	bool       deaf;                              /* nobody takes what is written, but there may be more to read */
 	struct buf pending;
 };
@@ -204,6 +205,11 @@ static void side_read(struct relay *r, int i, bool hung_up)
 	}
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
+	if (n < 0 && errno == ECONNRESET && !s->was_fed) { /* a body says that its writer has died */
+		frame(r, RELAY_CLOSE, i, "!", 1);
+		side_close(s);
+		return;
+	}
 	if (n < 0 || ((hung_up || s->deaf) && s->writes)) {
 		side_lost(r, i);
 		return;
@@ -226,7 +232,7 @@ static int on_frame(struct relay *r, int type, int index, struct str body, struc
 	s = &r->sides[index];
 	if (s->fd < 0)
 		return 0;                             /* crossed with our own close */
-	if (type != RELAY_DATA && r->witness >= 0)
+	if (type != RELAY_DATA && !body.n && r->witness >= 0)
 		eventfd_write(r->witness, 1);
 	if (type == RELAY_CLOSE) {
 		side_close(s);
@@ -240,6 +246,7 @@ static int on_frame(struct relay *r, int type, int index, struct str body, struc
 		return err_set(e, EBADMSG, "a frame of type %d", type);
 	else if (!s->deaf)
 		buf_str(&s->pending, body);
+	s->was_fed |= type == RELAY_DATA;
 	side_write(r, index);
 	return 0;
 }

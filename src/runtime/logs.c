@@ -522,10 +522,15 @@ static _Noreturn void reader_main(struct runtime *rt, struct str account, int di
 	int news = q->follow ? logs_news(box.root) : -1;
 
 	if (errand_begin(&rt->cgroups, account, "triton-logs", (int[]){ out, conn, dir, news }, 4, &e) || sandbox_enter(&box, &e) ||
-	    logs_copy(dir, q, conn, out, news, &e))
+	    logs_copy(dir, q, conn, out, news, &e)) {
 		tell_failure(q, q->undecoded ? -1 : out, &e); /* It would be taken for a part of the file. */
-	else if (q->then)
+		if (q->tty)                           /* there it looks like a line of the log */
+			_exit(1);
+	} else if (q->then) {
 		shim_send(conn, &(struct shim_call){ .op = SHIM_ATTACH, .attach = *q->then }, out, &e); /* it ended meanwhile: so does the stream */
+	}
+	if (q->has_token && read(out, &(char){ 0 }, 1) != 1)
+		_exit(1);
 	_exit(0);
 }
 

@@ -16,6 +16,7 @@ struct logs_query {
 	struct log_span from;                         /* nothing before that, if its file is there */
 	bool    undecoded;                            /* only that span, as it is in the file */
 	bool    whole_lines;                          /* only the first piece of a long line gets the time and the details */
+	bool    has_token;                            /* a byte waits in `out`, and is read at the end. Without that, the peer reads ECONNRESET */
 	struct str details_text;                      /* "a=b,c=d", put before each line with `details` */
 	const struct attach_opts *then;               /* attach `out` to the container after it; NULL does not */
 };

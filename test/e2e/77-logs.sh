@@ -147,3 +147,15 @@ test_long_command_and_details() {
 	done
 	docker rm -f long wide >/dev/null
 }
+
+test_logs_fails_if_its_reader_dies() {
+	local follower
+	docker run -d --name talker busybox sh -c 'echo one; sleep 99'
+	docker logs -f talker >"$TMP/followed" 2>&1 &
+	follower=$!
+	wait_for 10 grep -q one "$TMP/followed"
+	kill -KILL "$(pgrep -n -P "$(role_pid node)" -x triton-logs)"
+	if wait "$follower"; then fail "the log has looked complete"; fi
+	is "$(docker logs talker)" one
+	docker rm -f talker
+}

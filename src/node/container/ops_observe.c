@@ -64,7 +64,10 @@ int op_logs(struct ipc_req *r, void *in, struct err *e)
 	lq.follow = conn >= 0;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds))
 		return err_sys(e, "socketpair");
+	lq.has_token = q->whole_lines && write(fds[1], "", 1) == 1;
 	pid = logs_serve(&n->rt, q->account, q->id, &lq, conn, fds[0], e);
+	if (pid == 0 && lq.has_token && read(fds[0], &(char){ 0 }, 1) != 1)
+		pid = err_sys(e, "end an empty log");
 	close(fds[0]);
 	if (pid >= 0)
 		ipc_reply(r, log_span_fields, &span, &fds[1], 1);
