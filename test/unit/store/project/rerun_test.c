@@ -523,9 +523,12 @@ TEST(rerun_follows_another_volume_that_a_service_gets_outside_a_deploy)
 	struct service_put q;
 
 	open_shop();
+	put(DB(0));
+	started();
 	q = with_replicas(spec("db", "db2", ""), 1);
 	q.template.container.mounts.v->name = STR("empty");
 	put(q);
+	CHECK(service("migrate").rerun.due.ns);
 	CHECK_STR(started(), "db v1");
 }
 
