@@ -17,6 +17,9 @@ __attribute__((constructor(101))) static void protect_relro(void)
 	uintptr_t base = (uintptr_t)&__ehdr_start, from, to;    /* linked at address 0 */
 
 	for (i = 0; i < n; i++) {
+		/* The first segment has the table of relocations, which nobody reads again. */
+		if (h[i].p_type == PT_LOAD && h[i].p_vaddr == 0 && h[i].p_flags == PF_R)
+			madvise((void *)(base + page), h[i].p_memsz > page ? h[i].p_memsz - page : 0, MADV_DONTNEED);
 		if (h[i].p_type != PT_GNU_RELRO)
 			continue;
 		from = (base + h[i].p_vaddr) & -page;
