@@ -46,7 +46,7 @@ bool login_is_reserved(struct str login)
 {
 	return str_lists(STR("abuse admin administrator api billing hostmaster mail my "
 	                     "ns " OPERATOR_ACCOUNT " portal postmaster root s3 security support "
-	                                            "system triton webmaster www"),
+	                     "system triton webmaster www"),
 	                 ' ', login) ||
 	       str_starts(login, STR("ns-")) || str_starts(login, STR("triton-"));
 }

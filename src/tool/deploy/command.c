@@ -26,7 +26,7 @@ const char deploy_usage[] =
 	"Without -f, --env-file and --profile, it uses those of the last deploy.\n"
 	"A project with a host name opens no port. One without opens those of its file, except\n"
 	"those of an override file, and the usual ones of databases, caches, queues and "
-        "debuggers.\n"
+	"debuggers.\n"
 	"With SERVICE, it deploys only that and what it depends on, and leaves the others alone.\n"
 	"\n"
 	"It needs the docker command with Compose 2.20 or later, but no Docker daemon.\n"

@@ -185,7 +185,7 @@ static int network_who(struct admin *c, char **word, struct err *e)
 		return err_set(
 			e, ENOENT,
 			"no account is known to have had %s%s%s%s; %s. Records are kept for %d "
-		        "days",
+			"days",
 			word[0], c->port ? " port " : "", c->port ?: "",
 			c->at ? " at that time" : "",
 			c->port ? "with tenants on, only the node's own programs use other ports"
