@@ -79,7 +79,7 @@ static bool is_backed(struct command_env *c, const struct account_invitation *it
 {
 	struct account by = { 0 };
 
-	account_get(c, it->by, &by, NULL);
+	account_get(c, it->by, &by, &(struct err){ 0 });
 	return by.operator_ && account_is_open(&by) && by.created.ns <= it->created.ns;
 }
 
