@@ -14,7 +14,7 @@ struct archive_info {                                 /* as Docker's path stat *
 };
 uint32_t archive_go_mode(uint32_t st_mode);
 
-struct archive_put { bool no_overwrite_dir_non_dir, copy_uid_gid; };
+struct archive_put { bool no_overwrite_dir_non_dir, copy_uid_gid; int64_t room; }; /* room: bytes of files that no quota holds back; 0: any */
 
 /* `init`: pid of the container's init, 0: stopped. All fork; `pid` is the child (the caller reaps it).
  * How it went comes on `report` (SOCK_SEQPACKET end) for archive_result(), so an event loop can wait for it: a container that was never started

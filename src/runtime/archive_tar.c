@@ -465,17 +465,25 @@ static void date_dirs(const struct input *in)
 	}
 }
 
+static int room_take(const struct tree_put *how, const struct tar_entry *t, int64_t *taken, struct err *e)
+{
+	if (!how->how.room || (*taken += t->size) <= how->how.room)
+		return 0;
+	return err_set(e, ENOSPC, "no space left: the account has room for %lld MiB on this disk; `triton status` says why", (long long)(how->how.room >> 20));
+}
+
 int tree_read_into(int dest, const struct tree_put *how, struct source from, struct err *e)
 {
 	struct input in = { .how = how, .dest = dest };
 	struct tar_limits limits = { 0 };
 	struct tar_entry t;
+	int64_t taken = 0;
 	int rc;
 
 	umask(0);
 	in.tar = tar_reader_new(from, &limits);
 	while ((rc = tar_next(in.tar, &t, e)) == 1)
-		if (entry_in(&in, &t, e)) {
+		if (room_take(how, &t, &taken, e) || entry_in(&in, &t, e)) {
 			if (e->code == ENOENT)        /* the archive's fault, not the path's that was asked for */
 				e->code = EINVAL;
 			rc = -1;

@@ -54,6 +54,7 @@ test_a_limit_counts_files_and_logs_and_not_ceilings() {
 	head -c 3M /dev/urandom >"$C/file"
 	tar -C "$C" -cf "$C/image.tar" file
 	refused "its limit is 50 MiB" bob import "$C/image.tar"
+	refused "no space left" bob cp "$C/file" idle:/
 	refused "delete files first" operator volume set large size=10m --account bob
 
 	bob exec idle true
@@ -62,7 +63,7 @@ test_a_limit_counts_files_and_logs_and_not_ceilings() {
 	bob rm -f writer
 	bob run --rm -v large:/d bb:1 sh -c 'rm -f /d/*'
 	until_is 20 "" critical bob
-	has "$(operator volume set large size=10m --account bob)" "has size=10m and"
+	has "$(operator volume set large size=10m --account bob)" "has size=10m, "
 	is "$(bob volume inspect -f '{{.Options.size}}' large)" 10m
 	bob container prune -f
 	bob volume prune -af
@@ -89,6 +90,7 @@ test_the_account_that_fills_a_disk_pays_and_a_small_one_loses_nothing() {
 	until_is 40 "removed volume old snapshots data" eval 'lost bob | grep -oE "removed volume old|snapshots data" | xargs'
 	until_is 10 1 snapshots bob
 	is "$(state_of diary)" running
+	refused "has had its share" bob import "$C/busybox.tar"
 
 	is "$(critical ann)$(lost ann)" ""
 	(($(snapshots ann) >= had)) || fail "ann has lost a snapshot"

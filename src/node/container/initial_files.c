@@ -76,7 +76,7 @@ static int worker_start(struct local *l, struct view_txn *t, struct str archive,
 	auto_arena a = ARENA_INIT;
 	struct initial_chunk last = { 0 };
 	auto_fd tar = open_archive(l, t, &a, archive, &last, e);
-	struct archive_put how = { last.no_overwrite_dir_non_dir, last.copy_uid_gid };
+	struct archive_put how = { last.no_overwrite_dir_non_dir, last.copy_uid_gid, 0 };
 	struct runtime_spec spec;
 	pid_t child;
 	int report;

@@ -122,10 +122,12 @@ int op_archive_get(struct ipc_req *r, void *in, struct err *e)
 	return -1;
 }
 
+#define COPY_ALWAYS (64 << 10)                        /* bytes: Compose copies configs into a container before it starts it */
+
 int op_archive_put(struct ipc_req *r, void *in, struct err *e)
 {
 	struct archive_call *q = in;
-	struct archive_put how = { q->no_overwrite_dir_non_dir, q->copy_uid_gid };
+	struct archive_put how = { q->no_overwrite_dir_non_dir, q->copy_uid_gid, 0 };
 	struct runtime_spec s;
 	auto_fd tar = ipc_msg_take(r->msg, 0);
 	pid_t init, child;
@@ -135,7 +137,11 @@ int op_archive_put(struct ipc_req *r, void *in, struct err *e)
 		return err_set(e, EBADMSG, "an archive without a descriptor");
 	if (node_of(r)->stopping)                     /* a volume's last snapshot would lack the files */
 		return err_set(e, EAGAIN, "the container's node is shutting down; try again when it is back");
-	if (node_files_of(r, q->account, q->id, &s, &init, e) || archive_put(&node_of(r)->rt, &s, init, q->path, &how, tar, &report, &child, e))
+	if (node_files_of(r, q->account, q->id, &s, &init, e))
+		return -1;
+	if (!node_of(r)->rt.quotas && s.disk_room)
+		how.room = s.disk_room + COPY_ALWAYS;
+	if (archive_put(&node_of(r)->rt, &s, init, q->path, &how, tar, &report, &child, e))
 		return -1;
 	return archive_later(r, report, NULL, -1, e);
 }

@@ -1,4 +1,5 @@
 /* Images on this node: jobs for image/host.h, their results to the state, layers that nobody uses any more. */
+#include "node/volume/disk_holders.h"
 #include "node/node.h"
 
 #include "base/clock.h"
@@ -229,6 +230,9 @@ static int start_job(struct node_role *n, struct image_job *job, struct err *e)
 
 	if (job->progress < 0 || ((job->kind == IMAGE_LOAD || job->kind == IMAGE_IMPORT || job->kind == IMAGE_FETCH) && job->input < 0))
 		return err_set(e, EBADMSG, "an image operation without its descriptors");
+	if ((job->kind == IMAGE_LOAD || job->kind == IMAGE_IMPORT || job->kind == IMAGE_COMMIT || job->kind == IMAGE_PULL) &&
+	    disk_holder_check_not_stopped(job->call->account, e))
+		return -1;
 	if (image_job_brings(job->kind) && owned(n, &a, job->call, &layers, &job->known_id, e))
 		return -1;
 	if (job->kind == IMAGE_PULL)

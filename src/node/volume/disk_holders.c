@@ -11,6 +11,7 @@
 #include "node/volume/disk_holder.h"
 #include "store/view_records.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
@@ -367,6 +368,18 @@ bool disk_holder_pays(struct str account)
 	const struct disk_holder *h = map_get(&self.holders, account);
 
 	return h && h->share.pays;
+}
+
+int disk_holder_check_not_stopped(struct str account, struct err *e)
+{
+	const struct disk_holder *h = map_get(&self.holders, account);
+
+	if (!h || !h->is_stopped)
+		return 0;
+	return err_set(e, ENOSPC,
+	               "no space left: this node's disk is nearly full, and account %.*s has had "
+	               "its share of it; delete files first",
+	               STR_ARG(account));
 }
 
 bool disk_holder_is_large(struct str account)

@@ -14,6 +14,9 @@ void disk_holders_open(struct node_role *n);
 /* For something that is about to write for the account, as in struct runtime_spec. */
 int64_t disk_holder_room(struct view_txn *t, struct str account);
 
+/* For what no quota holds back, such as an image. ENOSPC if its files here cannot grow. */
+int disk_holder_check_not_stopped(struct str account, struct err *e);
+
 /* Something of the account has ended or was removed, or a volume has a new ceiling. */
 void disk_holder_changed(struct str account, bool is_resized);
 
