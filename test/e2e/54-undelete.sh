@@ -136,6 +136,7 @@ test_they_stay_within_the_disk_limit_and_an_account_at_its_limit_can_undelete() 
 	wait_for 20 lists .state "kept kept"
 	limit 12m
 	is "$(listed .name)" new
+	has "$("$TRITON" status --run-dir "$RUN")" "old*cannot be undeleted"
 	volume undelete new
 	small volume rm new
 	wait_for 20 lists .state kept

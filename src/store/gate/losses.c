@@ -408,6 +408,15 @@ static int restore_review(struct review *r, const struct change *change, struct 
 	return 0;
 }
 
+/* Only removed_trim() purges in these commands. A busy CI would fill the list with anonymous ones.
+ */
+static bool is_over_limit(const struct review *r, const struct removed_volume *it)
+{
+	return str_is(it->reason, REASON_REMOVED) && !it->volume.anonymous &&
+	       (r->cmd == CMD_ACCOUNT_LIMIT ||
+	        (r->cmd == CMD_REMOVED_REPORT && !((const struct removed_report *)r->in)->missing));
+}
+
 /* The files that a lost node has brought back are in no snapshot, and an earlier loss has offered
  * them to their owner. So their end is a loss too, unless their time is over. So is that of any
  * removed volume that goes for room, except the old copy of one that has moved. */
@@ -419,6 +428,15 @@ static int removed_review(struct review *r, const struct change *change, struct 
 
 	if (change_before(r->all, change, removed_volume_fields, &it, e) < 0)
 		return -1;
+	if (!txn_has(r->c->t, change->key) && is_over_limit(r, &it)) {
+		l.account = it.volume.account;
+		l.name = it.volume.name;
+		l.cause = STR(CAUSE_DATACENTER);
+		add(r, l,
+		    "it cannot be undeleted, because the account's removed volumes together exceed "
+		    "its disk limit");
+		return 0;
+	}
 	if (!it.set_aside.ns || txn_has(r->c->t, change->key) || removed_has_expired(r->c, &it))
 		return 0;
 	if (!r->c->actor.n && (by_owner || !str_is(it.reason, REASON_LOST)) &&
