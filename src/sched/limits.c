@@ -163,7 +163,7 @@ int limits_check(const struct account *a, const struct limits *before, const str
 		               STR_ARG(a->login), (long long)l->addresses);
 	if (exceeds(l->memory, before->memory, after->memory))
 		return err_set(e, EPERM, "account %.*s would have %lld MiB of memory, with the stopped containers that keep theirs, and its limit is %lld MiB: "
-		               "use a smaller -m, remove containers, or ask the operator for more", STR_ARG(a->login), mib(after->memory), mib(l->memory));
+		               "use a smaller -m, stop or remove containers, or ask the operator for more", STR_ARG(a->login), mib(after->memory), mib(l->memory));
 	if (exceeds(l->disk, before->disk, after->disk))
 		return err_set(e, EPERM, "account %.*s would store %lld MiB in images, containers, volumes and logs, and its limit is %lld MiB: "
 		               "remove some, or ask the operator for more", STR_ARG(a->login), mib(after->disk), mib(l->disk));

@@ -105,7 +105,8 @@ static void paused_report(struct problem_search *s, const struct disk_holding *i
 		                          .level = PROBLEM_CRITICAL },
 			"it was paused because its files grew fastest, and %s. It goes on by "
 			"itself when "
-			"there is room. To delete files in it, first run `docker unpause %.*s`",
+			"there is room. Delete files in its volumes with another container, or "
+			"remove it; `docker unpause %.*s` lasts only until it writes more",
 			cause.p, STR_ARG(c.name));
 }
 

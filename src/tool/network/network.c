@@ -188,7 +188,8 @@ static int network_who(struct admin *c, char **word, struct err *e)
 			"days",
 			word[0], c->port ? " port " : "", c->port ?: "",
 			c->at ? " at that time" : "",
-			c->port ? "with tenants on, only the node's own programs use other ports"
+			c->port ? "with tenants on, only the node's own programs connect out from "
+				  "other ports"
 				: "for a node's address, give the source port with --port",
 			ADDRESS_USE_DAYS);
 	for (const struct address_use *use = all.v; use < all.v + all.n; use++) {

@@ -296,7 +296,11 @@ static int set(struct admin *c, char **word, struct err *e)
 			"finish the upgrade",
 			word[0]);
 	admin_report(c, "Volume %s has %s%s.", word[0],
-	             size.n ? arena_printf(a, "size=%.*s and ", STR_ARG(size)).p : "",
+	             size.n ? arena_printf(a,
+	                                   "size=%.*s, which takes a node with disk quotas, and ",
+	                                   STR_ARG(size))
+	                              .p
+	                    : "",
 	             snapshot_schedule_text(a, &v.options).p);
 	fflush(stdout);
 	if (volume_fails_over(&v.options))
