@@ -142,7 +142,7 @@ $B/obj/%.o: %.c Makefile | $(VENDOR)
 	$Q$(CC) $(CFLAGS) $(WARN) $(if $(filter test/%,$<),-Itest) -c -o $@ $<
 
 # These wait for the network or the disk; their hot loops are in src/codec and the libraries.
-$(foreach folder,tool admin deploy boot check serve cloud,$B/obj/src/$(folder)/%.o): private CFLAGS += -Os
+$(foreach folder,tool admin deploy boot check serve cloud web,$B/obj/src/$(folder)/%.o): private CFLAGS += -Os
 
 # Optimizing the unit tests takes longer than it saves. These two warnings need the optimizer.
 $(UNITS): private CFLAGS += -O0 -Wno-maybe-uninitialized -Wno-format-truncation
