@@ -30,6 +30,30 @@ held_mib() { operator account show bob --json | jq '.held.disk / 1048576 | floor
 snapshots() { operator volume snapshots data --account "$1" --json | jq length; }
 WRITER='while busybox fallocate -l 8M /d/$((n += 1)); do sleep 0.05; done; sleep 1000'
 
+test_five_services_and_six_volumes_fit_a_new_tenant() {
+	local compose=$ROOT/build/cache/debian-clients/usr/libexec/docker/cli-plugins/docker-compose
+	local -x DOCKER_CONFIG=$C/wiki
+	[ -x "$compose" ] || skip "there is no current Compose"
+	shortage_begin
+	mkdir -p "$C/wiki/cli-plugins"
+	ln -s "$compose" "$C/wiki/cli-plugins"
+	account cat
+	operator account limit cat --containers 50 --memory 8g --disk 25g --addresses 4
+	cat >"$C/wiki/compose.yaml" <<-'END'
+		x-box: &box {image: "bb:1", init: true, command: sleep 900}
+		services:
+		  db: {<<: *box, volumes: [db:/db]}
+		  queue: {<<: *box, volumes: [queue:/queue]}
+		  search: {<<: *box, volumes: [index:/index]}
+		  web: {<<: *box, volumes: [data:/data, media:/media, export:/export]}
+		  converter: *box
+		volumes: {db: {}, queue: {}, index: {}, data: {}, media: {}, export: {}}
+	END
+	as cat compose -f "$C/wiki/compose.yaml" up -d
+	is "$(as cat ps -q | wc -l)" 5
+	operator account rm cat --force --yes
+}
+
 test_a_limit_counts_files_and_logs_and_not_ceilings() {
 	local i
 	shortage_begin
