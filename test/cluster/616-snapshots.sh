@@ -184,6 +184,32 @@ test_get_writes_a_file_or_a_directory() {
 	is "$(operator volume get data@first file --account ann | tar xO)" data
 }
 
+test_get_without_a_label_is_of_one_instant_and_needs_no_room() {
+	local dir now=$C/now
+	begin data 8
+	trap 'operator account limit ann --storage none --disk none >/dev/null' EXIT
+	laptop volume set data snapshot=off
+	# The first file is never behind the last.
+	ann run -d --name writer -v data:/d bb:1 sh -c \
+		'cd /d; while :; do i=$((i + 1)); for f in a z; do echo $i >t; mv t $f; done; done'
+	until_ok 20 test -e "$dir/z"
+	operator account limit ann --storage 1m --disk 9m
+	refused "limit" laptop volume snapshot data
+	mkdir "$now"
+	laptop volume get data | tar x -C "$now"
+	cmp "$dir/big" "$now/big"
+	[[ $(($(<"$now/a") - $(<"$now/z"))) = [01] ]]
+	ann rm -f writer
+	echo later >"$dir/a"
+	is "$(laptop volume get data a | tar xO)" later
+	refused 'data has no file "b"' laptop volume get data b
+	refused "no such volume" laptop volume get nosuch
+	refused "no such volume" operator volume get data
+	laptop volume get data | head -c 1 >/dev/null || true
+	is "$(laptop volume snapshots --json | jq length)" 0
+	until_ok 40 no_blobs
+}
+
 has_snapshot() { [ -n "$(added "$1" "$2")" ]; } # VOLUME LABEL
 
 # Stops the client while it waits, until its snapshot and a later one are taken. Sets $client.

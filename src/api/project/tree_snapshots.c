@@ -177,11 +177,14 @@ static int source_find(struct req *r, struct str volume, struct str name, struct
 
 int tree_snapshot_route(struct req *r, struct str *ref, struct str *path, struct err *e)
 {
-	struct str volume, name, below, project, source, clean;
+	struct str volume, name, below, project, own, source, clean;
+	const bool has_label = str_cut(*ref, '@', &volume, &name);
 	auto_tree_session s = { .r = r };
 	bool above;
 
-	if (!str_cut(*ref, '@', &volume, &name) || !volume_holds_binds(volume))
+	if (!has_label)
+		volume = *ref;
+	if (!volume_holds_binds(volume))
 		return 0;
 	if (tree_folders_read(&s, e))
 		return -1;
@@ -190,10 +193,15 @@ int tree_snapshot_route(struct req *r, struct str *ref, struct str *path, struct
 	if (!project_name_is_valid(project))
 		return 0;
 	source = *ref;
-	if (str_is(volume, BIND_TREE) &&
-	    source_find(r, project_volume_name(&r->arena, project), name, &source, e))
+	own = project_volume_name(&r->arena, project);
+	if (str_is(volume, BIND_TREE) && has_label && source_find(r, own, name, &source, e))
 		return -1;
-	str_cut(source, '@', &volume, &name);
+	if (str_is(volume, BIND_TREE) && !has_label &&
+	    api_volume_find(r, own, &(struct volume){ 0 }, &(struct err){ 0 }) == 0)
+		source = own;
+	volume = source;
+	if (has_label)
+		str_cut(source, '@', &volume, &name);
 	if (str_eq(volume_name_project(volume), project)) {
 		*ref = source;
 		*path = below;

@@ -20,6 +20,7 @@
 #define SWEEP_MS    300000 /* or the interval, if that is shorter */
 #define SHORT_MS    30000  /* the same while room is short, since who pays may change */
 #define PRESSURE_MS 5000   /* between looks at the disks */
+#define EXPORTS_MAX 8      /* of one volume */
 
 /* --- one volume --- */
 
@@ -161,7 +162,8 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 	return 0;
 }
 
-/* A draft only saves work, so it goes as soon as anything is newer, or its room is wanted. */
+/* A draft only saves work, so it goes as soon as anything is newer, or its room is wanted. An
+ * export is being sent, unless its node has died meanwhile. */
 static int drafts_review(struct review *r, struct str volume, int64_t newest_ns, struct err *e)
 {
 	struct volume_snapshots all;
@@ -171,11 +173,13 @@ static int drafts_review(struct review *r, struct str volume, int64_t newest_ns,
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct volume_snapshot *s = &all.v[i];
+		bool is_replaced = snapshot_path_is_export(s->path)
+		                           ? i + EXPORTS_MAX < all.n
+		                           : i + 1 < all.n || s->order <= newest_ns;
 
 		if (snapshot_parts(r->state, s, &parts, e))
 			return -1;
-		if (i + 1 < all.n || s->order <= newest_ns ||
-		    agreed_known_ns() - s->order > NS_PER_DAY ||
+		if (is_replaced || agreed_known_ns() - s->order > NS_PER_DAY ||
 		    !snapshot_is_of(s, &r->site.volume) || short_holder(r, &parts))
 			removal_add(r, s, true, NULL);
 	}

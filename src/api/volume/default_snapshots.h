@@ -20,6 +20,9 @@ DEFINE_LIST(default_takings, struct default_taking);
 
 /* volume_snapshot_driver.c: one turn for all of them, as their account. */
 void default_snapshots_take(struct req *r, const struct default_takings *all);
+/* Stores an export. `out` gets only the volume and the path, which the caller removes. */
+int volume_export_take(struct req *r, const struct volume *v, struct volume_snapshot *out,
+                       struct err *e);
 
 /* --- default_retention.c --- */
 

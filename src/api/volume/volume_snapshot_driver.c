@@ -33,7 +33,7 @@ struct taker {
 	struct snapshot_store store; /* first: see report() */
 	struct req *r;
 	struct volume volume;
-	bool by_default;
+	bool by_default, is_export;    /* an export is both */
 	bool apart;                    /* it builds on no default snapshot */
 	struct str current;            /* the name of the default snapshot that equals its base */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
@@ -66,6 +66,8 @@ static int report(struct transfer *t, struct err *e)
 
 	k->status.bytes_total = t->status.progress.total;
 	k->status.bytes_done = t->status.progress.done;
+	if (k->is_export && reply_client_gone(k->r))
+		return err_set(e, ECANCELED, "the client has gone");
 	if (k->by_default || k->status.due.ns || k->store.packing.freezer.count)
 		return 0;
 	return status_send(k, e) && e->code != EAGAIN ? -1 : 0;
@@ -149,7 +151,8 @@ static void draft_add(struct taker *k, struct volume_snapshots *bases)
 	if (api_view(k->r, &t, &e) == 0 &&
 	    snapshots_list_drafts(object_tree_of(&t, &k->r->arena), k->volume.account,
 	                          k->volume.name, &all, &e) == 0 &&
-	    all.n && (!bases->n || all.v[all.n - 1].order > bases->v[bases->n - 1].order))
+	    all.n && !snapshot_path_is_export(all.v[all.n - 1].path) &&
+	    (!bases->n || all.v[all.n - 1].order > bases->v[bases->n - 1].order))
 		ARENA_APPEND(&k->r->arena, bases, all.v[all.n - 1]);
 }
 
@@ -215,6 +218,7 @@ static int is_stored(struct taker *k, struct err *e)
 
 static int prepare(struct taker *k, struct str with, struct err *e)
 {
+	const bool is_turn = k->by_default && !k->is_export;
 	const struct volume *v = &k->volume;
 	const struct transfer_call call = { TRANSFER_PACK, v->account, rand_hex(&k->r->arena, 32),
 		                            v->created.ns, v->name,    false };
@@ -242,11 +246,12 @@ static int prepare(struct taker *k, struct str with, struct err *e)
 	if (with.n)
 		pairs_add(&k->r->arena, &k->store.write.meta.headers, STR(SNAPSHOT_WITH_HEADER),
 		          with);
-	if (k->by_default && !k->store.base.snapshot.draft)
+	if (is_turn && !k->store.base.snapshot.draft)
 		k->current = default_equal_to(k, &all, &k->store.base);
 	k->store.may_skip = k->current.n;
-	k->store.packing.wants_draft = k->by_default;
-	k->store.packing.gentle = k->by_default;
+	k->store.packing.wants_draft = is_turn;
+	k->store.packing.gentle = is_turn;
+	k->store.packing.branches = k->is_export;
 	k->store.packing.transfer.tick = report;
 	k->store.packing.transfer.source = v->node;
 	k->status.storing = true;
@@ -322,7 +327,7 @@ static bool retry_prepare(struct taker *k, const struct err *why)
 {
 	bool too_large = why->code == EDQUOT && k->store.base.snapshot.by_default;
 
-	if (k->by_default || ++k->attempts == ATTEMPTS_MAX ||
+	if ((k->by_default && !k->is_export) || ++k->attempts == ATTEMPTS_MAX ||
 	    !(too_large || transfer_may_retry(why)))
 		return false;
 	k->apart |= too_large || (k->store.lost_base && k->attempts + 1 == ATTEMPTS_MAX);
@@ -524,6 +529,18 @@ void default_snapshots_take(struct req *r, const struct default_takings *all)
 	for (size_t i = 0; i < all->n; i++)
 		if (!set.v[i].has_failed)
 			all->v[i].report.turn.rest_ns = rest_ns;
+}
+
+int volume_export_take(struct req *r, const struct volume *v, struct volume_snapshot *out,
+                       struct err *e)
+{
+	struct taker k = { .r = r, .volume = *v, .by_default = true, .is_export = true };
+
+	k.status.name = arena_printf(&r->arena, EXPORT_PREFIX "%s", rand_hex(&r->arena, 16).p);
+	attempts_make(&(struct takers){ &k, .n = 1 });
+	*out = (struct volume_snapshot){ .volume = v->name, .path = path_of(&k) };
+	default_snapshots_prune(api_of(r), v->account, v->name, e);
+	return k.has_failed ? err_set(e, k.why.code, "%s", k.why.msg) : 0;
 }
 
 /* --- finding what is due --- */

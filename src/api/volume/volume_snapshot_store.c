@@ -6,6 +6,7 @@
 #include "api/object/archive.h"
 #include "api/object/blobs.h"
 #include "api/volume/volume_snapshots.h"
+#include "base/agreed_time.h"
 #include "model/volume/volume_default.h"
 #include "model/volume/write_tracking.h"
 
@@ -26,6 +27,14 @@ static struct str owner_of(const struct snapshot_store *s)
 
 /* --- the upload --- */
 
+/* Exports run beside each other, and beside the volume's other snapshots. */
+static bool may_be_running(const struct snapshot_store *s, const struct object *upload)
+{
+	return (snapshot_path_is_export(s->write.path) ||
+	        snapshot_path_is_export(upload->upload.target)) &&
+	       agreed_now_ns() - upload->mtime.ns < NS_PER_DAY;
+}
+
 /* What an interrupted snapshot of this volume has left would count against the quota for a week. */
 static void uploads_abandon(struct snapshot_store *s)
 {
@@ -43,7 +52,8 @@ static void uploads_abandon(struct snapshot_store *s)
 		for (const struct object *it = all.v; it < all.v + all.n; it++)
 			if (str_starts(it->upload.target, folder) &&
 			    str_eq(it->meta.type, s->write.meta.type) &&
-			    pairs_get(&it->meta.headers, STR(SNAPSHOT_TAKING_HEADER)))
+			    pairs_get(&it->meta.headers, STR(SNAPSHOT_TAKING_HEADER)) &&
+			    !may_be_running(s, it))
 				upload_abort(o, upload_path(&a, login, it->id), &ignored);
 	}
 }
@@ -136,7 +146,7 @@ static int commit(struct snapshot_store *s, struct err *e)
 		          s->packing.transfer.source);
 	if (s->packing.tracking == TRACKING_AUDITED)
 		pairs_add(o.a, &c.object.meta.headers, STR(SNAPSHOT_AUDITED_HEADER), STR("true"));
-	if (s->packing.has_draft)
+	if (s->packing.has_draft || snapshot_path_is_export(s->write.path))
 		pairs_add(o.a, &c.object.meta.headers, STR(DEFAULT_DRAFT_HEADER), STR("true"));
 	c.object.parts_etag = late_md5_etag(o.a);
 	if (object_command(o, s->upload.n ? CMD_UPLOAD_END : CMD_OBJECT_LINK, &c, NULL, e) == 0)

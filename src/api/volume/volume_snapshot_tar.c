@@ -2,11 +2,14 @@
  * one reader runs ahead for the headers, and a directory comes after its entries. */
 #include "api/volume/volume_snapshots.h"
 
+#include "api/container/sizes.h"
 #include "api/object/archive.h"
+#include "api/volume/default_snapshots.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "codec/tar.h"
 #include "os/path.h"
+#include "store/volume/snapshot_set.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -179,8 +182,48 @@ static int round_run(struct export *x, struct err *e)
 	return f.type == COPY_END ? 0 : -1;
 }
 
+static int export_take(struct req *r, struct str volume, struct volume_snapshot *out, struct err *e)
+{
+	struct volume v = { 0 };
+
+	if (api_volume_find(r, volume, &v, e) ||
+	    volume_check_copyable(&v, v.node.n && api_node_is_lost(r, v.node), e))
+		return -1;
+	if (volume_export_take(r, &v, out, e) == 0)
+		return 0;
+	return e->code == ENOSPC
+	               ? err_wrap(e,
+	                          "there is no room to hold %.*s still; stop its containers, and "
+	                          "copy its files with `docker cp`",
+	                          STR_ARG(v.name))
+	               : err_wrap(e, "cannot read %.*s", STR_ARG(v.name));
+}
+
+static int snapshot_send(struct export *x, const struct volume_snapshot *s, struct str shown,
+                         struct err *e)
+{
+	struct str name = arena_printf(&x->r->arena, "%.*s%s%.*s", STR_ARG(s->volume),
+	                               s->name.n ? "@" : "", STR_ARG(s->name));
+	int rc;
+
+	if (object_stat(OBJECTS_OF(x->r), s->path, &x->object, e))
+		return -1;
+	tar_writer_init(&x->tar, tar_send, x);
+	rc = round_run(x, e) || (x->found && x->strays.n && round_run(x, e));
+	map_release(&x->strays);
+	if (rc)
+		return err_wrap(e, "cannot read %s", name.p);
+	if (!x->found)
+		return err_set(e, ENOENT,
+		               "%s has no file \"%s\"; a path starts at the top of the volume, "
+		               "and follows no symbolic link",
+		               name.p, shown.p);
+	return tar_write_end(&x->tar, e);
+}
+
 int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct err *e)
 {
+	const bool is_export = str_find(ref, '@') < 0;
 	struct export x = { .r = r, .top = STR(".") };
 	struct str shown = path_printable(&r->arena, path), name;
 	struct volume_snapshot s;
@@ -197,21 +240,15 @@ int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, stru
 		x.cut = x.top.n + 1;
 		x.top = arena_printf(&r->arena, "%.*s/%.*s", STR_ARG(x.top), STR_ARG(name));
 	}
-	if (api_volume_snapshot_find(r, ref, &s, e) ||
-	    object_stat(OBJECTS_OF(r), s.path, &x.object, e))
+	if (is_export ? export_take(r, ref, &s, e) : api_volume_snapshot_find(r, ref, &s, e))
 		return -1;
-	tar_writer_init(&x.tar, tar_send, &x);
-	rc = round_run(&x, e) || (x.found && x.strays.n && round_run(&x, e));
-	map_release(&x.strays);
-	if (rc)
-		return err_wrap(e, "cannot read %.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
-	if (!x.found)
-		return err_set(
-			e, ENOENT,
-			"%.*s@%.*s has no file \"%s\"; a path starts at the top of the volume, "
-			"and follows no symbolic link",
-			STR_ARG(s.volume), STR_ARG(s.name), shown.p);
-	return tar_write_end(&x.tar, e) ?: reply_end(r, e);
+	rc = snapshot_send(&x, &s, shown, e);
+	if (is_export)
+		object_command(
+			OBJECTS_OF(r), CMD_OBJECT_REMOVE,
+			&(struct object_change){ .path = s.path, .parents = true, .at_once = true },
+			NULL, &(struct err){ 0 });
+	return rc ?: reply_end(r, e);
 }
 
 int api_volume_snapshot_has(struct req *r, const struct volume_snapshot *s, struct str path,

@@ -24,7 +24,8 @@ int api_volume_snapshot(struct req *r, struct snapshot_plan q, struct snapshot_p
 int api_snapshot_plan(struct req *r, struct str volume, struct snapshot_plan *out, struct err *e);
 struct str volume_snapshot_timestamp(struct arena *a, int64_t ns); /* 20261227-120000.123 */
 
-/* Replies with `path` of a snapshot, under its last name (volume_snapshot_tar.c). */
+/* Replies with `path` of a snapshot, under its last name (volume_snapshot_tar.c). If `ref` is only
+ * a volume's name, that is its present state. */
 int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct err *e);
 /* Whether it has this clean, absolute path: 1, 0, -1. */
 int api_volume_snapshot_has(struct req *r, const struct volume_snapshot *s, struct str path,

@@ -40,6 +40,12 @@ bool volume_has_opted_out(const struct volume *v)
 	       !volume_follows_project(&v->options);
 }
 
+bool snapshot_path_is_export(struct str path)
+{
+	return str_starts(path, STR(DEFAULT_SNAPSHOT_ROOT "/")) &&
+	       str_starts(str_drop(path, (size_t)str_rfind(path, '/') + 1), STR(EXPORT_PREFIX));
+}
+
 struct str default_snapshot_path(struct arena *a, struct str account, struct str volume,
                                  struct str name)
 {

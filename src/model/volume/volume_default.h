@@ -23,6 +23,11 @@
  * one instant, so it is no snapshot, but the next attempt builds on it. */
 #define DEFAULT_DRAFT_HEADER "m-draft"
 
+/* An export is the snapshot that `triton volume get VOLUME` sends. It is stored as a draft, so that
+ * it is free and hidden, but nothing builds on it, and it goes when it has been sent. */
+#define EXPORT_PREFIX "export-"
+bool snapshot_path_is_export(struct str path);
+
 /* Parses the setting. "off" is 0. EINVAL. */
 int default_snapshot_parse(struct str text, int64_t *interval_ns, struct err *e);
 

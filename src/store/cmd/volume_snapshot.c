@@ -278,27 +278,33 @@ COMMAND(cmd_volume_set)
 	return 0;
 }
 
+int volume_check_copyable(const struct volume *v, bool is_lost, struct err *e)
+{
+	if (volume_check_not_held(v, e) || volume_check_single(v, e))
+		return -1;
+	if (pairs_get(&v->options, STR("type")))
+		return err_set(e, EINVAL,
+		               "volume %.*s has a type; only ordinary volumes have snapshots",
+		               STR_ARG(v->name));
+	if (!v->node.n)
+		return err_set(e, EINVAL, "volume %.*s has no files: no container has used it yet",
+		               STR_ARG(v->name));
+	if (is_lost)
+		return err_set(e, EBUSY,
+		               "the node of volume %.*s is lost; wait for it, or restore an "
+		               "earlier snapshot",
+		               STR_ARG(v->name));
+	return 0;
+}
+
 static int request(struct command_env *c, struct str volume, const struct snapshot_plan *q,
                    struct str *result, struct err *e)
 {
 	struct snapshot_plan plan;
 	struct volume v = { 0 };
 
-	if (load(c, volume, &v, &plan, e) || volume_check_not_held(&v, e) ||
-	    volume_check_single(&v, e))
+	if (load(c, volume, &v, &plan, e) || volume_check_copyable(&v, place_lost(c, v.node), e))
 		return -1;
-	if (pairs_get(&v.options, STR("type")))
-		return err_set(e, EINVAL,
-		               "volume %.*s has a type; only ordinary volumes have snapshots",
-		               STR_ARG(v.name));
-	if (!v.node.n)
-		return err_set(e, EINVAL, "volume %.*s has no files: no container has used it yet",
-		               STR_ARG(v.name));
-	if (place_lost(c, v.node))
-		return err_set(e, EBUSY,
-		               "the node of volume %.*s is lost; wait for it, or restore an "
-		               "earlier snapshot",
-		               STR_ARG(v.name));
 	if (plan.pending)
 		return err_set(e, EBUSY, "snapshot %.*s@%.*s is being taken; wait for it",
 		               STR_ARG(v.name), STR_ARG(plan.name));

@@ -20,4 +20,7 @@ struct str snapshot_taker(struct object_tree state, const struct volume *v,
 int volumes_requested_with(struct object_tree state, const struct volume *v,
                            const struct snapshot_plan *plan, struct volume_set *out, struct err *e);
 
+/* Whether a snapshot can be taken now. `is_lost` is said of its node. */
+int volume_check_copyable(const struct volume *v, bool is_lost, struct err *e);
+
 #endif

@@ -37,7 +37,8 @@ const char volume_usage[] =
 	"       triton volume set NAME KEY=VALUE...  change the size, schedule or failover\n"
 	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
 	"       triton volume restore NAME [LABEL]   go back to that snapshot\n"
-	"       triton volume get NAME@LABEL PATH    write a file or directory as a tar\n"
+	"       triton volume get NAME [PATH]        write its files as a tar archive\n"
+	"       triton volume get NAME@LABEL [PATH]  the same from a snapshot\n"
 	"       triton volume remove-snapshot NAME@LABEL\n"
 	"\n"
 	"@list, undelete, purge, finalize\n"
@@ -54,6 +55,9 @@ const char volume_usage[] =
 	"volume's is lost. Then it needs no LABEL, and takes the newest copy.\n"
 	"@move, gather, restore\n"
 	"The data center goes on if you interrupt the command.\n"
+	"\n"
+	"@get\n"
+	"Without a LABEL, get shows the volume at one instant, and needs no room in your limits.\n"
 	"\n"
 	"@snapshot, set\n"
 	"Schedule snapshots, or make a new volume from one, with:\n"
@@ -346,7 +350,7 @@ static int get(struct admin *c, char **word, struct err *e)
 			"pipe it into `tar x`");
 	if (!word[0][0])
 		return err_set(e, EINVAL, "the name is empty");
-	path = admin_query(c, admin_query(c, path, "account", c->owner), "path", word[1]);
+	path = admin_query(c, admin_query(c, path, "account", c->owner), "path", word[1] ?: "/");
 	c->http.answer_ms = SEARCH_MS;
 	if (admin_open(c, "GET", path, STR_NONE, e))
 		return -1;
@@ -496,7 +500,7 @@ int tool_volume(int argc, char **argv)
 		{ "set", 2, set, ADMIN_MORE_WORDS },
 		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },
 		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD },
-		{ "get", 2, get, 0 },
+		{ "get", 1, get, ADMIN_OPTIONAL_WORD },
 		{ "remove-snapshot", 1, remove_snapshot, 0 },
 		{ 0 },
 	};
