@@ -65,6 +65,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/projects/{project}/end",     admin_deploy_end,      0, "", "createservice" },
 	{ POST,   "/triton/v1/projects/{project}/volume",  admin_project_volume_ensure, 0, "holder folder", "createservice" },
 	{ POST,   "/triton/v1/projects/{project}/layout",  admin_project_layout,  0, "", "createservice" },
+	{ POST,   "/triton/v1/projects/{project}/cost",    admin_project_cost,    0, "", "createservice" },
 	{ POST,   "/triton/v1/projects/{project}/gather",  admin_project_gather,  0, "account node" },
 	{ GET,    "/triton/v1/projects/{project}/releases/{release}", admin_release_show, 0, "", "listservices" },
 	{ POST,   "/triton/v1/projects/{project}/releases/{release}/apply", admin_release_apply, 0, "", "createservice" },

@@ -1,5 +1,6 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # Prices and bills, as an operator and a tenant see them from their laptops.
+. test/e2e/lib/deploy.sh
 
 as_operator() { "$TRITON" "$@" --as boss; }
 as_tenant() { "$TRITON" "$@" --as me; }
@@ -46,4 +47,37 @@ test_bad_input_changes_no_price() {
 	api_refused 400 "1 to 366 days" GET '/triton/v1/bill?from=2000-01-01'
 	is "$(as_operator billing prices --json)" "$before"
 	if as_operator bill --csv >/dev/full; then fail "a bill that was not written is a success"; fi
+}
+
+# limit test_a_plan_has_the_cost_and_refuses_what_the_limits_will_not_hold 90
+test_a_plan_has_the_cost_and_refuses_what_the_limits_will_not_hold() {
+	folder_begin priced
+	compose_file <<-'END'
+		services:
+		  db:
+		    <<: *idle
+		    mem_limit: 128m
+		    depends_on: {migrate: {condition: service_completed_successfully}}
+		  web:
+		    <<: *idle
+		    mem_limit: 256m
+		    deploy: {replicas: "${WEBS:-2}", update_config: {monitor: 200ms}}
+		  migrate: {image: busybox, mem_limit: 128m, command: "echo ${SCHEMA:-1}"}
+	END
+	is "$(deploy --dry-run --json | jq .cost)" null
+	as_operator billing currency EUR
+	as_operator package price t4-standard-128M 0.01 --from today
+	as_operator package price t4-standard-256M 0.02 --from today
+	has "$(deploy --dry-run)" "Cost: 36.50 EUR a month, and the minutes of its jobs"
+
+	as_operator account limit me --memory 600m
+	refused "with priced, account me would have 640 MiB of memory, and its limit is 600 MiB" deploy
+	is "$(docker service ls -q)" ""
+	as_operator account limit me --memory 700m --containers 3
+	is "$(deploy --json | jq -r '.outcome + " " + .cost.most')" "deployed 36.50"
+	WEBS=3 refused "would have 4 containers, and its limit is 3" deploy
+	SCHEMA=2 refused "with the job priced_migrate beside what runs" deploy
+	as_operator account limit me --memory 100m
+	has "$(WEBS=1 deploy)" "Cost: 21.90 EUR"
+	as_operator account limit me --memory none --containers none
 }

@@ -1,4 +1,5 @@
-/* The route that plans how to keep a project's volumes on one node (store/project/places.h). */
+/* The routes that foresee a deploy: how it keeps a project's volumes on one node
+ * (store/project/places.h), and what it costs. */
 #include "admin/project/projects.h"
 
 #include "admin/door/routes.h"
@@ -8,7 +9,7 @@
 #include "base/agreed_time.h"
 #include "codec/json.h"
 #include "model/network/cns.h"
-#include "store/project/layout.h"
+#include "store/project/cost.h"
 
 #include <errno.h>
 
@@ -81,33 +82,44 @@ static int layout_try(struct req *r, const struct layout_request *q, struct layo
 }
 
 /* A spec that cannot be planned is left out, since the deploy reports that as its own refusal. */
-int admin_project_layout(struct req *r, struct err *e)
+static int question_read(struct req *r, struct layout_question *given, struct layout_request *q,
+                         struct err *e)
 {
-	struct layout_request q = { .account = who(r)->login };
-	struct layout_question given = { 0 };
-	struct layout_forecast out = { 0 };
-	struct project_layout_set set;
 	struct err why;
 	struct str body;
 
-	if (admin_project_named(r, &q.project, e) || req_body(r, 2 * RELEASE_SPECS_MAX, &body, e) ||
-	    json_decode(&r->arena, body, layout_question_fields, &given, e))
+	if (admin_project_named(r, &q->project, e) ||
+	    req_body(r, 2 * RELEASE_SPECS_MAX, &body, e) ||
+	    json_decode(&r->arena, body, layout_question_fields, given, e))
 		return -1;
-	if (given.services.n > SERVICES_PER_ACCOUNT)
+	if (given->services.n > SERVICES_PER_ACCOUNT)
 		return err_set(e, EINVAL, "a project has at most %d services",
 		               SERVICES_PER_ACCOUNT);
-	if (api_of(r)->alone)
-		return reply(r, 200, layout_forecast_fields, &out, e);
-	q.has_binds = given.has_binds;
-	q.copy_of = given.copy_of;
-	for (size_t i = 0; i < given.services.n; i++) {
-		struct layout_service it = { .stays = given.services.v[i].stays };
-		struct str json = given.services.v[i].spec.json;
+	q->account = who(r)->login;
+	q->has_binds = given->has_binds;
+	q->copy_of = given->copy_of;
+	for (size_t i = 0; i < given->services.n; i++) {
+		struct layout_service it = { .stays = given->services.v[i].stays };
+		struct str json = given->services.v[i].spec.json;
 
 		if (service_plan(r, json, true, &it, &why) == 0 ||
 		    service_plan(r, json, false, &it, &why) == 0)
-			ARENA_APPEND(&r->arena, &q.services, it);
+			ARENA_APPEND(&r->arena, &q->services, it);
 	}
+	return 0;
+}
+
+int admin_project_layout(struct req *r, struct err *e)
+{
+	struct layout_question given = { 0 };
+	struct layout_forecast out = { 0 };
+	struct layout_request q = { 0 };
+	struct project_layout_set set;
+
+	if (question_read(r, &given, &q, e))
+		return -1;
+	if (api_of(r)->alone)
+		return reply(r, 200, layout_forecast_fields, &out, e);
 	if (layout_try(r, &q, &out, e))
 		return -1;
 	set = (struct project_layout_set){ q.project, given.holder, out.layout };
@@ -115,4 +127,18 @@ int admin_project_layout(struct req *r, struct err *e)
 	    api_command(r, CMD_PROJECT_LAYOUT, project_layout_set_fields, &set, NULL, NULL, e))
 		return -1;
 	return reply(r, 200, layout_forecast_fields, &out, e);
+}
+
+int admin_project_cost(struct req *r, struct err *e)
+{
+	struct layout_request q = { 0 };
+	struct project_cost out;
+	auto_view t = { 0 };
+	auto_trial *trial = NULL;
+
+	if (question_read(r, &(struct layout_question){ 0 }, &q, e) || api_view(r, &t, e) ||
+	    !(trial = trial_new(&t, agreed_now_ns(), e)) ||
+	    cost_foresee(trial, &r->arena, &q, &out, e))
+		return -1;
+	return reply(r, 200, project_cost_fields, &out, e);
 }

@@ -43,6 +43,7 @@ int admin_project_volume_ensure(struct req *r, struct err *e);
 
 /* Takes the specs of a deploy, and answers with the volumes that would be "served" to a service. */
 int admin_project_layout(struct req *r, struct err *e);
+int admin_project_cost(struct req *r, struct err *e); /* takes the same (store/project/cost.h) */
 /* Answers with a move that brings the project's volumes closer together, or with 204. */
 int admin_project_gather(struct req *r, struct err *e);
 

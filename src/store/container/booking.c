@@ -195,20 +195,26 @@ static int node_choose(struct command_env *c, struct container *ct, const struct
 	return rc && e->code == ENOSPC ? place_choose_instead_of(c, ct, old, e) : rc;
 }
 
-int booking_place(struct command_env *c, struct container *ct, struct err *e)
+int booking_size(struct command_env *c, struct container *ct, struct err *e)
 {
 	struct account owner = { 0 };
-	struct node_room room = { 0 };
-	struct place_need need;
-	struct container old;
-	int replaces;
 
 	if (account_get(c, ct->account, &owner, e) < 0)
 		return -1;
 	sizing_follow_grant(ct, &owner);
 	ct->booking.own = container_is_datacenters(ct);
 	ct->booking.firm = gets_firm_terms(c, ct);
-	if (sizing_is_firm(ct) && default_size_fit(c, ct, e))
+	return sizing_is_firm(ct) ? default_size_fit(c, ct, e) : 0;
+}
+
+int booking_place(struct command_env *c, struct container *ct, struct err *e)
+{
+	struct node_room room = { 0 };
+	struct place_need need;
+	struct container old;
+	int replaces;
+
+	if (booking_size(c, ct, e))
 		return -1;
 	container_show_package(c, ct);
 	replaces = reserves_memory(ct) && !ct->task.id.n ? counterpart(c, ct, false, &old, e) : 0;

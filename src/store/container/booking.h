@@ -17,6 +17,8 @@
 
 bool booking_new_is_firm(struct command_env *c); /* a container or a service */
 
+/* The terms and the final size that booking_place() would give it. */
+int booking_size(struct command_env *c, struct container *ct, struct err *e);
 /* place_choose() for a new container whose resources are decided. Also decides ct->booking. */
 int booking_place(struct command_env *c, struct container *ct, struct err *e);
 

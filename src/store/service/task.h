@@ -26,6 +26,10 @@ int task_full_nodes(struct command_env *c, const struct container *ct, struct st
 int service_first_slot(struct command_env *c, struct service *s, struct task *t,
                        struct task_placement *out, struct err *e);
 
+/* The nodes on which a global service with this spec would run. */
+int global_task_count(struct command_env *c, const struct service_spec *spec,
+                      const struct container *template, int64_t *count, struct err *e);
+
 struct str alloc_service_id(struct command_env *c); /* also for tasks */
 
 int service_load(struct command_env *c, struct str id, struct service *out, struct err *e);

@@ -73,22 +73,17 @@ static void constraints_judge(const struct rules *rules, const struct node *n,
 	out->only_by_pin = out->excluded && !by_others;
 }
 
-static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
+static int nodes_judge(struct command_env *c, struct rollout *r, const struct container *template,
+                       struct err *e)
 {
 	struct nodes all = { 0 };
-	struct task_template template = { 0 };
 	struct rollout_node *nodes;
 	struct image_choice images;
 	struct rules rules;
 	bool runs_somewhere = false;
 
-	if (nodes_list(c, &all, e) ||
-	    template_get(c, r->service, r->service->spec.template, &template, e) < 0)
-		return -1;
-	template.container.account = r->service->account;
-	template.container.task.service = r->service->id;
-	if (constraints_of(c->a, &template.container, &rules, e) ||
-	    image_choice_load(c, &template.container, &images, e))
+	if (nodes_list(c, &all, e) || constraints_of(c->a, template, &rules, e) ||
+	    image_choice_load(c, template, &images, e))
 		return -1;
 	r->nodes = nodes = arena_new_n(c->a, struct rollout_node, all.n);
 	r->node_count = all.n;
@@ -112,6 +107,35 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 	return 0;
 }
 
+static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
+{
+	struct task_template template = { 0 };
+
+	if (template_get(c, r->service, r->service->spec.template, &template, e) < 0)
+		return -1;
+	template.container.account = r->service->account;
+	template.container.task.service = r->service->id;
+	return nodes_judge(c, r, &template.container, e);
+}
+
+static bool takes_tasks(const struct rollout_node *n)
+{
+	return !n->lost && !n->drained && !n->excluded;
+}
+
+int global_task_count(struct command_env *c, const struct service_spec *spec,
+                      const struct container *template, int64_t *count, struct err *e)
+{
+	struct rollout r = { .service = &(struct service){ .account = c->account, .spec = *spec } };
+
+	if (nodes_judge(c, &r, template, e))
+		return -1;
+	*count = 0;
+	for (size_t i = 0; i < r.node_count; i++)
+		*count += takes_tasks(&r.nodes[i]);
+	return 0;
+}
+
 int service_first_slot(struct command_env *c, struct service *s, struct task *t,
                        struct task_placement *out, struct err *e)
 {
@@ -121,7 +145,7 @@ int service_first_slot(struct command_env *c, struct service *s, struct task *t,
 	if (global ? nodes_read(c, &r, e) : tasks_read(c, &r, e))
 		return -1;
 	for (size_t i = 0; i < r.node_count && !t->node.n; i++)
-		if (!r.nodes[i].lost && !r.nodes[i].drained && !r.nodes[i].excluded)
+		if (takes_tasks(&r.nodes[i]))
 			t->node = r.nodes[i].id;
 	if (global && !t->node.n)
 		return err_set(e, EBUSY, "no node that is up meets the constraints of service %.*s",

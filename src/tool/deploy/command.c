@@ -258,7 +258,6 @@ static int unchanged_verify(struct deploy *d, struct err *e)
 static int plan_carry_out(struct deploy *d, const struct json *release, struct result *r,
                           struct err *e)
 {
-	r->plan = plan_make(d, release, NULL);
 	if (layout_ask(d, &r->plan, NULL, e))
 		return -1;
 	show_plan(d, &r->plan);
@@ -294,6 +293,11 @@ static int attempt(void *result, struct err *e)
 	if (deploy_turn_await(d, e))
 		return -1;
 	copy_plan(d, release);
+	if (!d->findings.refusals.n) {
+		r->plan = plan_make(d, release, NULL);
+		if (cost_ask(d, &r->plan, e))
+			return -1;
+	}
 	if (!d->findings.refusals.n)
 		return plan_carry_out(d, release, r, e);
 	r->outcome = "refused";

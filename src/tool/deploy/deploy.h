@@ -60,6 +60,8 @@ struct deploy {
 		bool is_known, has_project;
 	} tree;
 
+	const struct json *cost; /* as store/project/cost.h has it, or NULL */
+
 	struct str fingerprint;       /* of the command and what it would deploy */
 	const struct json *operation; /* that it has followed, as it has ended */
 	struct strs addresses;        /* which that has left */
@@ -281,6 +283,8 @@ int origin_survey(struct deploy *d, struct err *e);
 /* Notes which service would get a volume over the network. With the `holder` of the lock, the data
  * center also keeps the homes that it has chosen, for the rest of the deploy. */
 int layout_ask(struct deploy *d, const struct plan *plan, const char *holder, struct err *e);
+/* Sets d->cost, and refuses what the account's limits will not hold. */
+int cost_ask(struct deploy *d, const struct plan *plan, struct err *e);
 
 /* --- prepare.c; no service changes --- */
 

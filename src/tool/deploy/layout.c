@@ -1,4 +1,5 @@
-/* Tells the data center of all services at once, so that it can put their volumes on one node. */
+/* Tells the data center of all services at once, so that it can put their volumes on one node, and
+ * add up what they cost. */
 #include "tool/deploy/deploy.h"
 
 #include "model/messages.h"
@@ -15,10 +16,10 @@ static struct json *spec_placeable(struct deploy *d, const struct json *spec)
 	return copy;
 }
 
-/* Returns NULL if no service has data. */
-static struct json *question_make(struct deploy *d, const struct plan *plan, const char *holder)
+static struct json *question_make(struct deploy *d, const struct plan *plan, const char *holder,
+                                  bool *has_data)
 {
-	bool has_data = false, has_binds = project_wants_volume(d) && !project_leaves_tree(d);
+	bool has_binds = project_wants_volume(d) && !project_leaves_tree(d);
 	struct json *body = json_make(d->a, "{'has_binds':%s,'copy_of':'%s','holder':'%s'}",
 	                              JSON_BOOL_ARG(has_binds), json_text(d->copy.source, "name"),
 	                              holder ?: "");
@@ -30,13 +31,13 @@ static struct json *question_make(struct deploy *d, const struct plan *plan, con
 		if (step->action == ACTION_REMOVE)
 			continue;
 		spec = spec_placeable(d, step->spec);
-		has_data |= json_at(spec, CONTAINER "Mounts") != NULL;
+		*has_data |= json_at(spec, CONTAINER "Mounts") != NULL;
 		service =
 			json_make(d->a, "{'stays':%s}", JSON_BOOL_ARG(step->action == ACTION_NONE));
 		json_set(d->a, service, "spec", spec);
 		json_append(d->a, body, "services", service);
 	}
-	return has_data ? body : NULL;
+	return body;
 }
 
 static const char *key_of(const struct plan *plan, const char *service)
@@ -66,12 +67,25 @@ static void served_note(struct deploy *d, const struct plan *plan, const struct 
 
 int layout_ask(struct deploy *d, const struct plan *plan, const char *holder, struct err *e)
 {
-	const struct json *body = question_make(d, plan, holder), *answer;
+	bool has_data = false;
+	const struct json *body = question_make(d, plan, holder, &has_data), *answer;
 
-	if (!body)
+	if (!has_data)
 		return 0;
 	if (!(answer = remote_send(&d->dc, "POST", project_target(&d->dc, "/layout"), body, e)))
 		return -1;
 	served_note(d, plan, answer);
+	return 0;
+}
+
+/* A node of 0.8.0 cannot say, which must not hold up a deploy during an upgrade. */
+int cost_ask(struct deploy *d, const struct plan *plan, struct err *e)
+{
+	const struct json *body = question_make(d, plan, NULL, &(bool){ false });
+
+	if (!(d->cost = remote_send(&d->dc, "POST", project_target(&d->dc, "/cost"), body, e)))
+		return strstr(e->msg, MSG_NO_SUCH_PAGE) ? 0 : -1;
+	if (plan->changes && json_has(d->cost, "refusal"))
+		refuse(&d->findings, "%s", json_text(d->cost, "refusal"));
 	return 0;
 }

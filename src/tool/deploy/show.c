@@ -256,6 +256,18 @@ static const char *release_describe(struct deploy *d)
 	        .p;
 }
 
+static void cost_show(struct deploy *d)
+{
+	const char *least = json_text(d->cost, "least"), *most = json_text(d->cost, "most");
+	const bool is_fixed = strcmp(least, most) == 0;
+
+	if (*most)
+		deploy_say(d, "Cost: %s%s%s%s%s a month%s", is_fixed ? "" : least,
+		           is_fixed ? "" : " to ", most, json_has(d->cost, "currency") ? " " : "",
+		           json_text(d->cost, "currency"),
+		           json_has(d->cost, "has_jobs") ? ", and the minutes of its jobs" : "");
+}
+
 void show_plan(struct deploy *d, const struct plan *plan)
 {
 	struct strs volumes = { 0 };
@@ -286,6 +298,7 @@ void show_plan(struct deploy *d, const struct plan *plan)
 		deploy_say(d, "%s gets a copy of %s%s%s", copied->name, copied->text,
 		           d->copy.label ? "@" : "", d->copy.label ?: "");
 	show_public(d, plan);
+	cost_show(d);
 	if (plan->changes)
 		stale_checkout_note(d);
 	former_hosts_note(d, plan);
@@ -463,6 +476,7 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 
 	json_set(a, all, "deleted", json_parse(a, json_strings(a, d->deleted), NULL));
 	json_set(a, all, "snapshot", json_string(a, json_text(d->operation, "snapshot")));
+	json_set(a, all, "cost", json_has(d->cost, "most") ? d->cost : NULL);
 	json_set(a, all, "copied", d->copy.volumes);
 	json_set(a, all, "password", d->copy.password ? json_string(a, d->copy.password) : NULL);
 	json_set(a, all, "release",
