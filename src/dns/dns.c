@@ -66,7 +66,10 @@ static bool additional(struct str m, size_t at, unsigned count, struct dns_query
 		if (u16(m, at) == DNS_OPT && root) {
 			size_t max = u16(m, at + 2);              /* the class says what fits into the client */
 
+			if (q->edns)
+				return false;
 			q->edns = true;
+			q->dnssec_ok = m.p[at + 6] & 0x80;
 			q->edns_version = (uint8_t)m.p[at + 5];
 			q->udp_max = max < DNS_UDP_MAX ? DNS_UDP_MAX : max > DNS_EDNS_MAX ? DNS_EDNS_MAX : max;
 		}
@@ -79,6 +82,20 @@ static bool additional(struct str m, size_t at, unsigned count, struct dns_query
 			q->serial = (uint32_t)u16(m, at - SOA_NUMBERS) << 16 | u16(m, at - SOA_NUMBERS + 2);
 	}
 	return at == m.n;
+}
+
+/* The answer to a message that is not understood still has an OPT record if the message has one (RFC 6891 section 6.1.1). */
+static int refuse(struct str m, struct dns_query *q, enum dns_rcode rcode)
+{
+	size_t at = HEADER, n = 1;
+
+	for (unsigned left = u16(m, 4); left && n; left--) {
+		n = name_skip(m, at, true);
+		at += n + 4;
+	}
+	if (n && at <= m.n)
+		additional(m, at, (unsigned)u16(m, 6) + u16(m, 8) + u16(m, 10), q);
+	return (int)rcode;
 }
 
 int dns_parse(struct arena *a, struct str m, struct dns_query *q)
@@ -96,9 +113,9 @@ int dns_parse(struct arena *a, struct str m, struct dns_query *q)
 	q->opcode = flags >> 11 & 15;
 	q->recursion = flags & RD;
 	if (q->opcode != 0)
-		return DNS_NOTIMP;
+		return refuse(m, q, DNS_NOTIMP);
 	if (u16(m, 4) != 1 || u16(m, 6) != 0)
-		return DNS_FORMERR;
+		return refuse(m, q, DNS_FORMERR);
 	n = name_skip(m, HEADER, false);
 	if (!n || m.n < HEADER + n + 4)
 		return DNS_FORMERR;
@@ -106,7 +123,9 @@ int dns_parse(struct arena *a, struct str m, struct dns_query *q)
 	q->type = u16(m, HEADER + n);
 	q->klass = u16(m, HEADER + n + 2);
 	q->question = str_make(m.p + HEADER, n + 4);
-	if (u16(m, 8) > (q->type == DNS_IXFR) || !additional(m, HEADER + n + 4, u16(m, 8) + u16(m, 10), q))
+	if (u16(m, 8) > (q->type == DNS_IXFR))
+		return refuse(m, q, DNS_FORMERR);
+	if (!additional(m, HEADER + n + 4, u16(m, 8) + u16(m, 10), q))
 		return DNS_FORMERR;
 	if (q->klass != CLASS_IN && q->klass != CLASS_ANY)
 		return DNS_REFUSED;
@@ -159,12 +178,12 @@ static void header(struct buf *b, const struct dns_query *q, unsigned flags, uns
 	buf_str(b, q->question);
 }
 
-static void opt(struct buf *b)
+void dns_put_opt(struct buf *b, const struct dns_query *q, unsigned rcode)
 {
 	buf_char(b, 0);
 	put16(b, DNS_OPT);
 	put16(b, DNS_EDNS_MAX);
-	buf_be32(b, 0);
+	buf_be32(b, rcode >> 4 << 24 | (unsigned)q->dnssec_ok << 15);
 	put16(b, 0);
 }
 
@@ -250,7 +269,7 @@ struct str dns_answer(struct arena *a, const struct dns_query *q, const struct d
 	header(&out, q, AA | (s.cut ? TC : 0), s.count, q->edns);
 	buf_str(&out, buf_as_str(&s.b));
 	if (q->edns)
-		opt(&out);
+		dns_put_opt(&out, q, DNS_NOERROR);
 	buf_release(&s.b);
 	return finish(a, &out);
 }
@@ -261,7 +280,7 @@ struct str dns_answer_error(struct arena *a, const struct dns_query *q, enum dns
 
 	header(&out, q, rcode == DNS_NXDOMAIN ? AA | rcode : rcode, 0, q->edns);
 	if (q->edns)
-		opt(&out);
+		dns_put_opt(&out, q, DNS_NOERROR);
 	return finish(a, &out);
 }
 

@@ -23,6 +23,7 @@ struct dns_query {
 	uint32_t   serial;                            /* IXFR: of the zone that the client has */
 	bool       recursion;                         /* RD */
 	bool       edns;                              /* has an OPT record */
+	bool       dnssec_ok;                         /* DO, which the answer repeats (RFC 3225) */
 	size_t     udp_max;                           /* what the client takes over UDP, within DNS_UDP_MAX..DNS_EDNS_MAX */
 	struct str name;                              /* "web.example", lower case, no dot at the end; "" is the root */
 	struct str question;                          /* the question section as sent, in the message */
@@ -59,6 +60,9 @@ struct dns_records {
 struct str dns_answer(struct arena *a, const struct dns_query *q, const struct dns_records *r, size_t max);
 /* Without records. Works after a failed dns_parse, too (then `q` holds the id at least). */
 struct str dns_answer_error(struct arena *a, const struct dns_query *q, enum dns_rcode rcode);
+
+struct buf;
+void dns_put_opt(struct buf *b, const struct dns_query *q, unsigned rcode); /* the OPT record of an answer */
 
 /* Forwarding: the client's message with another id. And back: does `msg` answer question `q` under `id`? Compares the
  * question's bytes but for case (0x20 randomisation is not used). */

@@ -100,13 +100,8 @@ static void end_message(struct response *r, unsigned rcode)
 	put16(r->out, r->q.edns);
 	buf_str(r->out, r->q.question);
 	buf_str(r->out, buf_as_str(&r->records));
-	if (r->q.edns) {
-		buf_char(r->out, 0);
-		put16(r->out, DNS_OPT);
-		put16(r->out, DNS_EDNS_MAX);
-		buf_be32(r->out, rcode >> 4 << 24);
-		put16(r->out, 0);
-	}
+	if (r->q.edns)
+		dns_put_opt(r->out, &r->q, rcode);
 	clear_records(r);
 }
 

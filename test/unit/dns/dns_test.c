@@ -122,6 +122,30 @@ TEST(bad_queries_are_refused)
 	}
 }
 
+TEST(every_answer_to_edns_has_an_opt_record_with_its_do_bit)
+{
+	auto_arena a = ARENA_INIT;
+	auto_buf twice = BUF_INIT(4096);
+	struct str m = query(&a, "x", DNS_A, 1232), out;
+	char *p = (char *)m.p;
+	struct dns_query q;
+
+	p[m.n - 8] = (char)0x80;
+	REQUIRE(dns_parse(&a, m, &q) == 0);
+	out = dns_answer_error(&a, &q, DNS_NXDOMAIN);
+	CHECK_INT(u16(out, out.n - 4), 0x8000);
+	p[2] = 0x28;                                      /* an update */
+	CHECK_INT(dns_parse(&a, m, &q), DNS_NOTIMP);
+	CHECK(q.edns);
+	p[2] = 1, p[7] = 1, p[11] = 0;                    /* it has an answer */
+	CHECK_INT(dns_parse(&a, m, &q), DNS_FORMERR);
+	CHECK(q.edns);
+	p[7] = 0, p[11] = 2;
+	buf_str(&twice, m);
+	buf_str(&twice, str_drop(m, m.n - 15));
+	CHECK_INT(dns_parse(&a, buf_as_str(&twice), &q), DNS_FORMERR);
+}
+
 TEST(answers)
 {
 	auto_arena a = ARENA_INIT;
