@@ -289,6 +289,17 @@ const struct descriptor *manifest_choose(const struct manifest *index, const str
 	return best;
 }
 
+const struct descriptor *manifest_choose_up_to(const struct manifest *index, struct platform want, int64_t amd64_level)
+{
+	const struct descriptor *plain = manifest_choose(index, &want);
+	const char variant[] = { 'v', (char)('0' + amd64_level) };
+
+	if (plain || amd64_level < 2 || !str_is(want.architecture, "amd64"))
+		return plain;
+	want.variant = str_make(variant, sizeof variant);
+	return manifest_choose(index, &want);
+}
+
 struct str manifest_make(struct arena *a, const struct image *img, int64_t config_size, const int64_t *sizes, const struct strs *types)
 {
 	bool oci = types->n && str_starts(types->v[0], STR(MEDIA_OCI_LAYER));

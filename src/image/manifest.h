@@ -49,6 +49,8 @@ struct str platform_text(struct arena *a, const struct platform *p);
 /* The best entry for `want`: same os and architecture, its variant or the nearest lower one; else one that names no platform; NULL when
  * none fits. Attestations (platform unknown/unknown) never fit. */
 const struct descriptor *manifest_choose(const struct manifest *index, const struct platform *want);
+/* The same, but an index without a plain amd64 entry may give one up to that microarchitecture level. */
+const struct descriptor *manifest_choose_up_to(const struct manifest *index, struct platform want, int64_t amd64_level);
 bool platform_fits(const struct platform *want, const struct platform *have);
 int image_check_platform(struct arena *a, struct str platform, struct str ref, const struct image *img, struct err *e); /* "": any fits. ENOENT */
 

@@ -289,7 +289,7 @@ static struct strs entries_wanted(struct pull *p, const struct manifest *index, 
 
 		if (mixed->n)
 			want.architecture = mixed->v[i];
-		d = manifest_choose(index, &want);
+		d = manifest_choose_up_to(index, want, p->start.call.amd64_level);
 		if (d && !strs_has(&digests, d->digest))
 			strs_add(p->arena, &digests, d->digest);
 	}

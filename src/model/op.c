@@ -167,6 +167,7 @@ const struct field pull_call_fields[] = {
 	FIELD(217, pull_call, untagged,      "untagged",       0),
 	FIELD(218, pull_call, architectures, "architectures",  0),
 	FIELD(219, pull_call, confined_to,   "confined_to",    0),
+	FIELD(220, pull_call, amd64_level,   "amd64_level",    0),
 	FIELD(17, pull_call, url,            "url",            FIELD_SECRET),
 	FIELD_END
 };

@@ -195,6 +195,7 @@ struct pull_call {
 	bool       generalize;                        /* commit: without the files that identify an instance */
 	bool       is_whole;                          /* commit: base has its last layer and line of history already; its id is the image's below */
 	struct strs architectures;                    /* pull: set by the node if the data center has several; the first that an index has gets the tag */
+	int64_t    amd64_level;                       /* pull: set by the node; the highest that all nodes have */
 	struct str confined_to;                       /* load, import, commit: for the names that it gives (store/gate/builds.h) */
 	bool       untagged;                          /* pull: no name of the account changes; the last status is the image's id */
 	bool       paused;                            /* commit: the container, for this one; it goes on when its files are read */

@@ -13,6 +13,7 @@
 #include "codec/rec.h"
 #include "image/egress.h"
 #include "ipc/spawn.h"
+#include "model/node/architecture.h"
 #include "model/node/node_kind.h"
 #include "node/authority.h"
 #include "node/container/cpusets.h"
@@ -242,6 +243,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	in.unreachable = connectivity_unreachable(&a);
 	in.taken_ports = balance_taken_ports();
 	in.full_quotas = full_quotas_found(&a);
+	in.amd64_level = architecture_amd64_level();
 	in.nests = cgroups_can_delegate(&n->rt.cgroups);
 	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */

@@ -241,6 +241,7 @@ const struct field node_fields[] = {
 	FIELD(103, node, authority, "authority", FIELD_NO_JSON),
 	FIELD(104, node, has_former_key, "has_former_key", FIELD_NO_JSON),
 	FIELD(81, node, drbd, "drbd", FIELD_OMIT_EMPTY),
+	FIELD(291, node, amd64_level, "amd64_level", FIELD_OMIT_EMPTY),
 	FIELD(268, node, nests, "nests", FIELD_OMIT_EMPTY),
 	FIELD(154, node, encrypted_disk, "encrypted_disk", FIELD_OMIT_EMPTY),
 	FIELD(91, node, wireguard, "wireguard", FIELD_OMIT_EMPTY),

@@ -172,6 +172,7 @@ struct node {
 	struct str point, authority;                  /* its public key; the fingerprint of the CA that it has (model/node/authority.h) */
 	bool       has_former_key;                    /* of the CA before that */
 	struct str drbd;                              /* DRBD_READY (model/volume/drbd_volume.h), or what it lacks for that */
+	int64_t    amd64_level;                       /* of its processor, 1 to 4; 0: another architecture, or not known */
 	bool       nests;                             /* it can run containers with the grant nesting */
 	bool       encrypted_disk;                    /* its data directory is on dm-crypt */
 	struct str wireguard;                         /* WIREGUARD_READY (model/network/encryption.h), or what it lacks for that */

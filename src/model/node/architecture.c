@@ -24,3 +24,18 @@ bool architecture_runs(struct str node, struct str image)
 	       (str_is(node, "amd64") && str_is(image, "386")) ||
 	       (str_is(node, "arm64") && str_is(image, "arm"));
 }
+
+int architecture_amd64_level(void)
+{
+#ifdef __x86_64__
+#define HAS(feature) __builtin_cpu_supports(feature)
+	__builtin_cpu_init();
+	if (!HAS("popcnt") || !HAS("ssse3") || !HAS("sse4.2"))
+		return 1;
+	if (!HAS("avx2") || !HAS("bmi") || !HAS("bmi2") || !HAS("fma"))
+		return 2;
+	return HAS("avx512bw") && HAS("avx512cd") && HAS("avx512dq") && HAS("avx512vl") ? 4 : 3;
+#else
+	return 0;
+#endif
+}

@@ -307,8 +307,8 @@ static int architecture_cmp(const void *x, const void *y)
 	return str_is(*b, "amd64") - str_is(*a, "amd64") ?: str_cmp(*a, *b);
 }
 
-/* Leaves `out` alone unless the nodes differ. */
-static int mixed_architectures(struct node_role *n, struct arena *a, struct strs *out, struct err *e)
+/* Sets the call's architectures only if the nodes differ. */
+static int platforms_choose(struct node_role *n, struct arena *a, struct pull_call *call, struct err *e)
 {
 	auto_view t = { 0 };
 	struct nodes nodes = { 0 };
@@ -316,15 +316,18 @@ static int mixed_architectures(struct node_role *n, struct arena *a, struct strs
 
 	if (view_begin(n->view, &t, e) || view_list(&t, a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
 		return -1;
+	call->amd64_level = 4;
 	for (size_t i = 0; i < nodes.n && all.n <= IMAGE_ALTERNATES_MAX; i++) {
 		struct str name = architecture_name(nodes.v[i].arch);
 
+		if (str_is(name, "amd64") && nodes.v[i].amd64_level < call->amd64_level)
+			call->amd64_level = nodes.v[i].amd64_level;
 		if (name.n && !strs_has(&all, name))
 			strs_add(a, &all, name);
 	}
 	qsort(all.v, all.n, sizeof *all.v, architecture_cmp);
 	if (all.n > 1)
-		*out = all;
+		call->architectures = all;
 	return 0;
 }
 
@@ -333,7 +336,8 @@ int op_pull(struct ipc_req *r, void *in, struct err *e)
 	struct pull_call *call = in;
 
 	call->architectures.n = 0;
-	if (!call->platform.n && mixed_architectures(r->ctx, r->arena, &call->architectures, e))
+	call->amd64_level = 0;
+	if (!call->platform.n && platforms_choose(r->ctx, r->arena, call, e))
 		return -1;
 	return start(r, IMAGE_PULL, in, -1, passed(r, 0), e);
 }

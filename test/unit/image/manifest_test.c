@@ -91,6 +91,21 @@ TEST(the_nearest_platform_is_chosen)
 	}
 }
 
+TEST(a_higher_level_of_amd64_is_taken_only_without_a_plain_one)
+{
+	struct platform want = { STR("linux"), STR("amd64"), STR("") };
+	struct manifest m = { 0 };
+	struct err e = { 0 };
+
+	REQUIRE_OK(parse("{\"schemaVersion\":2,\"manifests\":[" ENTRY(2, "amd64", VARIANT("v2")) "," ENTRY(4, "amd64", VARIANT("v4")) ","
+		ENTRY(3, "amd64", VARIANT("v3")) "," ENTRY(1, "amd64", VARIANT("v1")) "]}", MEDIA_OCI_INDEX, &m, &e), e);
+	CHECK_INT(manifest_choose_up_to(&m, want, 3)->size, 1);
+	m.manifests.n--;
+	REQUIRE(manifest_choose_up_to(&m, want, 3));
+	CHECK_INT(manifest_choose_up_to(&m, want, 3)->size, 3);
+	CHECK(!manifest_choose_up_to(&m, want, 1));
+}
+
 /* Some tools do not say what an image is for: it is taken where nothing fits. */
 TEST(an_entry_without_a_platform_is_for_all)
 {
