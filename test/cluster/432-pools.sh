@@ -51,11 +51,29 @@ test_containers_of_two_accounts_all_answer_on_port_80() {
 	for login in ann bob; do as $login rm -f $(as $login ps -q) >/dev/null; done
 }
 
+# As an EVPN switch does, it answers probes from its cache.
+switch_answers() { # ADDRESS MAC
+	exec nsenter --net="/run/netns/$NS-6" timeout 60 python3 -c '
+import socket, sys
+address, mac = socket.inet_aton(sys.argv[1]), bytes.fromhex(sys.argv[2].replace(":", ""))
+link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(0x806))
+link.bind(("e0", 0))
+while frame := link.recv(99):
+    if frame[20:22] == b"\0\1" and frame[28:32] == bytes(4) and frame[38:42] == address:
+        head = frame[6:12] + link.getsockname()[4] + frame[12:20]
+        link.send(head + b"\0\2" + mac + address + frame[22:32])
+' "$@"
+}
+
 test_the_address_follows_a_drain() {
 	local old
 	lan_begin
 	own_service 2 10.77.0.220
 	old=$(page 10.77.0.220 10)
+	switch_answers 10.77.0.220 02:00:0a:4d:00:02 &
+	# shellcheck disable=SC2064
+	trap "kill $!" EXIT
+	until_ok 10 eval 'on 6 ss -0H | grep -q arp'
 	"$TRITON" node drain n2 --run-dir "$RUN/1"
 	until_ok 10 page_changed 10.77.0.220 "$old"
 	"$TRITON" node activate n2 --run-dir "$RUN/1"

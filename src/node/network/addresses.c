@@ -234,7 +234,13 @@ static int set_proxies(struct err *e)
 
 /* --- the LAN --- */
 
-static void listen_to_lan(void)
+/* An address that a node has for itself is marked as foreign by that node, and stays so. */
+static bool is_conflict(struct view_txn *t, const struct served_pool *p, const struct arp_event *ev)
+{
+	return !lan_is_of_node(t, p, ev->mac) || lan_is_foreign(t, p, ev->ip);
+}
+
+static void listen_to_lan(struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct arp_events heard = arp_reader_read(&self.reader, &a, self.lans.arp);
@@ -248,7 +254,7 @@ static void listen_to_lan(void)
 			lans_heard(&self.lans, &ev);
 		if (!p || ev.link != p->lan.link.index)
 			continue;
-		if (ev.kind == ARP_TAKEN && c->state == PROBING) {
+		if (ev.kind == ARP_TAKEN && c->state == PROBING && is_conflict(t, p, &ev)) {
 			c->state = TAKEN;
 			c->taken_by = ev.mac;
 		} else if (ev.kind == ARP_CLAIM && c->state == HELD && ev.epoch < c->epoch) {
@@ -340,7 +346,7 @@ static int maintain(struct view_txn *t, struct err *e)
 	if (repair)
 		self.repair_ms = clock_mono_ms() + REPAIR_MS;
 	if (self.lans.pools.n)
-		listen_to_lan();
+		listen_to_lan(t);
 	else
 		arp_reader_stop(&self.reader);
 	if (lans_update(self.n, &self.lans, t, repair, e) || watch_rules(e))
@@ -448,13 +454,13 @@ void addresses_sync(struct node_role *n)
 
 /* --- a start --- */
 
-static void await_reply(const struct claim *c, int64_t deadline_ns)
+static void await_reply(struct view_txn *t, const struct claim *c, int64_t deadline_ns)
 {
 	struct pollfd readable = { .fd = self.lans.arp, .events = POLLIN };
 	int64_t left;
 
 	do {
-		listen_to_lan();
+		listen_to_lan(t);
 		left = deadline_ns - clock_mono_ns();
 	} while (c->state == PROBING && left > 0 &&
 	         ppoll(&readable, 1, &(struct timespec){ .tv_nsec = left }, NULL) > 0);
@@ -502,7 +508,7 @@ int address_claim(struct local *l, struct view_txn *t, struct err *e)
 		               STR_ARG(l->rec.own.pool));
 	l->n->watchdog.dirty = true;
 	drop_ended(l);
-	listen_to_lan();
+	listen_to_lan(t);
 	c = claim_add(l->id, &l->rec.own, PROBING);
 	/* After a boot the link may still be coming up. The address answers when it has. */
 	if (p->problem.code || p->lan.local)
@@ -512,7 +518,7 @@ int address_claim(struct local *l, struct view_txn *t, struct err *e)
 	arp_probe(self.lans.arp, &p->lan.link, c->ip[0], c->epoch);
 	if (set_routes(false, e))
 		return -1;
-	await_reply(c, deadline_ns);
+	await_reply(t, c, deadline_ns);
 	if (c->state == TAKEN)
 		return refuse_taken(c, p, &l->rec.own, e);
 	if (foreign)

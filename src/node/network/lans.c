@@ -4,6 +4,7 @@
 #include "base/find.h"
 #include "base/log.h"
 #include "base/map_values.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "node/report.h"
 #include "store/view_records.h"
@@ -46,6 +47,20 @@ static bool is_served(struct view_txn *t, struct arena *a, const struct pool *p)
 
 	while (RECORDS_NEXT(&all, &link))
 		if (!link.problem.n)
+			return true;
+	return false;
+}
+
+bool lan_is_of_node(struct view_txn *t, const struct served_pool *p, struct mac mac)
+{
+	auto_arena a = ARENA_INIT;
+	auto_records all =
+		view_records(t, key_prefix(&a, KEY_POOL_LINK, p->pool.id), pool_link_fields, NULL);
+	char text[MAC_TEXT_MAX];
+	struct pool_link link;
+
+	while (RECORDS_NEXT(&all, &link))
+		if (str_eq(link.mac, mac_format(mac, text)))
 			return true;
 	return false;
 }
@@ -104,15 +119,20 @@ static void report_link(struct node_role *n, struct lans *s, struct view_txn *t,
 {
 	struct pool_report r = { .pool = p->pool.name, .link.node = n->id, .foreign = p->foreign };
 	struct pool_link told = { 0 };
+	struct cluster dc = { 0 };
 	auto_arena a = ARENA_INIT;
+	char mac[MAC_TEXT_MAX];
 
 	if (p->problem.code)
 		r.link.problem = str_of(p->problem.msg);
 	else
 		r.link.interface = str_of(p->lan.link.name);
+	if (!p->problem.code && view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_0_9)
+		r.link.mac = mac_format(p->lan.link.mac, mac);
 	view_get(t, &a, key_make(&a, KEY_POOL_LINK, p->pool.id, n->id), pool_link_fields, &told,
 	         NULL);
-	if (!str_eq(told.problem, r.link.problem) || !str_eq(told.interface, r.link.interface))
+	if (!str_eq(told.problem, r.link.problem) || !str_eq(told.interface, r.link.interface) ||
+	    !str_eq(told.mac, r.link.mac))
 		report(n, s, &r);
 	p->foreign.n = 0;
 }

@@ -35,6 +35,9 @@ int lans_update(struct node_role *n, struct lans *s, struct view_txn *t, bool re
                 struct err *e);
 void lans_heard(struct lans *s, const struct arp_event *taken);
 
+/* Whether a node has that MAC on the pool's LAN. A switch may answer a probe from its cache, in the
+ * name of the node that had the address before (RFC 9161). */
+bool lan_is_of_node(struct view_txn *t, const struct served_pool *p, struct mac mac);
 bool lan_is_foreign(struct view_txn *t, const struct served_pool *p, struct ip ip);
 /* Tells the leader that `mac` has this address; NULL: nobody has it. */
 void lan_report_foreign(struct node_role *n, struct lans *s, const struct served_pool *p,
