@@ -69,7 +69,7 @@ static const char *reason(int code)
 		{ BR_ERR_RECV_FATAL_ALERT + 42, "the other side refused our certificate (alert 42)" },
 		{ BR_ERR_RECV_FATAL_ALERT + 46, "the other side refused our certificate (alert 46)" },
 		{ BR_ERR_RECV_FATAL_ALERT + 48, "the other side does not know our certificate's authority (alert 48)" },
-		{ BR_ERR_RECV_FATAL_ALERT + 70, "the other side " TLS_NOT_SPOKEN " 1.2 " TLS_ALERT_VERSION },
+		{ BR_ERR_RECV_FATAL_ALERT + 70, "the other side refuses TLS 1.2 " TLS_ALERT_VERSION ", and triton does not speak TLS 1.3" },
 		{ 0, NULL }
 	};
 	int i;

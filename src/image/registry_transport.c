@@ -70,9 +70,8 @@ static int explain_tls_error(struct err *e)
 	static const struct {
 		const char *symptom, *remedy;
 	} known[] = {
-		{ TLS_ALERT_VERSION,
-		  "TLS 1.3 is not supported: allow TLS 1.2 there, or pull through a "
-		  "mirror (triton serve --registry-mirror REGISTRY=URL)" },
+		{ TLS_ALERT_VERSION, "allow TLS 1.2 there, or pull through a "
+		                     "mirror (triton serve --registry-mirror REGISTRY=URL)" },
 		{ TLS_ALERT_HANDSHAKE,
 		  "it may need a client certificate in certs.d; if it needs TLS 1.3 or "
 		  "FIPS mode, use triton serve --registry-mirror REGISTRY=URL" },
