@@ -263,3 +263,13 @@ struct str arena_lower(struct arena *a, struct str s)
 		copy[i] = (char)tolower((unsigned char)copy[i]);
 	return str_make(copy, s.n);
 }
+
+struct str arena_upper(struct arena *a, struct str s)
+{
+	struct str copy = arena_str(a, s);
+
+	for (char *p = (char *)copy.p; p < copy.p + copy.n; p++)
+		if (*p >= 'a' && *p <= 'z')
+			*p -= 'a' - 'A';
+	return copy;
+}

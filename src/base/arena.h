@@ -50,6 +50,7 @@ void *arena_array(struct arena *a, size_t count, size_t size); /* zeroed, overfl
 struct str arena_str(struct arena *a, struct str s);  /* a copy; a NUL follows the last byte */
 char *arena_cstr(struct arena *a, struct str s);      /* the same as a C string */
 struct str arena_lower(struct arena *a, struct str s); /* a copy in lower case */
+struct str arena_upper(struct arena *a, struct str s);
 struct str arena_printf(struct arena *a, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 struct str arena_vprintf(struct arena *a, const char *fmt, va_list ap);
 

@@ -252,3 +252,15 @@ bool pairs_eq(const struct pairs *a, const struct pairs *b)
 			return false;
 	return a->n == b->n;
 }
+
+bool str_to_switch(struct str s, bool *on)
+{
+	static const char *const words[] = { "on", "yes", "true", "off", "no", "false" };
+
+	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+		if (str_eq_nocase(s, str_of(words[i]))) {
+			*on = i < 3;
+			return true;
+		}
+	return false;
+}

@@ -117,6 +117,7 @@ bool str_next(struct str *rest, char c, struct str *field);
 /* Whole-slice decimal numbers, strict: no blanks, no leading '+', no overflow. */
 bool str_to_i64(struct str s, int64_t *out);
 bool str_to_u64(struct str s, uint64_t *out);
+bool str_to_switch(struct str s, bool *on);           /* on, yes, true; off, no, false; in any case */
 
 bool str_has_nul(struct str s);                       /* a NUL inside: never let it become a C string */
 

@@ -122,7 +122,7 @@ int currency_parse(struct str code, struct currency *out, struct err *e)
 		valid = code.p[i] >= 'A' && code.p[i] <= 'Z';
 	if (!valid)
 		return err_set(e, EINVAL,
-		               "\"%.*s\" is not a currency; write three capital letters, like EUR",
+		               "\"%.*s\" is not a currency; write three letters, like EUR",
 		               STR_ARG(str_head(code, 40)));
 	out->code = code;
 	out->decimals = 2;

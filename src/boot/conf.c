@@ -119,11 +119,11 @@ static bool is_yes_or_no(struct str s)
 	return str_is(s, "yes") || str_is(s, "no");
 }
 
-/* `triton datacenter set` says on and off. */
 static struct str canonical_switch(struct arena *a, struct str s)
 {
-	s = arena_lower(a, s);
-	return str_is(s, "on") ? STR("yes") : str_is(s, "off") ? STR("no") : s;
+	bool on;
+
+	return !str_to_switch(s, &on) ? arena_lower(a, s) : on ? STR("yes") : STR("no");
 }
 
 static bool is_price(struct str s)
@@ -180,7 +180,7 @@ static const struct setting {
 	{ KEY(name), 1, NULL, is_name, "a host name" },
 	{ KEY(disk), 2, NULL, is_disk, "auto, or one or two serial numbers (device names change)" },
 	{ KEY(erase), 256, NULL, is_disk, "serial numbers (device names change)" },
-	{ KEY(encrypt), 1, arena_lower, is_encrypt, "tpm or no" },
+	{ KEY(encrypt), 1, canonical_switch, is_encrypt, "tpm or no" },
 	{ KEY(interface), 8, canonical_mac, is_mac, "up to 8 MAC addresses" },
 	{ KEY(bond), 1, arena_lower, is_bond, "802.3ad or active-backup" },
 	{ KEY(vlan), 1, NULL, is_vlan, "a number from 1 to 4094" },
@@ -194,13 +194,13 @@ static const struct setting {
 	{ KEY(join), 1, NULL, is_peer, "the HOST or HOST:PORT of a node" },
 	{ KEY(token), 1, NULL, is_token, "the whole token that `triton token` printed" },
 	{ KEY(authority), 1, arena_lower, digest_is, "sha256: and 64 hexadecimal digits" },
-	{ KEY(pool), 1, NULL, is_range, "a range without blanks, such as 10.0.0.100-10.0.0.199" },
+	{ KEY(pool), 1, NULL, is_range, "a range such as 10.0.0.100-10.0.0.199" },
 	{ KEY(tenants), 1, canonical_switch, is_yes_or_no, "yes or no" },
 	{ KEY(price), 1, NULL, is_price, "the price of a GiB-hour with a point, such as 0.02" },
-	{ KEY(currency), 1, NULL, is_currency, "three capital letters, such as EUR" },
+	{ KEY(currency), 1, arena_upper, is_currency, "three letters, such as EUR" },
 	{ KEY(account), 1, arena_lower, is_login,
 	  "2 to 32 letters and digits, the first a letter" },
-	{ KEY(ssh), 1, arena_lower, is_ssh, "yes, no or shell" },
+	{ KEY(ssh), 1, canonical_switch, is_ssh, "yes, no or shell" },
 	{ KEY(options), 64, NULL, NULL, "up to 64 words for `triton serve`" },
 	{ KEY(proxy), 1, NULL, NULL, "a URL" },
 	{ KEY(no_proxy), 256, NULL, NULL, "up to 256 names and networks" },
@@ -243,6 +243,9 @@ int conf_set(struct arena *a, struct conf *c, struct str key, struct str value, 
 	if (!s->key)
 		return err_set(e, EINVAL, "there is no setting \"%.*s\"",
 		               STR_ARG(str_head(key, 40)));
+
+	if (s->valid == is_range)
+		value = pool_range_tidy(a, value);
 
 	struct strs words = conf_split(a, arena_cstr(a, value), s->valid ? " \t,;" : " \t");
 

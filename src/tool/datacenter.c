@@ -324,7 +324,10 @@ static int datacenter_set(struct admin *c, char **word, struct err *e)
 	struct datacenter_settings in = { 0 };
 	struct datacenter_settings now;
 	int rc = 0;
+	bool on;
 
+	if (str_to_switch(str_of(word[1]), &on))
+		word[1] = on ? "on" : "off";
 	if (strcmp(word[0], "audit-syslog") == 0)
 		return audit_syslog_set(c, word[1], e) ? -1 : datacenter_show(c, word, e);
 	if (strcmp(word[0], "certificate") == 0)

@@ -28,9 +28,8 @@ static int set(const struct option *o, const char *command, const char *value, v
 		*(const char **)((char *)out + o->off) = value;
 		return 0;
 	}
-	if (value)
-		return err_set(e, EINVAL, "--%s takes no value; `triton help %s` lists all flags", o->name, command);
-	*(bool *)((char *)out + o->off) = true;
+	if (!str_to_switch(str_of(value ?: "on"), (bool *)((char *)out + o->off)))
+		return err_set(e, EINVAL, "--%s takes no value but true or false; `triton help %s` lists all flags", o->name, command);
 	return 0;
 }
 

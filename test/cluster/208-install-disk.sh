@@ -166,7 +166,9 @@ bad_tenant_flags_are_refused() {
 		# shellcheck disable=SC2086
 		refused "$text" triton_install --yes --tenants --data-disk $DISK $flags $N1 </dev/null
 	done <<-'END'
-		--pool 198.51.100.0/28|--pool takes the first and the last
+		--pool 198.51.100.32/28|is a part of its LAN 198.51.100.0/24
+		--pool 192.0.2.9/29|--pool takes the first and the last
+		--pool 192.0.2.8/29@nosuch|write --pool 192.0.2.8/29@SERVER
 		--pool 198.51.100.20-198.51.100.10|--pool takes the first and the last
 		--pool 192.0.2.10-192.0.2.20|is in none of its subnets
 		--pool 198.51.100.200-198.51.101.9|does not fit its LAN 198.51.100.0/24
@@ -205,7 +207,7 @@ test_tenants_get_a_pool_a_price_and_a_domain_or_nothing_changes() {
 	quotas_are_asked_for
 	is "$(traces 1)$(traces 2)$(signatures "$DISKS/one")$(server 1 find /usr/sbin -name mkfs.xfs)" ''
 
-	set -- --tenants --data-disk $DISK --price 0.020 --currency EUR --domain example.test $N1
+	set -- --tenants --data-disk $DISK --price 0.020 --currency eur --domain example.test $N1
 	has "$(triton_install --yes --pool 198.51.100.10-198.51.100.19 "$@")" "install the package xfsprogs" \
 		"of 198.51.100.0/24 with the gateway 198.51.100.254" "triton account add LOGIN --key KEY.pub --as admin"
 	is "$(steps --pool 198.51.100.10-198.51.100.19 "$@") $(steps $N1)" '[] []'
@@ -213,7 +215,10 @@ test_tenants_get_a_pool_a_price_and_a_domain_or_nothing_changes() {
 	has "$(server 1 triton account add ann)" "Its sites may use ann.example.test"
 
 	refused "overlaps the pool lan" triton_install --yes --pool 198.51.100.10-198.51.100.29 "$@"
-	has "$(triton_install --yes --pool 198.51.100.20-198.51.100.29 "$@")" "as the pool lan2"
+	has "$(triton_install --yes --pool '198.51.100.20 - 198.51.100.29' "$@")" "as the pool lan2"
+	has "$(triton_install --yes --pool 192.0.2.8/29 "$@")" "192.0.2.9-192.0.2.14 of 192.0.2.8/29, as the pool lan3"
+	is "$(server 1 triton network show lan3 --json | jq -c '[.free, (.pool.nodes | length), .links[0].problem]')" '[6,1,""]'
+	is "$(steps --pool 192.0.2.8/29 "$@")" '[]'
 }
 
 # --- Debian's kernel and udev, under qemu: quotas, and disks that change places ---

@@ -28,6 +28,7 @@ const struct field pool_link_fields[] = {
 	FIELD(1, pool_link, node, "node", 0),
 	FIELD(2, pool_link, interface, "interface", 0),
 	FIELD(3, pool_link, problem, "problem", 0),
+	FIELD(4, pool_link, mac, "mac", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -143,6 +144,16 @@ static const char *range_problem(struct str text, struct pool_range *r)
 	if (last.family == 4 && !cidr_has(r->subnet, ip_plus(last, 1)))
 		return "includes the broadcast address";
 	return pool_range_index(r, r->gateway) >= 0 ? "includes the gateway" : NULL;
+}
+
+struct str pool_range_tidy(struct arena *a, struct str text)
+{
+	struct str from, to;
+
+	return str_cut(text, '-', &from, &to)
+	               ? arena_printf(a, "%.*s-%.*s", STR_ARG(str_trim(from)),
+	                              STR_ARG(str_trim(to)))
+	               : arena_str(a, text);
 }
 
 bool pool_range_ends(struct str text, struct ip *first, struct ip *last)

@@ -3,6 +3,7 @@
 #ifndef MODEL_POOL_H
 #define MODEL_POOL_H
 
+#include "base/arena.h"
 #include "base/ip.h"
 #include "codec/field.h"
 
@@ -36,6 +37,7 @@ struct pool_range {
 
 /* Checks a pool and parses its IPv4 and IPv6 range. EINVAL names the flag at fault. */
 int pool_parse(const struct pool *p, struct pool_range out[2], struct err *e);
+struct str pool_range_tidy(struct arena *a, struct str text); /* without blanks around its dash */
 /* Parses "FIRST-LAST" of IPv4 before the subnet is known. */
 bool pool_range_ends(struct str text, struct ip *first, struct ip *last);
 int64_t pool_range_index(const struct pool_range *r, struct ip ip); /* -1: not in it */
@@ -49,6 +51,7 @@ const struct pool *pool_default(const struct pools *all, struct str account);
 /* Key J/<pool id>/<node id>: how a node reaches a pool's LAN, or why it does not. */
 struct pool_link {
 	struct str node, interface, problem;
+	struct str mac; /* of that interface */
 };
 extern const struct field pool_link_fields[];
 

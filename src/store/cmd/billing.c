@@ -76,7 +76,7 @@ COMMAND(cmd_billing_currency)
 	struct billing b;
 
 	if (operators_only(c, e) || settings_load(c, &b, e) ||
-	    currency_parse(((struct by_name *)in)->name, &next, e))
+	    currency_parse(arena_upper(c->a, ((struct by_name *)in)->name), &next, e))
 		return -1;
 	next.from_day = first_changeable_day(c, &b);
 	while (b.currencies.n && b.currencies.v[b.currencies.n - 1].from_day >= next.from_day)

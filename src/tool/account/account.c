@@ -432,10 +432,12 @@ static int account_enable(struct admin *c, char **word, struct err *e)
 
 static int account_operator(struct admin *c, char **word, struct err *e)
 {
-	if (strcmp(word[1], "on") == 0)
-		return account_change(c, "PUT", word[0], "/operator", "an operator", e);
-	if (strcmp(word[1], "off") != 0)
+	bool on;
+
+	if (!str_to_switch(str_of(word[1]), &on))
 		return err_set(e, EINVAL, "operator takes on or off, not %s", word[1]);
+	if (on)
+		return account_change(c, "PUT", word[0], "/operator", "an operator", e);
 	return account_change(c, "DELETE", word[0], "/operator",
 			      "no longer an operator. Containers and volumes that it created with host-level powers keep them until they are removed", e);
 }

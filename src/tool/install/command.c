@@ -76,7 +76,8 @@ const struct option install_options[] = {
 	OPTION_SWITCH(install_flags, tenants, "tenants", 0,
 	              "host strangers: limit new accounts, and keep them off your LAN"),
 	OPTION_VALUE(install_flags, pool, "pool", 0, "FIRST-LAST",
-	             "free addresses of the servers' LAN, one for each container with a port"),
+	             "free addresses of the servers' LAN, one for each container with a port; or "
+	             "SUBNET[@SERVER] for a subnet that is routed to one server"),
 	OPTION_VALUE(install_flags, price, "price", 0, "AMOUNT",
 	             "what one GiB of memory costs per hour"),
 	OPTION_VALUE(install_flags, currency, "currency", 0, "CODE", "of --price, such as EUR"),

@@ -121,6 +121,7 @@ survey() {
 lan_survey() {
 	ip -4 -oneline address show scope global | awk '{ print "address=" $4 }'
 	ip -4 route show default | sed -n 's/.*via \([0-9.]*\).*/gateway=\1/p'
+	ip -4 route show default | sed -n 's/.* dev \([^ ]*\).*/uplink=\1/p'
 }
 
 container_with_port() { # PORT

@@ -123,6 +123,9 @@ struct install {
 	struct unused_disks unused_disks;
 	struct pool pool; /* of --pool, on the hosts' LAN */
 	struct {
+		struct str subnet, server; /* if --pool is that; flags.pool is then its range */
+	} routed;
+	struct {
 		struct str name;           /* that the door is to have; empty: none */
 		struct door_status former; /* before this run */
 		struct strs

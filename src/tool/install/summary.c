@@ -152,7 +152,8 @@ static void named_records_find(struct install *i, struct summary *s)
 	strs_add(i->a, &s->remarks,
 	         arena_printf(i->a,
 	                      "The A records of a domain itself keep a dead server. If your DNS "
-	                      "provider has ALIAS records, use one to %.*s instead.",
+	                      "provider has ALIAS records that accept an outside name, use one "
+	                      "to %.*s instead.",
 	                      STR_ARG(name)));
 }
 

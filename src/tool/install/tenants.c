@@ -27,18 +27,45 @@ static int price_check(const struct install_flags *f, struct err *e)
 	return 0;
 }
 
+/* SUBNET or SUBNET@SERVER becomes the range of all but its first and last address. */
+static bool routed_subnet_read(struct install *i)
+{
+	char first[IP_TEXT_MAX], last[IP_TEXT_MAX];
+	struct str text = str_of(i->flags.pool);
+	struct cidr subnet;
+
+	i->routed.subnet = text;
+	str_cut(text, '@', &i->routed.subnet, &i->routed.server);
+	if (!cidr_parse(i->routed.subnet, &subnet) || subnet.ip.family != 4 || subnet.bits < 16 ||
+	    subnet.bits > 30 || !ip_eq(subnet.ip, cidr_network(subnet).ip))
+		return false;
+	i->routed.subnet = arena_str(i->a, i->routed.subnet);
+	i->flags.pool =
+		arena_printf(i->a, "%s-%s", ip_format(ip_plus(subnet.ip, 1), first).p,
+	                     ip_format(ip_plus(subnet.ip, (1u << (32 - subnet.bits)) - 2), last).p)
+			.p;
+	return true;
+}
+
 int tenants_check_flags(struct install *i, struct err *e)
 {
-	const struct install_flags *f = &i->flags;
+	struct install_flags *f = &i->flags;
 	struct ip first, last;
 
 	if ((f->pool || f->price || f->currency) && !f->tenants)
 		return err_set(e, EINVAL, "--pool, --price and --currency go with --tenants");
-	if (f->pool && !pool_range_ends(str_of(f->pool), &first, &last))
-		return err_set(e, EINVAL,
-		               "--pool takes the first and the last IPv4 address, such as "
-		               "192.0.2.100-192.0.2.199, not \"%.60s\"",
-		               f->pool);
+	if (f->currency)
+		f->currency = arena_upper(i->a, str_of(f->currency)).p;
+	if (f->pool && !strchr(f->pool, '/'))
+		f->pool = pool_range_tidy(i->a, str_of(f->pool)).p;
+	if (f->pool && (strchr(f->pool, '/') ? !routed_subnet_read(i)
+	                                     : !pool_range_ends(str_of(f->pool), &first, &last)))
+		return err_set(
+			e, EINVAL,
+			"--pool takes the first and the last IPv4 address, such as "
+			"192.0.2.100-192.0.2.199, or a routed subnet from /16 to /30, such as "
+			"192.0.2.8/29, not \"%.60s\"",
+			f->pool);
 	return price_check(f, e);
 }
 
@@ -86,11 +113,25 @@ static void check_host_lan(struct install *i, struct host *h)
 		if (str_is(facts.v[k].key, "address"))
 			strs_add(i->a, &addresses, facts.v[k].val);
 	pool_locate(i, &facts, &p);
+	if (i->routed.subnet.n && p.subnet.n)
+		return install_fail(
+			i, h,
+			"--pool %s is a part of its LAN %.*s; remedy: name free addresses "
+			"there as FIRST-LAST",
+			i->routed.subnet.p, STR_ARG(p.subnet));
+	if (i->routed.subnet.n) {
+		p.subnet = i->routed.subnet;
+		p.interface = arena_str(i->a, pairs_value(&facts, "uplink"));
+	}
+	if (i->routed.subnet.n && !p.interface.n)
+		return install_fail(i, h,
+		                    "it has no default route, by which --pool could reach it");
 	if (!p.subnet.n)
 		return install_fail(
 			i, h,
 			"--pool %s is in none of its subnets (%.*s); remedy: choose free "
-			"addresses of the LAN that all servers are on",
+			"addresses of the LAN that all servers are on, or give a subnet that is "
+			"routed to it, such as 192.0.2.8/29",
 			i->flags.pool, STR_ARG(strs_join(i->a, &addresses, ' ')));
 	if (pool_parse(&p, range, &e))
 		return install_fail(i, h, "--pool does not fit its LAN %.*s: %s", STR_ARG(p.subnet),
@@ -116,7 +157,11 @@ static int pool_add(struct install *i, const struct step *step, struct err *e)
 {
 	const struct pool *p = &i->pool;
 
-	(void)step;
+	if (step->host)
+		return manager_call(i, NULL, e, "network", "add", p->name.p, "--subnet",
+		                    p->subnet.p, "--range", i->flags.pool, "--interface",
+		                    p->interface.p, "--nodes",
+		                    arena_cstr(i->a, host_fact(step->host, "node")));
 	return manager_call(i, NULL, e, "network", "add", p->name.p, "--subnet", p->subnet.p,
 	                    "--range", i->flags.pool, p->gateway.n ? "--gateway" : NULL,
 	                    arena_cstr(i->a, p->gateway));
@@ -137,11 +182,29 @@ static int pools_read(struct install *i, struct pools *out, struct err *e)
 	return 0;
 }
 
+/* The server to which the subnet is routed, or NULL. */
+static struct host *routed_host(struct install *i)
+{
+	EACH_HOST (h, i)
+		if (i->routed.server.n ? str_is(i->routed.server, h->name) ||
+		                                 str_eq(i->routed.server, h->remote.host)
+		                       : i->routed.subnet.n && i->hosts.n == 1)
+			return h;
+	return NULL;
+}
+
 void checks_pool(struct install *i)
 {
 	i->pool = (struct pool){ 0 };
+	if (i->routed.subnet.n && !routed_host(i))
+		return install_fail(
+			i, NULL,
+			"a subnet is routed to one server; remedy: write --pool %s@SERVER, "
+			"with one of the servers that you have named",
+			i->routed.subnet.p);
 	EACH_HOST (h, i)
-		if (i->flags.pool && !host_is_leaving(i, h))
+		if (i->routed.subnet.n ? h == routed_host(i)
+		                       : i->flags.pool && !host_is_leaving(i, h))
 			check_host_lan(i, h);
 }
 
@@ -162,7 +225,7 @@ static int plan_pool(struct install *i, struct err *e)
 			             STR_ARG(other->name), STR_ARG(other->range));
 	for (int number = 2; FIND_BY(&all, name, p->name); number++)
 		p->name = arena_printf(i->a, POOL_NAME "%d", number);
-	plan_add(i, (struct step){ .run = pool_add },
+	plan_add(i, (struct step){ .run = pool_add, .host = routed_host(i) },
 	         "give containers the addresses %s of %.*s%s%.*s, as the pool %.*s", i->flags.pool,
 	         STR_ARG(p->subnet), p->gateway.n ? " with the gateway " : "", STR_ARG(p->gateway),
 	         STR_ARG(p->name));

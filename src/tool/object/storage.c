@@ -128,8 +128,12 @@ static int setting_read(char **word, struct storage *s, struct err *e)
 	if (str_is(name, "repair-after"))
 		return seconds_read(word, &s->repair_after_s, e);
 	if (str_is(name, "encrypted-disks")) {
-		s->encrypted_disks = value;
-		return value.n ? 0 : err_set(e, EINVAL, "encrypted-disks takes yes or no");
+		bool on;
+
+		if (!str_to_switch(value, &on))
+			return err_set(e, EINVAL, "encrypted-disks takes yes or no");
+		s->encrypted_disks = on ? STR("yes") : STR("no");
+		return 0;
 	}
 	if (str_is(name, "ceiling")) {
 		if (!str_to_i64(value, &s->ceiling) || s->ceiling < 1)

@@ -112,5 +112,10 @@ TEST(a_bad_pool_or_price_for_tenants_stops_the_boot)
 	CHECK_ERR(parse("price = 0,02\ncurrency = EUR"), e, "line 1: price must be");
 	CHECK_ERR(parse("price = 1\ncurrency = euro"), e, "line 2: currency must be");
 	CHECK_ERR(parse("price = 1"), e, "go together");
+	REQUIRE_OK(parse("tenants = True\nprice = 1\ncurrency = eur\npool = 10.0.0.20 - 10.0.0.29\n"
+	                 "ssh = Off"),
+	           e);
+	CHECK_STR(arena_printf(&a, "%s %s %s %s", c.tenants, c.currency, c.pool, c.ssh).p,
+	          "yes EUR 10.0.0.20-10.0.0.29 no");
 	CHECK_INT(parse("pool = 10.0.0.9-10.0.0.1"), 0);
 }

@@ -65,5 +65,7 @@ TEST(what_is_wrong_is_refused_with_the_way_out)
 	{ PARSE(o, e, "--directory", "x"); CHECK_ERR(words, e, "unknown flag --directory"); }
 	{ PARSE(o, e, "-x"); CHECK_ERR(words, e, "unknown flag -x"); }
 	{ PARSE(o, e, "--dir"); CHECK_ERR(words, e, "--dir needs a value (DIR)"); }
-	{ PARSE(o, e, "--json=yes"); CHECK_ERR(words, e, "--json takes no value"); }
+	{ PARSE(o, e, "--json=True"); CHECK_INT(words, 0); CHECK(o.json); }
+	{ PARSE(o, e, "--json", "--json=false"); CHECK_INT(words, 0); CHECK(!o.json); }
+	{ PARSE(o, e, "--json=pretty"); CHECK_ERR(words, e, "--json takes no value"); }
 }
