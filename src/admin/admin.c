@@ -10,6 +10,7 @@
 #include "base/size.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "model/node/group.h"
 #include "model/admin.h"
 #include "model/account/grant.h"
 #include "model/service/service.h"
@@ -193,6 +194,13 @@ static int account_command(struct req *r, int cmd, struct err *e)
 	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
 		return -1;
 	return reply_empty(r, 204, e);
+}
+
+int admin_account_group(struct req *r, struct err *e)
+{
+	const struct group_change q = { req_var(r, "login"), req_query(r, "group") };
+
+	return api_command(r, CMD_ACCOUNT_GROUP, group_change_fields, &q, NULL, NULL, e) ?: reply_empty(r, 204, e);
 }
 
 int admin_account_disable(struct req *r, struct err *e)

@@ -17,7 +17,7 @@ endpoint_fn admin_access, admin_account_promote, admin_account_demote, admin_bac
 endpoint_fn admin_access_hand_over;
 endpoint_fn admin_alerts, admin_alert_add, admin_alert_remove, admin_alert_test, admin_alert_silence;
 endpoint_fn admin_port_check;
-endpoint_fn admin_barrier, admin_problems, admin_node_promote, admin_node_demote;
+endpoint_fn admin_barrier, admin_problems, admin_node_promote, admin_node_demote, admin_node_group, admin_account_group;
 int admin_accounts(struct req *r, struct err *e), admin_account_add(struct req *r, struct err *e), admin_account_show(struct req *r, struct err *e),
 	admin_account_rm(struct req *r, struct err *e), admin_account_disable(struct req *r, struct err *e),
 	admin_account_enable(struct req *r, struct err *e), admin_account_limit(struct req *r, struct err *e), admin_default_limits(struct req *r, struct err *e),

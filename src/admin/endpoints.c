@@ -101,6 +101,8 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/nodes",                      admin_nodes,           ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/nodes/{node}",               admin_node_show,       ADMIN, "" },
 	{ POST,   "/triton/v1/nodes/{node}",               admin_node_update,     ADMIN, "" },
+	{ POST,   "/triton/v1/nodes/{node}/group",         admin_node_group,      ADMIN, "group" },
+	{ POST,   "/triton/v1/accounts/{login}/group",     admin_account_group,   ADMIN, "group" },
 	{ POST,   "/triton/v1/nodes/{node}/promote",       admin_node_promote,    ADMIN, "" },
 	{ POST,   "/triton/v1/nodes/{node}/demote",        admin_node_demote,     ADMIN, "" },
 	{ GET,    "/triton/v1/nodes/{node}/system",        admin_system_show,     ADMIN | STALE_OK, "" },

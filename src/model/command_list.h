@@ -32,6 +32,7 @@
 #include "model/container/lifecycle.h"
 #include "model/container/listing.h"
 #include "model/volume/migration.h"
+#include "model/node/group.h"
 #include "model/node/node_kind.h"
 #include "model/volume/drbd_volume.h"
 #include "model/object/object.h"
@@ -292,6 +293,9 @@ DECLARE(CMD_NODE_UPDATE, 34, "node.update", node_update, cmd_node_update, 0)
 DECLARE(CMD_NODE_REMOVE, 35, "node.remove", node_update, cmd_node_remove, 0)
 /* node_kind_change -> node. Operators. EBUSY: no other manager is up */
 DECLARE(CMD_NODE_KIND, 95, "node.role", node_kind_change, cmd_node_kind, 0)
+/* group_change. Operators */
+DECLARE(CMD_NODE_GROUP, 248, "node.group", group_change, cmd_node_group, 0)
+DECLARE(CMD_ACCOUNT_GROUP, 249, "account.group", group_change, cmd_account_group, 0)
 /* commit_permit with container and ref: its worker may record that image */
 DECLARE(CMD_COMMIT_PERMIT, 96, "commit.permit", commit_permit, cmd_commit_permit, 0)
 /* node_update: state, from the scheduler: "lost" or "up" */

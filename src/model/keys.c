@@ -26,6 +26,7 @@
 #include "model/volume/drbd_volume.h"
 #include "model/object/object.h"
 #include "model/container/listing.h"
+#include "model/node/group.h"
 #include "model/node/node_kind.h"
 #include "model/project/operation.h"
 #include "model/billing/package.h"
@@ -127,6 +128,7 @@ const struct key_kind key_kinds[] = {
 	{ "p/", "package",         package_fields,     sizeof(struct package), 0 },
 	{ "d/", "node",            node_fields,        sizeof(struct node), 0 },
 	{ "D/", "leaving-node",    node_fields,        sizeof(struct node), KIND_NOT_RESTORED },
+	{ KEY_LAST_GROUP "/", "last-group", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_HOSTED "/", "hosted", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_COMMIT_PERMIT "/", "commit-permit", commit_permit_fields, sizeof(struct commit_permit), KIND_NOT_RESTORED },
 	{ "R/", "room",            node_room_fields,   sizeof(struct node_room), 0 },

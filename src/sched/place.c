@@ -163,6 +163,7 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 {
 	/* one and many */
 	static const char *const words[PLACE_WHYS][2] = {
+		[PLACE_GROUP] = { "is in another group", "are in other groups" },
 		[PLACE_LOST] = { "is lost", "are lost" }, [PLACE_DRAINED] = { "is drained", "are drained" },
 		[PLACE_PINNED] = { "is not where its volumes or the container it joins are", "are not where its volumes or the container it joins are" },
 		[PLACE_CONSTRAINT] = { "does not meet its constraints", "do not meet its constraints" },

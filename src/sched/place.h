@@ -37,7 +37,7 @@ int64_t room_left(const struct node_room *n);
 int64_t place_least(const struct place_need *need);
 
 enum place_why {                                      /* why a node does not take a container */
-	PLACE_OK, PLACE_LOST, PLACE_DRAINED, PLACE_PINNED, PLACE_CONSTRAINT, PLACE_AFFINITY, PLACE_MEMORY, PLACE_CPU,
+	PLACE_OK, PLACE_GROUP, PLACE_LOST, PLACE_DRAINED, PLACE_PINNED, PLACE_CONSTRAINT, PLACE_AFFINITY, PLACE_MEMORY, PLACE_CPU,
 	PLACE_POOL, PLACE_REPLICAS, PLACE_ARCHITECTURE, PLACE_PORT, PLACE_NESTING, PLACE_SHARE, PLACE_WHYS,
 };
 /* By state and size only; the other reasons are the caller's. */

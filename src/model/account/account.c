@@ -29,6 +29,8 @@ const struct field account_fields[] = {
 	FIELD(22, account, default_network, "default_network", FIELD_OMIT_EMPTY),
 	FIELD(5, account, id,        "id",       0),
 	FIELD(291, account, invitation, "invitation", FIELD_OMIT_EMPTY),
+	FIELD(292, account, group, "group", FIELD_OMIT_EMPTY),
+	FIELD(293, account, former_group, "former_group", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(6, account, limits, "limits",  0, limits_fields),
 	FIELD_KEEP_UNKNOWN(account, unknown),
 	FIELD_END

@@ -24,6 +24,7 @@ struct account {
 	struct str default_network;                   /* id; "bridge" counts when it is empty or gone */
 	struct str id;                                /* a UUID, what the original calls account id */
 	struct str invitation;                        /* the id of the one that made it, if any */
+	struct str group, former_group;               /* model/node/group.h */
 	struct limits limits;                         /* in the whole data center (sched/limits.h); 0: none */
 	struct str unknown;
 };

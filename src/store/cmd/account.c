@@ -7,6 +7,7 @@
 #include "sched/limits.h"
 #include "store/account/disk_holdings.h"
 #include "store/cmd.h"
+#include "store/node/groups.h"
 #include "store/gate/gate.h"
 #include "store/network/pool.h"
 #include "store/volume/removed.h"
@@ -53,7 +54,7 @@ COMMAND(cmd_account_put)
 	a->own_localhost = a->usage_by_id = true;
 	if (!a->id.n)
 		a->id = alloc_uuid(c);
-	if (account_save(c, a, e) || network_make_bridge(c, a->login, e))
+	if (group_admit_account(c, a, e) || account_save(c, a, e) || network_make_bridge(c, a->login, e))
 		return -1;
 	*result = rec_encode_arena(c->a, account_fields, a);
 	return 0;
@@ -164,7 +165,7 @@ COMMAND(cmd_account_rm)
 		return set_disabled(c, login, true, e);
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, login), 1, &keys, e) || (keys.n && door_touch(c, e))) /* its names may return to another account */
 		return -1;
-	if (drop_records(c, login, e) || pools_forget_account(c, &a, e))
+	if (drop_records(c, login, e) || pools_forget_account(c, &a, e) || group_forget_account(c, &a, e))
 		return -1;
 	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "b", login, STR_NONE, STR_NONE), e) ? -1 : 0; /* an older leader may have removed without counting */

@@ -398,6 +398,9 @@ COMMAND(cmd_node_register)
 	n->state = old.state;
 	n->shutdown &= old.shutdown;
 	n->worker = old.worker;
+	n->group = old.group;
+	n->former_group = old.former_group;
+	n->sight = old.sight;
 	n->tunnel = old.tunnel;
 	n->wireguard = str_head(n->wireguard, TUNNEL_PROBLEM_MAX);
 	n->runs_as_worker |= old.worker && old.runs_as_worker; /* only a promotion brings the keys back */

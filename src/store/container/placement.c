@@ -26,6 +26,7 @@
 #include "store/service/endpoint.h"
 #include "store/service/task.h"
 #include "store/volume/places.h"
+#include "store/node/groups.h"
 #include "store/node/worker.h"
 
 #include <errno.h>
@@ -503,6 +504,8 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 {
 	enum place_why fits = fits_on(s, *n), rules;
 
+	if (!group_takes_on(s->c, n->node, s->account))
+		return PLACE_GROUP;
 	if (fits == PLACE_LOST || fits == PLACE_DRAINED)
 		return fits;
 	if ((s->pin.n && !str_eq(s->pin, n->node)) || (s->needs_drbd && !node_has_drbd(s->c, n->node)))

@@ -430,6 +430,11 @@ static int account_enable(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+static int account_group(struct admin *c, char **word, struct err *e)
+{
+	return admin_do(c, "POST", admin_query(c, admin_path(c, "/triton/v1/accounts/", word[0], "/group"), "group", word[1]), e);
+}
+
 static int account_operator(struct admin *c, char **word, struct err *e)
 {
 	bool on;
@@ -564,6 +569,7 @@ int tool_account(int argc, char **argv)
 		{ "limit",   0, account_limit,   ADMIN_OPTIONAL_WORD },
 		{ "disable", 1, account_disable, 0 },
 		{ "enable",  1, account_enable,  0 },
+		{ "group", 2, account_group, 0 },
 		{ "operator", 2, account_operator, 0 },
 		{ "allow",   2, account_allow,   0 },
 		{ "deny",    2, account_deny,    0 },

@@ -225,6 +225,11 @@ static int role_change(struct admin *c, const char *node, bool worker, struct er
 	return 0;
 }
 
+static int node_group(struct admin *c, char **word, struct err *e)
+{
+	return admin_do(c, "POST", admin_query(c, admin_path(c, "/triton/v1/nodes/", word[0], "/group"), "group", word[1]), e);
+}
+
 static int node_promote(struct admin *c, char **word, struct err *e)
 {
 	return role_change(c, word[0], false, e);
@@ -288,6 +293,7 @@ int tool_node(int argc, char **argv)
 		{ "df",       1, node_df,       0 },
 		{ "report",   1, node_report_write, ADMIN_OPTIONAL_WORD },
 		{ "accept",   0, node_accept,   ADMIN_OPTIONAL_WORD },
+		{ "group",    2, node_group,    0 },
 		{ "promote",  1, node_promote,  0 },
 		{ "demote",   1, node_demote,   0 },
 		{ "drain",    1, node_drain, 0 },

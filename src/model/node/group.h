@@ -1,0 +1,62 @@
+/* Groups of nodes. Each node and each account is in one, and an account's work and data go only to
+ * the nodes of its group. A worker gets only the records of that group (model/node/sight.h). Pure.
+ *
+ * The member `group` is what an operator has decided; empty means GROUP_DEFAULT. While work is still
+ * where that puts it no longer, `former_group` is the name of the group before:
+ *
+ * - Such a node still belongs to the former group. It takes no new work, and learns nothing of its
+ *   new group until the old work has left.
+ * - Such an account gets new work only in its new group, but the nodes of both know it.
+ *
+ *     m/groups               the revision (decimal) at which a second group was first named
+ *     last-group/<login>     the name of the group of an account that was removed since then */
+#ifndef MODEL_GROUP_H
+#define MODEL_GROUP_H
+
+#include "model/account/account.h"
+#include "model/image/image.h"
+
+#define KEY_GROUPS     "m/groups"
+#define KEY_LAST_GROUP "last-group"
+
+#define GROUP_DEFAULT  "default"
+#define GROUP_MANAGERS "managers" /* of `triton install --dedicated-managers` */
+
+int group_name_check(struct str name, struct err *e); /* EINVAL */
+
+static inline struct str group_name(struct str member)
+{
+	return member.n ? member : STR(GROUP_DEFAULT);
+}
+
+/* The group whose work the node may have now. */
+static inline struct str node_present_group(const struct node *n)
+{
+	return n->former_group.n ? n->former_group : group_name(n->group);
+}
+
+/* Whether the node may get new work of the account, or its data. */
+static inline bool group_takes(const struct node *n, const struct account *a)
+{
+	return !n->former_group.n && str_eq(group_name(n->group), group_name(a->group));
+}
+
+/* Whether the nodes of that group may have work of the account. */
+static inline bool group_has(struct str group, const struct account *a)
+{
+	return str_eq(group, group_name(a->group)) || str_eq(group, a->former_group);
+}
+
+/* Whether the node may know the account: its records, its packets, and copies of its objects. */
+static inline bool node_knows(const struct node *n, const struct account *a)
+{
+	return !n->worker || group_has(node_present_group(n), a);
+}
+
+struct group_change {
+	struct str id; /* of a node, or an account's login */
+	struct str group;
+};
+extern const struct field group_change_fields[];
+
+#endif

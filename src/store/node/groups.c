@@ -1,0 +1,108 @@
+#include "store/node/groups.h"
+
+#include "base/version.h"
+#include "store/cmd.h"
+#include "store/record.h"
+
+int group_admit(struct command_env *c, struct str *group, struct err *e)
+{
+	if (str_is(*group, GROUP_DEFAULT))
+		*group = STR_NONE;
+	if (!group->n)
+		return 0;
+	if (group_name_check(*group, e) || records_require(c, RECORDS_0_9, "a group", e))
+		return -1;
+	return txn_has(c->t, STR(KEY_GROUPS))
+	               ? 0
+	               : txn_put_raw(c->t, STR(KEY_GROUPS),
+	                             arena_printf(c->a, "%lld", (long long)c->revision), e);
+}
+
+static int node_put(struct command_env *c, const struct node *n, struct err *e)
+{
+	return txn_put(c->t, key_make(c->a, KEY_NODE, n->id), node_fields, n, e);
+}
+
+/* The group has gained or lost an account, so its workers load their records anew. */
+static int sights_renew(struct command_env *c, struct str group, struct err *e)
+{
+	struct nodes all = { 0 };
+
+	if (nodes_list(c, &all, e))
+		return -1;
+	for (struct node *n = all.v; n < all.v + all.n; n++) {
+		n->sight = c->revision;
+		if (str_eq(node_present_group(n), group) && node_put(c, n, e))
+			return -1;
+	}
+	return 0;
+}
+
+int node_regroup(struct command_env *c, struct node *n, struct str group, struct str former,
+                 struct err *e)
+{
+	struct str before = node_present_group(n);
+
+	n->group = group;
+	n->former_group = former;
+	if (group_admit(c, &n->group, e))
+		return -1;
+	if (!str_eq(before, node_present_group(n)))
+		n->sight = c->revision;
+	return node_put(c, n, e) || place_node_changed(c, n, e) ? -1 : node_event(c, n, "update", e);
+}
+
+int account_regroup(struct command_env *c, struct account *a, struct str group, struct str former,
+                    struct err *e)
+{
+	const struct account was = *a;
+	const struct str names[] = { group_name(was.group), was.former_group, group_name(group),
+		                     former };
+
+	a->group = group;
+	a->former_group = former;
+	if (group_admit(c, &a->group, e))
+		return -1;
+	for (const struct str *it = names; it < names + 4; it++)
+		if (it->n && group_has(*it, &was) != group_has(*it, a) && sights_renew(c, *it, e))
+			return -1;
+	return txn_put(c->t, key_make(c->a, KEY_ACCOUNT, a->login), account_fields, a, e);
+}
+
+/* A worker that is behind may not have the last entries of a removed namesake yet. They would now
+ * go to the new account's group. */
+int group_admit_account(struct command_env *c, struct account *a, struct err *e)
+{
+	struct str key = key_make(c->a, KEY_LAST_GROUP, a->login), last;
+	int found;
+
+	a->former_group = STR_NONE;
+	if (group_admit(c, &a->group, e) || (found = txn_get_raw(c->t, key, &last, e)) < 0)
+		return -1;
+	if (found && !group_has(last, a) &&
+	    (sights_renew(c, arena_str(c->a, last), e) || sights_renew(c, group_name(a->group), e)))
+		return -1;
+	return txn_del(c->t, key, e);
+}
+
+int group_forget_account(struct command_env *c, const struct account *a, struct err *e)
+{
+	if (!txn_has(c->t, STR(KEY_GROUPS)))
+		return 0;
+	if (a->former_group.n && sights_renew(c, a->former_group, e))
+		return -1;
+	return txn_put_raw(c->t, key_make(c->a, KEY_LAST_GROUP, a->login), group_name(a->group), e);
+}
+
+bool group_takes_on(struct command_env *c, struct str node, struct str login)
+{
+	auto_arena a = ARENA_INIT;
+	struct account owner = { 0 };
+	struct node n = { 0 };
+
+	if (!txn_has(c->t, STR(KEY_GROUPS)))
+		return true;
+	return txn_get(c->t, &a, key_make(&a, KEY_NODE, node), node_fields, &n, NULL) == 1 &&
+	       txn_get(c->t, &a, key_make(&a, KEY_ACCOUNT, login), account_fields, &owner, NULL) == 1 &&
+	       group_takes(&n, &owner);
+}

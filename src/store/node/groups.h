@@ -1,0 +1,23 @@
+/* Groups (model/node/group.h) in the leader's transaction. Only these functions may set the members
+ * `group` and `former_group`, since they also tell the workers whose records change. */
+#ifndef STORE_GROUPS_H
+#define STORE_GROUPS_H
+
+#include "model/node/group.h"
+#include "store/commands.h"
+
+/* `former` is empty, or the name of a group. Both save the record. */
+int node_regroup(struct command_env *c, struct node *n, struct str group, struct str former,
+                 struct err *e);
+int account_regroup(struct command_env *c, struct account *a, struct str group, struct str former,
+                    struct err *e);
+
+/* Checks the group of a node or an account that is about to be stored for the first time. */
+int group_admit(struct command_env *c, struct str *group, struct err *e);
+int group_admit_account(struct command_env *c, struct account *a, struct err *e);
+int group_forget_account(struct command_env *c, const struct account *a, struct err *e);
+
+/* group_takes() by their names. False if either is unknown. */
+bool group_takes_on(struct command_env *c, struct str node, struct str login);
+
+#endif
