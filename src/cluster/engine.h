@@ -104,7 +104,7 @@ bool engine_takes_part(const struct engine *g, uint64_t server);
 /* For a server that does not: what the leader would send to it after index `after`, made from what is applied here; for engine_receive
  * there, as from engine_leader() here, which must be known. Without `entries` it only says that the leader lives. `*last`: where it
  * ends. ENOENT: a snapshot is needed. */
-int engine_feed(struct engine *g, uint64_t after, bool entries, struct buf *b, uint64_t *last, struct err *e);
+int engine_feed(struct engine *g, uint64_t after, bool entries, const struct entry_filter *filter, struct buf *b, uint64_t *last, struct err *e);
 
 /* The connection from that server ended. If it leads, its process may be dead: it is the leader no more until it speaks again, and the
  * election timer is nearly over. A false alarm costs nothing: no vote is given that would not be given then. */

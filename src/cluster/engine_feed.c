@@ -12,7 +12,7 @@ bool engine_takes_part(const struct engine *g, uint64_t server)
 	return false;
 }
 
-int engine_feed(struct engine *g, uint64_t after, bool entries, struct buf *b, uint64_t *last, struct err *e)
+int engine_feed(struct engine *g, uint64_t after, bool entries, const struct entry_filter *filter, struct buf *b, uint64_t *last, struct err *e)
 {
 	struct raft_message m = { .type = RAFT_APPEND_ENTRIES };
 	struct raft_append_entries *a = &m.append_entries;
@@ -24,5 +24,5 @@ int engine_feed(struct engine *g, uint64_t after, bool entries, struct buf *b, u
 		return err_set(e, ENOENT, "the log does not have the entries after %llu", (unsigned long long)after);
 	a->n_entries = entries && end > after ? (unsigned)(end - after) : 0;
 	*last = after + a->n_entries;
-	return wire_encode(b, &m, g->log, e);
+	return wire_encode_filtered(b, &m, g->log, filter, e);
 }

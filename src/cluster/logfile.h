@@ -24,6 +24,12 @@ struct log_entry {
 	struct str data;
 };
 
+/* Replaces the data of a command's entry that is about to be sent. The new data must last until the next call. */
+struct entry_filter {
+	int (*apply)(void *ctx, struct str *data, struct err *e);
+	void *ctx;
+};
+
 struct logfile;
 
 /* Open what is in the directory of `d` (nothing is fine). Cuts a torn tail. `d` must outlive it.

@@ -59,10 +59,15 @@ static int flush(struct snap_writer *w, struct err *e)
 
 int snap_begin(struct snap_writer *w, struct disk *d, const struct snap_meta *meta, struct err *e)
 {
+	return snap_begin_as(w, d, meta, "snap.tmp", e);
+}
+
+int snap_begin_as(struct snap_writer *w, struct disk *d, const struct snap_meta *meta, const char *name, struct err *e)
+{
 	*w = (struct snap_writer){ .disk = d, .h = -1, .index = meta->index, .out = BUF_INIT(SNAP_VALUE_MAX * 2) };
 	if (meta->conf.n > SNAP_CONF_MAX)
 		return err_set(e, EINVAL, "raft configuration of %zu bytes", meta->conf.n);
-	snprintf(w->tmp, sizeof w->tmp, "snap.tmp");
+	snprintf(w->tmp, sizeof w->tmp, "%s", name);
 	if (d->ops->remove(d, w->tmp, e) || (w->h = d->ops->open(d, w->tmp, true, e)) < 0)
 		return -1;
 	buf_puts(&w->out, "TRITSNP1");
@@ -114,19 +119,24 @@ static int remove_old(void *ctx, const char *name)
 	return 0;
 }
 
-int snap_finish(struct snap_writer *w, struct err *e)
+int snap_end(struct snap_writer *w, struct err *e)
 {
-	struct disk *d = w->disk;
-	char name[32];
-
 	add32(&w->out, 0);
 	if (flush(w, e))
 		return -1;
 	add32(&w->out, w->crc);
 	add64(&w->out, w->n);
 	buf_puts(&w->out, "TRITEND1");
+	return flush(w, e);
+}
+
+int snap_finish(struct snap_writer *w, struct err *e)
+{
+	struct disk *d = w->disk;
+	char name[32];
+
 	snap_name(w->index, name);
-	if (flush(w, e) || d->ops->sync(d, w->h, e) || d->ops->rename(d, w->tmp, name, e) || d->ops->sync_names(d, e))
+	if (snap_end(w, e) || d->ops->sync(d, w->h, e) || d->ops->rename(d, w->tmp, name, e) || d->ops->sync_names(d, e))
 		return -1;
 	d->ops->list(d, remove_old, &(struct old){ d, w->index }, NULL);
 	snap_abort(w);

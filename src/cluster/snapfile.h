@@ -39,6 +39,9 @@ int  snap_begin(struct snap_writer *w, struct disk *d, const struct snap_meta *m
 int  snap_add(struct snap_writer *w, struct str key, struct str val, struct err *e);
 int  snap_finish(struct snap_writer *w, struct err *e);  /* durable, named, older ones removed */
 void snap_abort(struct snap_writer *w);               /* safe after finish */
+/* For one that is only to be sent: after snap_end(), w->h has all of it, until snap_abort() removes it. */
+int  snap_begin_as(struct snap_writer *w, struct disk *d, const struct snap_meta *meta, const char *name, struct err *e);
+int  snap_end(struct snap_writer *w, struct err *e);
 
 /* Read one through. `fn` sees records before the checksum at the end was compared, so
  * do it in a transaction that is aborted on error. Errors: ENOENT, EUCLEAN. */

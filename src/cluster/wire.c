@@ -14,7 +14,7 @@ static void put(struct buf *b, uint64_t v)
 }
 
 /* As many as fit, but one at least: the answer says how far they went, and the engine goes on from there. */
-static int put_entries(struct buf *b, const struct raft_append_entries *a, struct logfile *log, struct err *e)
+static int put_entries(struct buf *b, const struct raft_append_entries *a, struct logfile *log, const struct entry_filter *filter, struct err *e)
 {
 	auto_arena mem = ARENA_INIT;
 	size_t count = b->n;
@@ -25,6 +25,8 @@ static int put_entries(struct buf *b, const struct raft_append_entries *a, struc
 	for (; n < a->n_entries; n++) {
 		arena_reset(&mem, SIZE_MAX);
 		if (logfile_read(log, a->prev_log_index + 1 + n, &mem, &en, e))
+			return -1;
+		if (filter && en.type == LOG_COMMAND && filter->apply(filter->ctx, &en.data, e))
 			return -1;
 		if (n && b->n + 24 + en.data.n > WIRE_MAX)
 			break;
@@ -39,6 +41,11 @@ static int put_entries(struct buf *b, const struct raft_append_entries *a, struc
 }
 
 int wire_encode(struct buf *b, const struct raft_message *m, struct logfile *log, struct err *e)
+{
+	return wire_encode_filtered(b, m, log, NULL, e);
+}
+
+int wire_encode_filtered(struct buf *b, const struct raft_message *m, struct logfile *log, const struct entry_filter *filter, struct err *e)
 {
 	buf_char(b, WIRE_VERSION);
 	buf_char(b, (char)m->type);
@@ -63,7 +70,7 @@ int wire_encode(struct buf *b, const struct raft_message *m, struct logfile *log
 		put(b, m->append_entries.prev_log_index);
 		put(b, m->append_entries.prev_log_term);
 		put(b, m->append_entries.leader_commit);
-		if (put_entries(b, &m->append_entries, log, e))
+		if (put_entries(b, &m->append_entries, log, filter, e))
 			return -1;
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:

@@ -14,6 +14,7 @@
 /* Entries of an AppendEntries are read from `log` (the engine only says which). Errors: ENOENT when they are gone:
  * drop the message, the engine tries again. */
 int wire_encode(struct buf *b, const struct raft_message *m, struct logfile *log, struct err *e);
+int wire_encode_filtered(struct buf *b, const struct raft_message *m, struct logfile *log, const struct entry_filter *filter, struct err *e);
 
 /* Memory as raft_step() wants it: one batch for all entries (raft.md, point 13). server_id and server_address are left
  * to the caller. Errors: EBADMSG. */

@@ -51,16 +51,36 @@
 #define KEY_EVENT_GAP       "m/event-gap" /* the key of the newest event that went before older ones (raw bytes) */
 #define KEY_CLUSTER         "m/cluster" /* struct cluster. The store's own m/applied (store/lmdb.h) is not part of write sets */
 
+/* Which workers get a kind once there are groups (store/node/sight.h). The first part of a key is the one after its prefix. */
+enum kind_sight {
+	SEEN_BY_MANAGERS = 1,                         /* none: the right choice unless a worker reads it */
+	SEEN_BY_ALL,
+	SEEN_BY_NODE,                                 /* the node that the first part names */
+	SEEN_BY_GROUP,                                /* the group of the account that the first part names */
+	SEEN_BY_GROUP_2,                              /* ... that the second part names */
+	/* Every worker learns the keys of these, so they must have nothing but ids and addresses. */
+	SEEN_BY_OWNER,                                /* the group of the account that the value names */
+	SEEN_BY_CONTAINER,                            /* ... of the container that the value names */
+	SEEN_BY_NETWORK,                              /* ... of the network that the first part names */
+	SEEN_BY_EVENT,                                /* ... of the event's account; all, for events of nodes and of the system's images */
+	SEEN_BY_HOLDERS,                              /* those with a copy of the blob */
+};
+
 struct key_kind {
 	const char         *prefix;                   /* "c/" */
 	const char         *name;                     /* "container" */
 	const struct field *fields;                   /* NULL: raw bytes */
 	size_t              size;                     /* of the struct */
 	unsigned            flags;
+	enum kind_sight     sight;
 };
 enum {
 	KIND_OF_ACCOUNT   = 1,                        /* keys are <prefix><login>/...; the last step of the account's removal deletes them all */
 	KIND_NOT_RESTORED = 2,                        /* a restore leaves them out */
+	KIND_SYSTEM_IMAGES   = 4,                     /* every worker gets those of OPERATOR_ACCOUNT, which has the image of qemu */
+	KIND_OPERATORS_LOGIN = 8,                     /* every worker gets those of operators, for SSH on bare machines */
+	KIND_CHANGES_HANDS   = 16,                    /* a new value may be for other workers than the one before, which must delete theirs */
+	KIND_CAN_WAIT        = 32,                    /* it changes with everybody's work, and is no reason to hurry an entry to a worker */
 };
 extern const struct key_kind key_kinds[];             /* ends with prefix NULL */
 const struct key_kind *key_kind_of(struct str key);   /* NULL when unknown */

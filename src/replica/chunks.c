@@ -15,7 +15,9 @@
 
 static void out_end(struct replica *r, struct chunks_out *o)
 {
-	if (o->to && o->h >= 0)
+	if (o->excerpt)
+		excerpt_end(o->excerpt);
+	else if (o->to && o->h >= 0)
 		r->cfg.disk->ops->close(r->cfg.disk, o->h);
 	*o = (struct chunks_out){ .h = -1 };
 }
@@ -68,13 +70,35 @@ void net_send_snapshot(void *ctx, uint64_t to, uint64_t term, uint64_t index)
 		out_send(r, o);
 }
 
+void net_send_excerpt(struct replica *r, uint64_t to, struct str node)
+{
+	struct chunks_out *o = out_of(r, to) ? NULL : out_of(r, 0);
+	struct excerpt *x = o ? excerpt_begin(r, node, (size_t)(o - r->net.out), &(struct err){ 0 }) : NULL;
+
+	if (x)
+		*o = (struct chunks_out){ .to = to, .term = engine_term(r->engine), .index = r->db.applied, .h = -1, .excerpt = x };
+}
+
+/* A piece at a time, between the other work. */
+static void out_write(struct replica *r, struct chunks_out *o)
+{
+	int rc = excerpt_step(o->excerpt, &(struct err){ 0 });
+
+	o->h = excerpt_file(o->excerpt);
+	o->again_ms = net_now(r) + 1;
+	if (rc < 0)
+		out_end(r, o);
+	else if (rc)
+		out_send(r, o);
+}
+
 static void on_ack(struct replica *r, uint64_t from, const struct message *m)
 {
 	struct chunks_out *o = out_of(r, from);
 
-	if (!o || o->index != (uint64_t)m->index)
+	if (!o || o->h < 0 || o->index != (uint64_t)m->index)
 		return;
-	if (m->last || (m->offset == 0 && o->index != r->snap_index)) { /* from the beginning again, perhaps it is damaged: then the newest, when asked */
+	if (m->last || (m->offset == 0 && (o->excerpt || o->index != r->snap_index))) { /* from the beginning again, perhaps it is damaged: then the newest, when asked */
 		out_end(r, o);
 		return;
 	}
@@ -96,6 +120,21 @@ static int keep(struct replica *r, const struct snap_meta *meta, struct err *e)
 	r->snap_index = meta->index;
 	r->log_floor = logfile_bytes(r->log);
 	return 0;
+}
+
+/* The database's free pages would keep the records that this node may no longer see. */
+static int load(struct replica *r, const struct snap_meta *meta, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const struct strs networks = sight_networks_held(&r->db, &a);
+	const int64_t before = r->net.sight;
+
+	if (snapshot_load(&r->db, r->cfg.disk, meta, e))
+		return -1;
+	r->net.sight = sight_version_held(&r->db);
+	if (!r->net.sight || r->net.sight == before || !r->cfg.erases || !networks.n || (before && sight_holds_all(&r->db, &networks)))
+		return 0;
+	return db_discard(&r->db, e) ?: err_set(e, ESTALE, "this node's group has fewer accounts, so its database is made anew");
 }
 
 static int install(struct replica *r, uint64_t leader, struct err *e)
@@ -124,7 +163,7 @@ static int install(struct replica *r, uint64_t leader, struct err *e)
 		return -1;
 	if (!installed)
 		return keep(r, &meta, e);
-	if (snapshot_load(&r->db, r->cfg.disk, &meta, e))
+	if (load(r, &meta, e))
 		return -1;
 	fate_hidden(r, meta.index, meta.term);
 	r->snap_index = meta.index;
@@ -198,6 +237,8 @@ void chunks_run(struct replica *r)
 			continue;
 		if (engine_term(r->engine) != o->term || !(feed_serves(r, o->to) || (engine_is_leader(r->engine) && engine_takes_part(r->engine, o->to))))
 			out_end(r, o);
+		else if (o->h < 0)
+			out_write(r, o);
 		else if (o->again_ms <= now)
 			out_send(r, o);
 	}

@@ -5,12 +5,13 @@
  * its own log does not say.
  *
  * Each message costs its receiver a sync and wakes all its roles. So when entries keep coming, they go with the next beat, unless
- * one gives that node work or it says that it or a client waits. */
+ * one gives that node work or it says that it or a client waits.
+ *
+ * Once there are groups, a worker gets every entry, but only its own part of the writes (store/node/sight.h). */
 #include "replica/parts.h"
 
-#include "cluster/crc32c.h"
-
 #include <errno.h>
+#include <stdio.h>
 #include <sys/param.h>
 
 #define FOLLOW_MS 1000                                /* a follower says so often that it is there */
@@ -35,12 +36,6 @@ static struct follower *follower_of(struct replica *r, uint64_t server)
 	return !server && r->net.nfollowers < FOLLOWERS_MAX ? &r->net.followers[r->net.nfollowers++] : NULL;
 }
 
-/* Two nodes with one digest only hurry each other. */
-static uint32_t node_digest(struct str id)
-{
-	return crc32c(0, id.p, id.n);
-}
-
 bool feed_serves(struct replica *r, uint64_t server)
 {
 	return server && follower_of(r, server);
@@ -63,9 +58,11 @@ static void on_follow(struct replica *r, uint64_t from, const struct message *m)
 	    !engine_takes_part(r->engine, logfile_server(r->log)))
 		return;
 	if (!f && (f = follower_of(r, 0)))
-		*f = (struct follower){ .server = from, .node = node_digest(n->id) };
+		*f = (struct follower){ .server = from };
 	if (!f)
 		return;                               /* it will ask another one */
+	snprintf(f->node, sizeof f->node, "%.*s", STR_ARG(n->id));
+	f->sight = m->sight;
 	if (f->have < (uint64_t)m->index)
 		f->progress_ms = net_now(r);
 	f->have = (uint64_t)m->index;
@@ -80,10 +77,8 @@ static void on_follow(struct replica *r, uint64_t from, const struct message *m)
 
 void feed_hurry(struct replica *r, struct str node, uint64_t index)
 {
-	uint32_t digest = node_digest(node);
-
 	for (struct follower *f = r->net.followers; f < r->net.followers + r->net.nfollowers; f++)
-		if (f->server && (!node.n || f->node == digest) && f->wanted < index)
+		if (f->server && (!node.n || str_is(node, f->node)) && f->wanted < index)
 			f->wanted = index;
 }
 
@@ -107,15 +102,29 @@ struct step {
 	struct buf raft, message;                     /* the last one; empty: none */
 	uint64_t   after, last;
 	size_t     bytes;                             /* sent */
+	struct sight sight;                           /* of the follower whose turn it is */
+	struct buf   part;                            /* of one entry */
+	bool         is_filtered;                     /* the message is for that one alone */
 };
+
+static int entry_filter(void *step, struct str *data, struct err *e)
+{
+	struct step *s = step;
+
+	s->part.n = 0;
+	sight_filter(&s->sight, *data, &s->part);
+	*data = buf_as_str(&s->part);
+	return buf_ok(&s->part) ? 0 : err_set(e, E2BIG, "an entry is too long");
+}
 
 static int step_encode(struct replica *r, struct step *s, uint64_t after, bool entries, struct err *e)
 {
-	if (s->message.n && s->after == after && entries == (s->last > after))
+	if (s->message.n && s->after == after && entries == (s->last > after) && !s->is_filtered && !s->sight.version)
 		return 0;
 	s->raft.n = s->message.n = 0;
 	s->after = after;
-	if (engine_feed(r->engine, after, entries, &s->raft, &s->last, e))
+	s->is_filtered = s->sight.version;
+	if (engine_feed(r->engine, after, entries, s->is_filtered ? &(struct entry_filter){ entry_filter, s } : NULL, &s->raft, &s->last, e))
 		return -1;
 	message_encode(&s->message, &(struct message){ .type = MSG_FEED, .server = (int64_t)engine_leader(r->engine), .term = (int64_t)engine_term(r->engine),
 	               .payload = buf_as_str(&s->raft), .agreed_ns = time_agreed(r) });
@@ -128,7 +137,9 @@ static bool feed_one(struct replica *r, struct step *s, struct follower *f, bool
 
 	f->beat_ms = net_now(r) + BEAT_MS;
 	if (step_encode(r, s, entries ? f->sent : f->have, entries, &why)) {
-		if (why.code == ENOENT && f->have < r->snap_index)
+		if (why.code == ENOENT && s->sight.version && f->have < r->db.applied)
+			net_send_excerpt(r, f->server, str_of(f->node));
+		else if (why.code == ENOENT && f->have < r->snap_index)
 			net_send_snapshot(r, f->server, engine_term(r->engine), r->snap_index);
 		return false;
 	}
@@ -156,9 +167,41 @@ static void feed_entries(struct replica *r, struct step *s, struct follower *f)
 		;
 }
 
+/* What other groups do reaches a worker only with its beats. */
+static bool has_news(struct replica *r, struct step *s, struct follower *f, int64_t now)
+{
+	if (!s->sight.version || f->sent < f->wanted || f->beat_ms <= now || f->sent + AHEAD_MAX / 2 < engine_applied(r->engine))
+		return true;
+	f->looked = MAX(f->looked, f->sent);
+	while (f->looked < engine_applied(r->engine)) {
+		if (step_encode(r, s, f->looked, true, &(struct err){ 0 }) || s->sight.has_news)
+			return true;
+		f->looked = s->last;
+	}
+	return false;
+}
+
+/* The entries from before its version were for other accounts, whatever it says that it has. */
+static bool has_its_sight(const struct replica *r, const struct follower *f, int64_t version)
+{
+	return f->sight == version && (f->have >= (uint64_t)version || (uint64_t)version > r->db.applied);
+}
+
+static void feed_follower(struct replica *r, struct step *s, struct follower *f, int64_t now)
+{
+	if (!has_its_sight(r, f, s->sight.version)) {
+		if (f->have < r->db.applied)
+			net_send_excerpt(r, f->server, str_of(f->node));
+	} else if (has_room(r, f) && has_news(r, s, f, now) && entries_are_due(f, now)) {
+		feed_entries(r, s, f);
+	}
+	if (f->beat_ms <= now)
+		feed_one(r, s, f, false);
+}
+
 static void feed_all(struct replica *r)
 {
-	struct step s = { .raft = BUF_INIT(80u << 20), .message = BUF_INIT(80u << 20) };
+	struct step s = { .raft = BUF_INIT(80u << 20), .message = BUF_INIT(80u << 20), .part = BUF_INIT(2 * TXN_SET_MAX) };
 	size_t first = r->net.feed_next;
 	int64_t now = net_now(r);
 
@@ -176,11 +219,15 @@ static void feed_all(struct replica *r)
 			f->beat_ms = now + BEAT_MS;
 			continue;
 		}
-		if (has_room(r, f) && entries_are_due(f, now))
-			feed_entries(r, &s, f);
-		if (f->beat_ms <= now)
-			feed_one(r, &s, f, false);
+		if (f->beat_ms > now && (!has_room(r, f) || (f->looked == r->db.applied && f->wanted <= f->sent)))
+			continue;
+		if (sight_open(&s.sight, &r->db, str_of(f->node), &(struct err){ 0 }) == 0)
+			feed_follower(r, &s, f, now);
+		else
+			f->beat_ms = now + BEAT_MS;
+		sight_close(&s.sight);
 	}
+	buf_release(&s.part);
 	buf_release(&s.raft);
 	buf_release(&s.message);
 }
@@ -229,7 +276,7 @@ static void follow(struct replica *r)
 	uint64_t leader = engine_leader(r->engine);
 	int64_t now = net_now(r);
 	bool late = r->net.follow_ms <= now;
-	struct message m = { .type = MSG_FOLLOW, .index = (int64_t)r->db.applied, .revision = awaited(r),
+	struct message m = { .type = MSG_FOLLOW, .index = (int64_t)r->db.applied, .revision = awaited(r), .sight = r->net.sight,
 		.last = late && now >= r->net.receiving_ms, .eager = now < r->net.eager_ms };
 
 	/* Whoever joins knows only the leader, which would end up feeding all. */

@@ -25,6 +25,7 @@ static const struct field message_fields[] = {
 	FIELD(18, message, wall_ns,   "wall_ns",  0),
 	FIELD(19, message, agreed_ns, "agreed_ns", 0),
 	FIELD(20, message, actor,     "actor",    0),
+	FIELD(21, message, sight,     "sight",    0),
 	FIELD_END
 };
 

@@ -18,7 +18,7 @@ enum message_type {
 	MSG_PROBE,                                    /* leader to voters: number of the round */
 	MSG_ECHO,                                     /* number; term of the one that answers */
 	MSG_HELLO,                                    /* leader to a node that is no member of the log, and does not know it or whom to ask */
-	MSG_FOLLOW,                                   /* from such a node: index that it has, revision that it waits for; last: send again what came after; again: only to be heard, and server: whom it follows; eager: no batches */
+	MSG_FOLLOW,                                   /* from such a node: index that it has, revision that it waits for; last: send again what came after; again: only to be heard, and server: whom it follows; eager: no batches; sight: the version that it has (store/node/sight.h) */
 	MSG_FEED,                                     /* to it: server that leads, its term, payload of the engine in its name; agreed_ns */
 	MSG_CLOCK,                                    /* leader to members: epoch, agreed_ns; offset: its monotonic ms */
 	MSG_CLOCK_ANSWER,                             /* the same epoch and offset; wall_ns, agreed_ns */
@@ -28,7 +28,7 @@ enum message_type {
 struct message {
 	enum message_type type;
 	int64_t    epoch, number;                     /* of the asking process, and of its question */
-	int64_t    term, index, offset, revision, cmd, code, server, wall_ns, agreed_ns;
+	int64_t    term, index, offset, revision, cmd, code, server, wall_ns, agreed_ns, sight;
 	bool       last, again, operator_, from_node, eager;
 	struct str account, actor, payload, error;    /* borrowed from what was decoded */
 };

@@ -5,6 +5,7 @@
 #include "cluster/members.h"
 #include "replica/message.h"
 #include "replica/replica.h"
+#include "store/node/sight.h"
 #include "store/snapshot.h"
 
 #define LEADERLESS_MS 3000                            /* a command waits so long for a leader */
@@ -53,6 +54,7 @@ struct chunks_out {                                   /* a snapshot on its way t
 	uint64_t to, term, index;                     /* to 0: none */
 	int      h;
 	int64_t  offset, again_ms;                    /* of the piece that is not acknowledged; when it is sent again */
+	struct excerpt *excerpt;                      /* unless NULL, that has the file */
 };
 
 #define FOLLOWERS_MAX 256                             /* of one source; others ask elsewhere */
@@ -60,7 +62,9 @@ struct follower {                                     /* a node outside of the l
 	uint64_t server, have, sent;                  /* server 0: none. What it has applied; what is on its way */
 	uint64_t wanted;                              /* entries up to this one do not wait for a beat */
 	bool     eager;                               /* no entry waits for a beat */
-	uint32_t node;                                /* a digest of its id */
+	char     node[65];                            /* its id */
+	int64_t  sight;                               /* the version that it has */
+	uint64_t looked;                              /* entries up to this one have no news for it */
 	int64_t  until_ms, beat_ms;
 	int64_t  progress_ms;                         /* when it last confirmed entries, or had none to confirm */
 	int64_t  unconfirmed;                         /* bytes, roughly */
@@ -97,6 +101,7 @@ struct replica_net {
 	size_t             feed_next;                 /* the first that the last step put off */
 	bool               feed_behind;               /* it put one off */
 	uint64_t           source, greeter, followed; /* whom we follow, being no member; who said hello; what we said to have */
+	int64_t            sight;                     /* the version of which our state is a part; 0: it is whole */
 	int64_t            awaited;                   /* what we said to wait for */
 	int64_t            eager_ms;                  /* until then we ask for each entry at once */
 	unsigned           feed_tries;
@@ -205,6 +210,13 @@ void fresh_run(struct replica *r);
 int64_t fresh_deadline(struct replica *r);
 void fresh_release(struct replica *r);
 
+/* replica/excerpt.c: a snapshot of the present state, as one follower may have it. */
+struct excerpt *excerpt_begin(struct replica *r, struct str node, size_t slot, struct err *e);
+int  excerpt_step(struct excerpt *x, struct err *e);   /* 1: it is complete, 0, -1 */
+int  excerpt_file(const struct excerpt *x);            /* the disk's handle, or -1 until it is complete */
+void excerpt_end(struct excerpt *x);
+
+void net_send_excerpt(struct replica *r, uint64_t to, struct str node);
 void net_send_snapshot(void *ctx, uint64_t to, uint64_t term, uint64_t index);
 int  chunks_message(struct replica *r, uint64_t from, const struct message *m, struct err *e);
 void chunks_run(struct replica *r);

@@ -302,6 +302,7 @@ static int open_all(struct replica *r, struct err *e)
 	if (r->cfg.join && logfile_server(r->log) == 0 && logfile_set_server(r->log, r->cfg.server, e))
 		return -1;
 	r->snap_index = snap.index;
+	r->net.sight = sight_version_held(&r->db);
 	ec.id = logfile_server(r->log);
 	r->engine = engine_open(&ec, r->log, &snap, r->db.applied, &r->engine_hooks, e);
 	if (!r->engine)

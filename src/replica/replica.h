@@ -41,6 +41,7 @@ struct replica_config {
 	bool         join;                            /* do not found a data center: wait for a leader's log */
 	uint64_t     server;                          /* with join: the id that the data center gave this one */
 	bool         agrees_on_time;                  /* by the machine's real clocks (replica/time.c) */
+	bool         erases;                          /* a worker that gets another part of the state fails with ESTALE, and is opened again */
 	uint64_t     snapshot_bytes;                  /* of log after which a snapshot is taken; 0: 32 MiB */
 	unsigned     trailing;                        /* entries kept behind a snapshot; 0: 1024 */
 };

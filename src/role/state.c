@@ -100,7 +100,10 @@ static void broadcast(struct state *s)
 
 static void fatal(struct state *s, const struct err *e)
 {
-	log_failed("state role must start again", e);
+	if (e->code == ESTALE)
+		log_info("state role starts again", L("why", (const char *)e->msg));
+	else
+		log_failed("state role must start again", e);
 	s->status = 1;
 	loop_stop(&s->loop);
 }
@@ -575,7 +578,7 @@ static int open_state(struct state *s, const char *dir, unsigned uid, uint64_t s
 	const struct replica_hooks hooks = { .ctx = s, .mono_ms = mono_ms, .cpu_ms = cpu_ms, .wall_ns = wall_ns, .random = random_number,
 		.reply = reply, .revision = revision, .trouble = trouble,
 		.fresh = fresh, .send = send_message };
-	struct replica_config cfg = { .disk = &s->disk.disk, .node = s->node, .join = server != 0, .server = server, .agrees_on_time = true };
+	struct replica_config cfg = { .disk = &s->disk.disk, .node = s->node, .join = server != 0, .server = server, .agrees_on_time = true, .erases = true };
 	char boot_id[64], log_dir[4096];
 
 	if (db_boot_id(boot_id, e) || make_dirs(dir, uid, e) || (uid && confine(&confine_state, uid, dir, e)))

@@ -153,6 +153,11 @@ static int keep_or_discard(struct db *db, struct err *e)
 	return fsync(db->dir) ? err_sys(e, "fsync of the database directory") : 0;
 }
 
+int db_discard(struct db *db, struct err *e)
+{
+	return file_remove(db->dir, "ready", e);
+}
+
 static int env_open(struct db *db, const char *path, struct err *e)
 {
 	MDB_env *env;

@@ -38,6 +38,7 @@ int db_ready(struct db *db, struct err *e);
 
 /* Sync, write the clean mark, close. */
 int  db_close_clean(struct db *db, struct err *e);
+int  db_discard(struct db *db, struct err *e);        /* the next db_open() makes it anew, unless it is closed cleanly */
 void db_close(struct db *db);                         /* without the mark; safe to call twice */
 
 /* Make sure that `bytes` more can be written. Errors: ENOSPC with a sentence; the database stays usable. */

@@ -99,30 +99,55 @@ void txn_set_done(struct str set, txn_done_fn fn, void *ctx)
 			fn(ctx, &(struct txn_done){ get64(key.p), get64(key.p + 8), get64(key.p + 16), val });
 }
 
-static int record(struct txn *t, char op, struct str key, struct str val, struct err *e)
+static void op_add(struct buf *set, char op, struct str key, struct str val)
 {
-	buf_char(&t->set, op);
-	put_varint(&t->set, key.n);
+	buf_char(set, op);
+	put_varint(set, key.n);
 	if (op != OP_DEL)
-		put_varint(&t->set, val.n);
-	buf_str(&t->set, key);
-	buf_str(&t->set, val);
+		put_varint(set, val.n);
+	buf_str(set, key);
+	buf_str(set, val);
+}
+
+void txn_set_add(struct buf *set, struct str key, struct str val)
+{
+	op_add(set, val.p ? OP_PUT : OP_DEL, key, val);
+}
+
+static int set_check(const struct txn *t, struct err *e)
+{
 	if (buf_ok(&t->set))
 		return 0;
 	return err_set(e, E2BIG, "this changes more than %u bytes at once", TXN_SET_MAX);
 }
 
+static int record(struct txn *t, char op, struct str key, struct str val, struct err *e)
+{
+	op_add(&t->set, op, key, val);
+	return set_check(t, e);
+}
+
 /* --- beginning and ending --- */
 
-int txn_begin(struct txn *t, struct db *db, struct err *e)
+static int begin(struct txn *t, struct db *db, unsigned flags, struct err *e)
 {
 	MDB_txn *m;
-	int rc = mdb_txn_begin(db->env, NULL, 0, &m);
+	int rc = mdb_txn_begin(db->env, NULL, flags, &m);
 
 	if (rc)
 		return lmdb_err(e, rc, "begin");
 	*t = (struct txn){ .db = db, .mdb = m, .set = BUF_INIT(TXN_SET_MAX) };
 	return 0;
+}
+
+int txn_begin(struct txn *t, struct db *db, struct err *e)
+{
+	return begin(t, db, 0, e);
+}
+
+int txn_begin_reading(struct txn *t, struct db *db, struct err *e)
+{
+	return begin(t, db, MDB_RDONLY, e);
 }
 
 static void release(struct txn *t)
@@ -460,16 +485,22 @@ int txn_del(struct txn *t, struct str key, struct err *e)
 	return change(t, key, STR_NONE, e);
 }
 
-int txn_done(struct txn *t, const struct txn_done *d, struct err *e)
+void txn_set_add_done(struct buf *set, const struct txn_done *d)
 {
 	const uint64_t v[3] = { d->server, d->epoch, d->number };
 	char key[DONE_KEY];
 
 	for (int i = 0; i < DONE_KEY; i++)
 		key[i] = (char)(v[i / 8] >> 8 * (i % 8));
+	op_add(set, OP_DONE, str_make(key, DONE_KEY), d->result);
+}
+
+int txn_done(struct txn *t, const struct txn_done *d, struct err *e)
+{
 	if (d->result.n > TXN_VALUE_MAX)
 		return err_set(e, E2BIG, "a result of %zu bytes is too long", d->result.n);
-	return record(t, OP_DONE, str_make(key, DONE_KEY), d->result, e);
+	txn_set_add_done(&t->set, d);
+	return set_check(t, e);
 }
 
 /* --- undoing --- */

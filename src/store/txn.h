@@ -32,6 +32,7 @@ struct txn {
 };
 
 int  txn_begin(struct txn *t, struct db *db, struct err *e);
+int  txn_begin_reading(struct txn *t, struct db *db, struct err *e); /* of what is committed, beside one that writes */
 /* Make it visible to readers, with `index` and `term` as the applied position. The transaction is over either way. */
 int  txn_commit(struct txn *t, uint64_t index, uint64_t term, struct err *e);
 void txn_abort(struct txn *t);                        /* safe to call twice */
@@ -71,6 +72,10 @@ struct txn_done { uint64_t server, epoch, number; struct str result; };
 int  txn_done(struct txn *t, const struct txn_done *d, struct err *e);
 typedef void (*txn_done_fn)(void *ctx, const struct txn_done *d);
 void txn_set_done(struct str set, txn_done_fn fn, void *ctx); /* those in a well-formed write set; `result` is borrowed from it */
+
+/* For a write set that is made of another. A value whose p is NULL deletes. */
+void txn_set_add(struct buf *set, struct str key, struct str val);
+void txn_set_add_done(struct buf *set, const struct txn_done *d);
 
 struct txn_mark { size_t set; struct txn_undo *undo; };
 struct txn_mark txn_mark(const struct txn *t);

@@ -48,7 +48,7 @@ test_a_schedule_follows_the_stack_file_and_volume_set() {
 	ann service scale -d app_db=1
 	until_ok 30 runs
 	is "$(options data-1)" "failover=snapshot keep=9 snapshot=15m"
-	refused 'cannot set "size=1g"' volume set data-1 size=1g
+	refused 'cannot set "copies=2"' volume set data-1 copies=2
 	refused "from 1s to 366d" volume set data-1 snapshot=0
 	refused "keep needs snapshot" volume set data-other keep=3
 	refused 'option "size" cannot change' deploy "snapshot: 2h, size: 1g"

@@ -11,7 +11,7 @@ page() { as ann exec life-web-1 wget -qO- db; }
 
 test_a_project_keeps_its_container_and_runs_its_migration_once() {
 	local id node
-	accounts_begin && account ann
+	[ -e "$A/ann" ] || { accounts_begin && account ann; }
 	project_begin life
 	programs_tar | as ann import - box
 	cat >"$FOLDER/compose.yaml" <<-'END'
@@ -47,7 +47,7 @@ test_a_drain_and_a_reboot_keep_the_files_of_a_service_with_one_replica() {
 	web() { as ann ps -f name=^files_web --format "$1"; }
 	has_left() { [[ $(web '{{.Label "com.triton.node"}}') == n[^"${1#n}"] ]]; }
 	uploads() { as ann exec files-client-1 wget -qO- web/upload; }
-	accounts_begin && account ann
+	[ -e "$A/ann" ] || { accounts_begin && account ann; }
 	project_begin files
 	programs_tar | as ann import - box
 	cat >"$FOLDER/compose.yaml" <<-'END'
@@ -85,7 +85,7 @@ upgrade_steps() { # FIRST NEXT
 test_the_guides_upgrade_of_postgresql_keeps_all_databases_and_roles() {
 	sql() { at_home "$TRITON" service exec db -- psql -U postgres -qAt -v ON_ERROR_STOP=1 "$@"; }
 	skip_unless_shop_packages
-	accounts_begin && account ann
+	[ -e "$A/ann" ] || { accounts_begin && account ann; }
 	project_begin shop
 	programs_tar | as ann import - box
 	(docker() { as ann "$@"; } && cd "$C" && H=$C && postgres_import postgres:17)

@@ -170,7 +170,7 @@ struct node {
 	struct str accelerator;                       /* for VMs: "kvm", "emulated" or "" */
 	bool       worker, runs_as_worker;            /* what it is to be, and what it is (model/node/node_kind.h) */
 	struct str group, former_group;               /* model/node/group.h */
-	int64_t    sight;                             /* the revision at which its group last had other accounts (model/node/sight.h) */
+	int64_t    sight;                             /* the revision at which its group last had other accounts (store/node/sight.h) */
 	struct str point, authority;                  /* its public key; the fingerprint of the CA that it has (model/node/authority.h) */
 	bool       has_former_key;                    /* of the CA before that */
 	struct str drbd;                              /* DRBD_READY (model/volume/drbd_volume.h), or what it lacks for that */

@@ -1,8 +1,8 @@
 /* Groups of nodes. Each node and each account is in one, and an account's work and data go only to
- * the nodes of its group. A worker gets only the records of that group (model/node/sight.h). Pure.
+ * the nodes of its group. A worker gets only the records of that group (store/node/sight.h). Pure.
  *
- * The member `group` is what an operator has decided; empty means GROUP_DEFAULT. While work is still
- * where that puts it no longer, `former_group` is the name of the group before:
+ * The member `group` is what an operator has decided; empty means GROUP_DEFAULT. While work is
+ * still where that puts it no longer, `former_group` is the name of the group before:
  *
  * - Such a node still belongs to the former group. It takes no new work, and learns nothing of its
  *   new group until the old work has left.

@@ -191,6 +191,8 @@ static int set_operator(struct command_env *c, struct str login, bool on, struct
 		return -1;
 	if (!on && str_is(login, OPERATOR_ACCOUNT))
 		return err_set(e, EPERM, "the account \"%s\" is always an operator", OPERATOR_ACCOUNT);
+	if (a.operator_ != on && groups_renew_all(c, e))
+		return -1;
 	a.operator_ = on;
 	return account_save(c, &a, e);
 }

@@ -10,8 +10,8 @@ COMMAND(cmd_node_group)
 	struct node n = { 0 };
 
 	if (operators_only(c, e) || group_name_check(q->group, e) ||
-	    record_load(c, key_make(c->a, KEY_NODE, q->id), node_fields, &n, e, "No such node: %.*s",
-	                STR_ARG(str_head(q->id, 64))))
+	    record_load(c, key_make(c->a, KEY_NODE, q->id), node_fields, &n, e,
+	                "No such node: %.*s", STR_ARG(str_head(q->id, 64))))
 		return -1;
 	return node_regroup(c, &n, q->group, STR_NONE, e);
 }

@@ -23,7 +23,8 @@ static int node_put(struct command_env *c, const struct node *n, struct err *e)
 	return txn_put(c->t, key_make(c->a, KEY_NODE, n->id), node_fields, n, e);
 }
 
-/* The group has gained or lost an account, so its workers load their records anew. */
+/* The group has gained or lost an account, so its workers load their records anew. Without a
+ * name, all do. */
 static int sights_renew(struct command_env *c, struct str group, struct err *e)
 {
 	struct nodes all = { 0 };
@@ -32,7 +33,7 @@ static int sights_renew(struct command_env *c, struct str group, struct err *e)
 		return -1;
 	for (struct node *n = all.v; n < all.v + all.n; n++) {
 		n->sight = c->revision;
-		if (str_eq(node_present_group(n), group) && node_put(c, n, e))
+		if ((!group.n || str_eq(node_present_group(n), group)) && node_put(c, n, e))
 			return -1;
 	}
 	return 0;
@@ -49,7 +50,8 @@ int node_regroup(struct command_env *c, struct node *n, struct str group, struct
 		return -1;
 	if (!str_eq(before, node_present_group(n)))
 		n->sight = c->revision;
-	return node_put(c, n, e) || place_node_changed(c, n, e) ? -1 : node_event(c, n, "update", e);
+	return node_put(c, n, e) || place_node_changed(c, n, e) ? -1
+	                                                        : node_event(c, n, "update", e);
 }
 
 int account_regroup(struct command_env *c, struct account *a, struct str group, struct str former,
@@ -89,12 +91,19 @@ int group_forget_account(struct command_env *c, const struct account *a, struct 
 {
 	if (!txn_has(c->t, STR(KEY_GROUPS)))
 		return 0;
-	if (a->former_group.n && sights_renew(c, a->former_group, e))
+	if (a->operator_ ? sights_renew(c, STR_NONE, e)
+	                 : a->former_group.n && sights_renew(c, a->former_group, e))
 		return -1;
 	return txn_put_raw(c->t, key_make(c->a, KEY_LAST_GROUP, a->login), group_name(a->group), e);
 }
 
-bool group_takes_on(struct command_env *c, struct str node, struct str login)
+int groups_renew_all(struct command_env *c, struct err *e)
+{
+	return txn_has(c->t, STR(KEY_GROUPS)) ? sights_renew(c, STR_NONE, e) : 0;
+}
+
+static bool holds(struct command_env *c, struct str node, struct str login,
+                  bool (*rule)(const struct node *n, const struct account *a))
 {
 	auto_arena a = ARENA_INIT;
 	struct account owner = { 0 };
@@ -103,6 +112,17 @@ bool group_takes_on(struct command_env *c, struct str node, struct str login)
 	if (!txn_has(c->t, STR(KEY_GROUPS)))
 		return true;
 	return txn_get(c->t, &a, key_make(&a, KEY_NODE, node), node_fields, &n, NULL) == 1 &&
-	       txn_get(c->t, &a, key_make(&a, KEY_ACCOUNT, login), account_fields, &owner, NULL) == 1 &&
-	       group_takes(&n, &owner);
+	       txn_get(c->t, &a, key_make(&a, KEY_ACCOUNT, login), account_fields, &owner, NULL) ==
+	               1 &&
+	       rule(&n, &owner);
+}
+
+bool group_knows_on(struct command_env *c, struct str node, struct str login)
+{
+	return holds(c, node, login, node_knows);
+}
+
+bool group_takes_on(struct command_env *c, struct str node, struct str login)
+{
+	return holds(c, node, login, group_takes);
 }

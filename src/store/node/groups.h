@@ -17,7 +17,11 @@ int group_admit(struct command_env *c, struct str *group, struct err *e);
 int group_admit_account(struct command_env *c, struct account *a, struct err *e);
 int group_forget_account(struct command_env *c, const struct account *a, struct err *e);
 
-/* group_takes() by their names. False if either is unknown. */
+int groups_renew_all(struct command_env *c,
+                     struct err *e); /* somebody becomes an operator, or stops */
+
+/* node_knows() and group_takes() by their names. With groups, false if either is unknown. */
+bool group_knows_on(struct command_env *c, struct str node, struct str login);
 bool group_takes_on(struct command_env *c, struct str node, struct str login);
 
 #endif

@@ -8,6 +8,7 @@
 #include "store/billing/ledger.h"
 #include "store/image/image_choice.h"
 #include "store/network/pool.h"
+#include "store/node/groups.h"
 #include "store/project/rerun.h"
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
@@ -194,16 +195,19 @@ static int64_t draining_since(struct command_env *c, const struct task *t)
 static int releases_read(struct command_env *c, struct rollout *r, struct err *e)
 {
 	struct task_release *of = arena_new_n(c->a, struct task_release, r->node_count);
+	bool *knows = arena_new_n(c->a, bool, r->node_count);
 
-	for (size_t i = 0; i < r->node_count; i++)
+	for (size_t i = 0; i < r->node_count; i++) {
+		knows[i] = group_knows_on(c, r->nodes[i].id, r->service->account);
 		if (txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, r->nodes[i].id),
 		            task_release_fields, &of[i], e) < 0)
 			return -1;
+	}
 	for (struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
 		int64_t since = draining_since(c, t);
 
 		for (size_t i = 0; since && i < r->node_count; i++)
-			if (task_is_released(&of[i], t->id, since))
+			if (!knows[i] || task_is_released(&of[i], t->id, since))
 				strs_add(c->a, &t->released_by, r->nodes[i].id);
 	}
 	return 0;
@@ -222,7 +226,8 @@ bool task_is_released_by_all(struct command_env *c, const struct task *t)
 
 		txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, id), task_release_fields, &of,
 		        NULL);
-		if (!task_is_released(&of, t->id, since) && !place_lost(c, id))
+		if (!task_is_released(&of, t->id, since) && !place_lost(c, id) &&
+		    group_knows_on(c, id, t->account))
 			return false;
 	}
 	return true;

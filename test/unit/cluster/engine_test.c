@@ -866,7 +866,7 @@ TEST(entries_from_before_a_snapshot_are_known)
 	term = engine_term(l->engine);
 	for (int i = 0; i < 500; i++)
 		step(s);
-	REQUIRE_OK(engine_feed(l->engine, 0, true, &early, &last, &e), e);
+	REQUIRE_OK(engine_feed(l->engine, 0, true, NULL, &early, &last, &e), e);
 	CHECK(last > 5);
 	s->snapshot_every = 100;
 	for (int i = 0; i < 20000 && f->engine->raft.trail.offset <= last; i++)
@@ -884,7 +884,7 @@ TEST(entries_from_before_a_snapshot_are_known)
 	/* What follows upon the last one that is forgotten is no reason to refuse: a leader that asks for it again after a pause gives up. */
 	buf_release(&early);
 	early = (struct buf)BUF_INIT(1u << 20);
-	REQUIRE_OK(engine_feed(l->engine, f->engine->raft.trail.offset, false, &early, &last, &e), e);
+	REQUIRE_OK(engine_feed(l->engine, f->engine->raft.trail.offset, false, NULL, &early, &last, &e), e);
 	s->n_packets = 0;
 	REQUIRE_OK(engine_receive(f->engine, (uint64_t)l->i + 1, buf_as_str(&early), &e), e);
 	REQUIRE(s->n_packets == 1 && wire_decode(s->packets[0].msg, &m, &e) == 0 && m.type == RAFT_APPEND_ENTRIES_RESULT);

@@ -41,3 +41,10 @@ TEST(no_kind_of_key_hides_another)
 	for (const struct key_kind *k = key_kinds; k->prefix; k++)
 		CHECK(key_kind_of(str_of(k->prefix)) == k);
 }
+
+TEST(every_kind_of_key_says_which_workers_get_it)
+{
+	for (const struct key_kind *k = key_kinds; k->prefix; k++)
+		if (!k->sight)
+			test_failed(__FILE__, __LINE__, "%s has no sight", k->prefix);
+}

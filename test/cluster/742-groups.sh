@@ -1,0 +1,57 @@
+# shellcheck shell=bash
+# nodes 0
+# A worker has nothing of the accounts of other groups. All that Ann makes has the word MARK.
+# shellcheck disable=SC1091
+. test/cluster/lib/groups.sh
+
+MARK=zqmark
+
+marks_make() { # SUFFIX
+	local m=$MARK$1
+	ann network create --label "k=$m-network-label" "$m-network"
+	ann volume create --label "k=$m-volume-label" "$m-volume"
+	echo "$m-config" | ann config create "$m-config-name" -
+	echo "$m-secret" | ann secret create "$m-secret-name" -
+	ann tag bb:1 "$m-image:1"
+	ann run -d --init --name "$m-name" --network "$m-network" --restart always -e "K=$m-variable" \
+		-l "k=$m-label" -v "$m-volume:/v" -p 80 --health-cmd "echo $m-health" "$m-image:1" \
+		sh -c "echo $m-log; echo $m-file >/v/file; exec httpd -f"
+	ann exec "$m-name" echo "$m-exec"
+	ann service create -q --no-resolve-image --init --name "$m-service" --network "$m-network" --replicas 2 \
+		--config "$m-config-name" --secret "$m-secret-name" -p 8080 --update-monitor 100ms bb:1 httpd -f -p 8080
+	ann service update -q --no-resolve-image --env-add "K=$m-update" "$m-service"
+}
+
+bob_works() {
+	bob run -d --init --name web --network net -p 8000:80 bb:1 sh -c 'echo bobs >/index.html; exec httpd -f'
+	until_is 10 bobs bob run --rm --network net bb:1 wget -qO- web
+	is "$(bob inspect -f '{{.Node.Name}}' web)" n4
+	until_is 5 bobs on 2 curl -s -m 2 10.77.0.4:8000
+	until_is 5 bobs on 2 curl -s -m 2 10.77.0.1:8000
+	bob rm -f web
+}
+
+test_a_worker_has_only_the_records_of_its_group() {
+	workers_create
+	ann volume create "$MARK-early"
+	until_ok 10 eval '[ "$(traces_on 4 $MARK)" ]'
+	regroup node n1 managers
+	regroup account operator managers
+	regroup node n2 anns
+	regroup node n3 anns
+	regroup account ann anns
+	until_is 20 "" traces_on 4 $MARK
+
+	marks_make 1
+	bob_works
+	[ "$(traces_on 2 $MARK)" ]
+	is "$(traces_on 4 $MARK)" ""
+	AT=4 t status
+
+	t node promote n4
+	[ "$(traces_on 4 $MARK)" ]
+	t node demote n4
+	ann volume create "$MARK-late"
+	until_is 20 "" traces_on 4 $MARK
+	bob_works
+}
