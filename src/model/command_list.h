@@ -459,6 +459,8 @@ DECLARE(CMD_BLOB_ADOPT, 166, "blob.adopt", object_change, cmd_blob_adopt, WORKER
 DECLARE(CMD_BLOB_CHANGE, 167, "blob.change", blob_change, cmd_blob_change, WORKER_MAY)
 /* blob_disk of the node that asks */
 DECLARE(CMD_BLOB_DISK, 168, "blob.disk", blob_disk, cmd_blob_disk, WORKER_MAY)
+/* by_name: a login. One step, while its key regrouping/ exists */
+DECLARE(CMD_BLOBS_REGROUP, 250, "blob.regroup", by_name, cmd_blobs_regroup, 0)
 /* backup_step -> backup_status as it was before */
 DECLARE(CMD_BACKUP_STEP, 252, "backup.step", backup_step, cmd_backup_step, 0)
 /* disk_restore -> disk_restore. ESTALE: the instance has its disk */

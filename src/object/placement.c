@@ -1,6 +1,7 @@
 #include "object/placement.h"
 
 #include "base/find.h"
+#include "model/node/group.h"
 #include "model/node/node_kind.h"
 
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n)
@@ -15,6 +16,9 @@ struct holder *holders_add(struct arena *a, struct holders *all, const struct no
 		.id = n->id,
 		.name = n->name,
 		.rack = rack ? *rack : STR_NONE,
+		.only_for = !n->worker          ? STR_NONE
+		            : n->former_group.n ? STR("-")
+		                                : group_name(n->group),
 		.free = n->disk,
 		.up = !lost,
 		.failing = n->shutdown,
@@ -42,12 +46,28 @@ bool holder_is_first_up(const struct holders *all, struct str id)
 	return str_eq(first_manager_up(all), id);
 }
 
-int64_t placement_possible(const struct holders *all, int64_t wanted)
+static bool is_foreign(const struct holder *h, struct str group)
+{
+	return h && h->only_for.n && !str_eq(h->only_for, group_name(group));
+}
+
+struct str placement_stray(const struct holders *all, const struct blob_copies *c)
+{
+	const struct strs *lists[] = { &c->holders, &c->suspects };
+
+	for (size_t k = 0; k < 2; k++)
+		for (size_t i = 0; i < lists[k]->n; i++)
+			if (is_foreign(holders_find(all, lists[k]->v[i]), c->group))
+				return lists[k]->v[i];
+	return STR_NONE;
+}
+
+int64_t placement_possible(const struct holders *all, struct str group, int64_t wanted)
 {
 	int64_t active = 0;
 
 	for (size_t i = 0; i < all->n && active < wanted; i++)
-		active += !all->v[i].draining;
+		active += !all->v[i].draining && !is_foreign(&all->v[i], group);
 	return active ?: 1;
 }
 
@@ -67,8 +87,9 @@ static bool shares_rack(const struct holders *all, const struct strs *ids, const
 	return false;
 }
 
-const struct holder *placement_pick(const struct holders *all, const struct strs *have,
-                                    const struct strs *skip, struct str preferred, uint64_t random)
+const struct holder *placement_pick(const struct holders *all, struct str group,
+                                    const struct strs *have, const struct strs *skip,
+                                    struct str preferred, uint64_t random)
 {
 	const struct holder *best = NULL;
 	uint64_t total = 0;
@@ -80,8 +101,8 @@ const struct holder *placement_pick(const struct holders *all, const struct strs
 		int rank =
 			4 * !h->failing + 2 * !shares_rack(all, have, h) + str_eq(h->id, preferred);
 
-		if (!is_usable(h) || rank < best_rank || strs_has(have, h->id) ||
-		    strs_has(skip, h->id))
+		if (!is_usable(h) || is_foreign(h, group) || rank < best_rank ||
+		    strs_has(have, h->id) || strs_has(skip, h->id))
 			continue;
 		total = rank > best_rank ? weight : total + weight;
 		best_rank = rank;
@@ -97,11 +118,14 @@ bool placement_may_drop(const struct holders *all, const struct blob_copies *c, 
 {
 	int64_t others = 0;
 
-	for (size_t i = 0; i < c->holders.n; i++)
-		others += !str_eq(c->holders.v[i], id) &&
-		          is_usable(holders_find(all, c->holders.v[i]));
-	return others >=
-	       (strs_has(&c->holders, id) ? c->wanted : placement_possible(all, c->wanted));
+	for (size_t i = 0; i < c->holders.n; i++) {
+		const struct holder *h = holders_find(all, c->holders.v[i]);
+
+		others += !str_eq(c->holders.v[i], id) && is_usable(h) && !is_foreign(h, c->group);
+	}
+	return others >= (strs_has(&c->holders, id) && !is_foreign(holders_find(all, id), c->group)
+	                          ? c->wanted
+	                          : placement_possible(all, c->group, c->wanted));
 }
 
 /* A copy on a node that is down or drained stays: it costs nothing, and may yet be needed. */
@@ -124,6 +148,8 @@ static struct str surplus_of(const struct holders *all, const struct blob_copies
 	}
 	if (c->suspects.n)
 		worst = c->suspects.v[0];
+	if (placement_stray(all, c).n)
+		worst = placement_stray(all, c);
 	return worst.n && placement_may_drop(all, c, worst) ? worst : STR_NONE;
 }
 
@@ -144,7 +170,7 @@ static struct str repairer_of(const struct holders *all, const struct strs *ids)
 
 struct verdict placement_judge(const struct holders *all, const struct blob_copies *c)
 {
-	int64_t possible = placement_possible(all, c->wanted), known = 0, staying = 0;
+	int64_t possible = placement_possible(all, c->group, c->wanted), known = 0, staying = 0;
 	struct verdict v = { .surplus = surplus_of(all, c) };
 
 	if (c->holders.n && holder_is_bucket(c->holders.v[0])) /* which keeps its own copies */
@@ -154,14 +180,14 @@ struct verdict placement_judge(const struct holders *all, const struct blob_copi
 
 		known += h != NULL;
 		v.readable += h && h->up;
-		staying += h && !h->draining && !h->overdue;
+		staying += h && !h->draining && !h->overdue && !is_foreign(h, c->group);
 	}
 	if (v.readable)
 		v.health = v.readable < possible ? BLOB_DEGRADED : BLOB_HEALTHY;
 	else
 		v.health = known ? BLOB_UNAVAILABLE : BLOB_LOST;
-	v.needs_copy =
-		staying < possible && placement_pick(all, &c->holders, &c->holders, STR_NONE, 0);
+	v.needs_copy = staying < possible &&
+	               placement_pick(all, c->group, &c->holders, &c->holders, STR_NONE, 0);
 	v.repairer = repairer_of(all, v.readable ? &c->holders : &c->suspects);
 	return v;
 }

@@ -8,7 +8,8 @@
 
 struct holder {
 	struct str id, name, rack;
-	int64_t free; /* bytes */
+	struct str only_for; /* a worker's group; one that no account has while it changes groups */
+	int64_t free;        /* bytes */
 	enum disk_pressure pressure;
 	bool up, draining;
 	bool worker;  /* it keeps copies, but looks after none */
@@ -25,12 +26,13 @@ bool holder_is_first_up(const struct holders *all,
                         struct str id); /* of the managers: it looks after the buckets */
 
 /* `wanted`, or as many as there are nodes that take copies, whether they are up or not. */
-int64_t placement_possible(const struct holders *all, int64_t wanted);
+int64_t placement_possible(const struct holders *all, struct str group, int64_t wanted);
 
 /* The holder for one more copy beside `have`, or NULL. In order of importance: not one of `skip`,
  * not failing, in another rack, `preferred`, at random by free space. */
-const struct holder *placement_pick(const struct holders *all, const struct strs *have,
-                                    const struct strs *skip, struct str preferred, uint64_t random);
+const struct holder *placement_pick(const struct holders *all, struct str group,
+                                    const struct strs *have, const struct strs *skip,
+                                    struct str preferred, uint64_t random);
 
 enum blob_health { BLOB_HEALTHY, BLOB_DEGRADED, BLOB_UNAVAILABLE, BLOB_LOST };
 
@@ -42,6 +44,9 @@ struct verdict {
 	struct str repairer; /* the node that acts on this; may be empty */
 };
 struct verdict placement_judge(const struct holders *all, const struct blob_copies *c);
+
+/* A holder or suspect that is a worker of another group, if there is one. */
+struct str placement_stray(const struct holders *all, const struct blob_copies *c);
 
 /* Do enough good copies remain on nodes that are up and stay? */
 bool placement_may_drop(const struct holders *all, const struct blob_copies *c, struct str id);

@@ -251,3 +251,20 @@ int object_quota_check(struct object_tree t, struct str login, int64_t objects, 
 		               (long long)all.ceiling);
 	return 0;
 }
+
+struct str object_path_account(const struct object_path *p)
+{
+	return str_is(p->login, EXPENDABLE_LOGIN) && p->names.n > 1 ? p->names.v[1] : p->login;
+}
+
+struct str object_walk_account(struct arena *a, const struct object_walk *w)
+{
+	struct object_path target;
+
+	for (size_t i = 0; i <= w->depth && str_is(w->path.login, EXPENDABLE_LOGIN); i++)
+		if (w->chain[i].upload.target.n &&
+		    object_path_parse(a, w->chain[i].upload.target, &target, &(struct err){ 0 }) ==
+		            0)
+			return object_path_account(&target);
+	return object_path_account(&w->path);
+}

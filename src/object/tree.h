@@ -42,6 +42,10 @@ struct object_walk {
 	enum object_place place; /* outside the tree, the last name is the whole key */
 };
 
+/* The account that has the path, or whose default snapshot it is or is being uploaded for. */
+struct str object_walk_account(struct arena *a, const struct object_walk *w);
+struct str object_path_account(const struct object_path *p); /* the same without uploads */
+
 struct str object_key(struct arena *a, struct str login, struct str directory, struct str name);
 struct str key_join(struct arena *a, struct str left, struct str right);
 struct str blob_key(struct arena *a, struct str id);

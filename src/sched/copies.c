@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-bool copies_counts(const struct node *n)
+bool copies_counts(const struct node *n, const struct account *owner)
 {
-	return !str_is(n->state, "lost") && !str_is(n->availability, "drain");
+	return node_keeps_for(n, owner) && !str_is(n->state, "lost") && !str_is(n->availability, "drain");
 }
 
 static void rank_of(struct str image, struct str node, unsigned char out[32])
@@ -19,7 +19,7 @@ static void rank_of(struct str image, struct str node, unsigned char out[32])
 	sha256_end(&s, out);
 }
 
-bool copies_keeps(const struct node *nodes, size_t n, struct str image, struct str made_on, struct str node)
+bool copies_keeps(const struct node *nodes, size_t n, const struct account *owner, struct str image, struct str made_on, struct str node)
 {
 	unsigned char own[32], other[32];
 	bool here = false, made_here = str_eq(node, made_on);
@@ -28,7 +28,7 @@ bool copies_keeps(const struct node *nodes, size_t n, struct str image, struct s
 	rank_of(image, node, own);
 	/* Each image is asked for by each node: of a thousand nodes some ten are looked at before two come first. */
 	for (size_t i = 0; i < n && (made_here || before < COPIES); i++) {
-		if (!copies_counts(&nodes[i]))
+		if (!copies_counts(&nodes[i], owner))
 			continue;
 		if (str_eq(nodes[i].id, node)) {
 			here = true;

@@ -3,14 +3,15 @@
 #ifndef SCHED_COPIES_H
 #define SCHED_COPIES_H
 
-#include "model/image/image.h"
+#include "model/node/group.h"
 
 #define COPIES 2
 
-bool copies_counts(const struct node *n);             /* neither lost nor drained */
+/* It is neither lost nor drained, nor a worker of another group than the image's owner. */
+bool copies_counts(const struct node *n, const struct account *owner);
 
 /* Whether `node` is one of the COPIES that keep it: the node where it was made, then those whose hash with the image is lowest. Nodes
  * that are lost or drained keep nothing. */
-bool copies_keeps(const struct node *nodes, size_t n, struct str image, struct str made_on, struct str node);
+bool copies_keeps(const struct node *nodes, size_t n, const struct account *owner, struct str image, struct str made_on, struct str node);
 
 #endif

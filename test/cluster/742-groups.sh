@@ -20,6 +20,19 @@ marks_make() { # SUFFIX
 	ann service create -q --no-resolve-image --init --name "$m-service" --network "$m-network" --replicas 2 \
 		--config "$m-config-name" --secret "$m-secret-name" -p 8080 --update-monitor 100ms bb:1 httpd -f -p 8080
 	ann service update -q --no-resolve-image --env-add "K=$m-update" "$m-service"
+	ann commit "$m-name" "$m-committed"
+	t volume snapshot "$m-volume" "$m-snapshot" --account ann
+	objects_make "$m"
+}
+
+# One is kept in its record, and the other in files.
+objects_make() { # NAME
+	local size
+	s3_curl "/$1-bucket" -X PUT
+	for size in 100 100000; do
+		yes "$1-bytes" | head -c $size >"$C/object"
+		is "$(s3_curl "/$1-bucket/$1-$size" -T "$C/object" -H "x-amz-meta-k: $1-meta" -H 'x-durability-level: 4')" 200
+	done
 }
 
 bob_works() {
@@ -33,14 +46,20 @@ bob_works() {
 
 test_a_worker_has_only_the_records_of_its_group() {
 	workers_create
-	ann volume create "$MARK-early"
-	until_ok 10 eval '[ "$(traces_on 4 $MARK)" ]'
+	t storage set grace 1s
+	eval "$(t accesskey add --account ann)"
+	cp "$A/ca.pem" "$C/ca.pem"
+	t node drain n2 && t node drain n3
+	objects_make "$MARK-early"
+	t node activate n2 && t node activate n3
+	has "$(traces_on 4 $MARK-early-bytes)" data/objects
 	regroup node n1 managers
 	regroup account operator managers
 	regroup node n2 anns
 	regroup node n3 anns
 	regroup account ann anns
 	until_is 20 "" traces_on 4 $MARK
+	is "$(s3_curl "/$MARK-early-bucket/$MARK-early-100000" -o /dev/null)" 200
 
 	marks_make 1
 	bob_works

@@ -42,15 +42,23 @@ static int put_staged(struct req *r, struct object_write w, struct err *e)
 	struct object_change change;
 	struct str path = w.path;
 	struct storage_view storage;
-	int64_t usable = 0;
+	struct account owner = { 0 };
+	struct object_path parsed;
+	struct holders up = { 0 };
 
-	if (storage_view_get(OBJECTS_OF(r), &storage, e))
+	if (storage_view_get(OBJECTS_OF(r), &storage, e) ||
+	    object_path_parse(&r->arena, path, &parsed, e) ||
+	    storage_get(OBJECTS_OF(r), key_make(&r->arena, KEY_ACCOUNT, parsed.login),
+	                account_fields, &owner, e) < 0)
 		return -1;
 	for (size_t i = 0; i < storage.holders.n; i++)
-		usable += storage.holders.v[i].up && !storage.holders.v[i].draining;
-	if (usable <
-	    placement_possible(&storage.holders, OBJECT_COPIES_DEFAULT)) /* as after a recovery */
+		if (storage.holders.v[i].up)
+			ARENA_APPEND(&r->arena, &up, storage.holders.v[i]);
+	if (placement_possible(&up, owner.group, OBJECT_COPIES_DEFAULT) <
+	    placement_possible(&storage.holders, owner.group,
+	                       OBJECT_COPIES_DEFAULT)) /* as after a recovery */
 		w.copies = 1;
+	w.for_account = parsed.login;
 	w.path = arena_printf(&r->arena, "/" OPERATOR_ACCOUNT "/stor/triton-backup-%s",
 	                      rand_hex(&r->arena, 16).p);
 	if (object_stage(OBJECTS_OF(r), &w, backup_request_body(r), &change, e))

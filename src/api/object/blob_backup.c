@@ -62,6 +62,7 @@ static int add_holder(struct blob_writer *w, const struct storage_view *storage,
 {
 	const struct strs *were = b->copies.holders.n ? &b->copies.holders : &b->copies.suspects;
 
+	w->group = b->copies.group;
 	if (were->n && holder_is_bucket(were->v[0]))
 		return blob_writer_add_bucket(w, were->v[0], e);
 	return blob_writer_add(w, &storage->holders, &w->holders, &(struct strs){ 0 }, STR_NONE,

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
+#include "model/node/group.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -78,7 +79,9 @@ static int add_copy(struct objects o, const struct storage_view *s, struct str i
 {
 	struct object whole = { .blob = id, .size = b->size };
 	auto_reader *from = object_open(o, STR_NONE, &whole, 0, b->size, e);
-	auto_writer to = { .o = o, .id = id, .expendable = b->copies.expendable };
+	auto_writer to = {
+		.o = o, .id = id, .expendable = b->copies.expendable, .group = b->copies.group
+	};
 	struct str preferred = b->copies.suspects.n ? b->copies.suspects.v[0] : STR_NONE;
 	struct strs skip = { 0 };
 	struct blob_label label;
@@ -231,12 +234,31 @@ static bool repair_some(struct repairer *r)
 	return true;
 }
 
+/* One step for the first account whose blobs are to get its new group. */
+static bool regroup_some(struct api *api)
+{
+	auto_arena a = ARENA_INIT;
+	const struct objects o = { .api = api, .a = &a };
+	const struct str prefix = STR(KEY_REGROUPING "/");
+	struct by_name account;
+	auto_view t = { 0 };
+	struct pair first;
+	struct err e;
+
+	if (view_begin(api->view, &t, &e) || view_first(&t, prefix, prefix, &first, &e) != 1)
+		return false;
+	account.name = arena_str(&a, str_drop(first.key, prefix.n));
+	view_end(&t);
+	return storage_command(o, STR_NONE, CMD_BLOBS_REGROUP, by_name_fields, &account, NULL, NULL,
+	                       &e) == 0;
+}
+
 void *blob_repair_run(void *api)
 {
 	struct repairer r = { .api = api };
 
 	for (;;)
-		if (!repair_some(&r))
+		if (!regroup_some(api) && !repair_some(&r))
 			clock_sleep_ms(TICK_MS);
 	return NULL;
 }

@@ -25,7 +25,7 @@ int blob_writer_add(struct blob_writer *w, const struct holders *all, const stru
 	struct blob_session *s = &w->sessions[w->holders.n];
 	const struct holder *h;
 
-	while ((h = placement_pick(all, have, skip, preferred, rand_u64()))) {
+	while ((h = placement_pick(all, w->group, have, skip, preferred, rand_u64()))) {
 		if (blob_request(w->o.api, s, h->id, FRAME_PUT, &q, &w->refusal) == 0) {
 			s->busy = true;
 			strs_add(w->o.a, &w->holders, h->id);

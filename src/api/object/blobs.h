@@ -39,6 +39,7 @@ struct blob_writer {
 	struct objects o;
 	struct str id;
 	bool expendable;
+	struct str group;    /* as in struct blob_copies */
 	struct strs holders; /* one for each session */
 	struct blob_session sessions[OBJECT_COPIES_MAX];
 	int64_t blocks;

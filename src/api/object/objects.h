@@ -51,7 +51,8 @@ struct strs object_holders(struct objects o, const struct object *obj);
 
 struct object_write {
 	struct str path;
-	bool flat; /* as in struct object_name */
+	struct str for_account; /* if it will end up as another's than the path says */
+	bool flat;              /* as in struct object_name */
 	struct object_lock lock;
 	struct object_meta meta;
 	struct object_conditions conditions;

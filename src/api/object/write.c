@@ -21,6 +21,7 @@ struct put {
 	struct source from;
 	struct storage_view storage;
 	struct account owner;
+	struct str group; /* of the workers that may hold it */
 	struct object_transfer *transfer;
 	struct str path; /* normalized */
 	bool part;       /* of an upload: never kept in the entry */
@@ -97,6 +98,7 @@ static int prepare(struct put *p, struct err *e)
 	struct object *obj = &p->change->object;
 	const struct object *old;
 	struct blob replaced = { 0 };
+	struct account holder = { 0 };
 	struct object_name name = { .path = p->w->path, .flat = p->w->flat };
 	struct object_walk w;
 
@@ -106,6 +108,12 @@ static int prepare(struct put *p, struct err *e)
 	    view_get(&t, a, key_make(a, KEY_ACCOUNT, w.path.login), account_fields, &p->owner, e) <
 	            0)
 		return -1;
+	if (view_get(&t, a,
+	             key_make(a, KEY_ACCOUNT,
+	                      p->w->for_account.n ? p->w->for_account : object_walk_account(a, &w)),
+	             account_fields, &holder, e) < 0)
+		return -1;
+	p->group = holder.group;
 	p->transfer->account = p->owner.login = w.path.login;
 	p->path = w.path.text;
 	p->part = object_path_in(&w.path, "uploads");
@@ -113,7 +121,7 @@ static int prepare(struct put *p, struct err *e)
 		obj->copies = w.chain[w.path.names.n - 1].copies;
 	p->copies = p->storage.settings.bucket.n
 	                    ? 1
-	                    : placement_possible(&p->storage.holders, obj->copies);
+	                    : placement_possible(&p->storage.holders, p->group, obj->copies);
 	old = is_replaced(&w) ? object_walk_end(&w) : NULL;
 	if (old && old->blob.n &&
 	    view_get(&t, a, blob_key(a, old->blob), blob_fields, &replaced, e) < 0)
@@ -211,6 +219,7 @@ static int write_blob(struct put *p, struct str ahead, struct err *e)
 		.copies = obj->copies,
 	};
 
+	w.group = p->group;
 	w.expendable = str_is(p->owner.login, EXPENDABLE_LOGIN);
 	if (p->storage.settings.bucket.n && bucket_add(p, &w, e))
 		return -1;

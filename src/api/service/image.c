@@ -140,20 +140,24 @@ static int missing_copies(struct req *r, struct str id, struct strs *out, struct
 	struct image image = { 0 };
 	struct nodes nodes = { 0 };
 	struct strs holders = { 0 };
+	struct account owner = { 0 };
 	auto_view t = { 0 };
 	struct str first;
 
-	if (api_view(r, &t, e) || image_find(r, &t, id, &image, e) || view_nodes(&t, a, &nodes, e))
+	if (api_view(r, &t, e) || image_find(r, &t, id, &image, e) ||
+	    view_nodes(&t, a, &nodes, e) ||
+	    view_get(&t, a, key_make(a, KEY_ACCOUNT, who(r)->login), account_fields, &owner, e) < 0)
 		return -1;
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++)
-		if (copies_counts(n) &&
+		if (copies_counts(n, &owner) &&
 		    view_count(&t, key_make(a, KEY_IMAGE_COPY, n->id, who(r)->login, id)))
 			strs_add(a, &holders, n->id);
 	if (holders.n >= COPIES || nodes.n < COPIES)
 		return 0;
 	first = holders.n ? holders.v[0] : image.made_on;
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++)
-		if (!str_eq(n->id, first) && copies_keeps(nodes.v, nodes.n, id, first, n->id))
+		if (!str_eq(n->id, first) &&
+		    copies_keeps(nodes.v, nodes.n, &owner, id, first, n->id))
 			strs_add(a, out, n->id);
 	return 0;
 }

@@ -9,7 +9,8 @@
  * - Such an account gets new work only in its new group, but the nodes of both know it.
  *
  *     m/groups               the revision (decimal) at which a second group was first named
- *     last-group/<login>     the name of the group of an account that was removed since then */
+ *     last-group/<login>     the name of the group of an account that was removed since then
+ *     regrouping/<login>     the key of the next object whose blobs get the account's new group */
 #ifndef MODEL_GROUP_H
 #define MODEL_GROUP_H
 
@@ -18,6 +19,7 @@
 
 #define KEY_GROUPS     "m/groups"
 #define KEY_LAST_GROUP "last-group"
+#define KEY_REGROUPING "regrouping"
 
 #define GROUP_DEFAULT  "default"
 #define GROUP_MANAGERS "managers" /* of `triton install --dedicated-managers` */
@@ -41,13 +43,19 @@ static inline bool group_takes(const struct node *n, const struct account *a)
 	return !n->former_group.n && str_eq(group_name(n->group), group_name(a->group));
 }
 
+/* Whether it may get copies of the account's objects and images. Managers keep them for all. */
+static inline bool node_keeps_for(const struct node *n, const struct account *a)
+{
+	return !n->worker || group_takes(n, a);
+}
+
 /* Whether the nodes of that group may have work of the account. */
 static inline bool group_has(struct str group, const struct account *a)
 {
 	return str_eq(group, group_name(a->group)) || str_eq(group, a->former_group);
 }
 
-/* Whether the node may know the account: its records, its packets, and copies of its objects. */
+/* Whether the node may know the account: its records and its packets. */
 static inline bool node_knows(const struct node *n, const struct account *a)
 {
 	return !n->worker || group_has(node_present_group(n), a);

@@ -68,6 +68,7 @@ const struct field blob_copies_fields[] = {
 	FIELD(2, blob_copies, holders, "holders", 0),
 	FIELD(3, blob_copies, suspects, "suspects", 0),
 	FIELD(4, blob_copies, expendable, "expendable", FIELD_OMIT_EMPTY),
+	FIELD(5, blob_copies, group, "group", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

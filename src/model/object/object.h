@@ -124,6 +124,8 @@ struct blob_copies {
 	struct strs holders, suspects; /* node ids */
 	/* It gives way to a full disk, is in no backup, and its loss is no fault of the store. */
 	bool expendable;
+	struct str group; /* its account's (model/node/group.h): of the workers, only those may hold
+	                     it */
 };
 
 struct blob_part {

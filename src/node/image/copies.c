@@ -69,7 +69,7 @@ static bool take_one(struct sweep *s, const struct census_image *v, size_t count
 	for (size_t i = 0; i < count; i++) {
 		const struct census_image *m = &v[(first + i) % count];
 
-		if (m->wanted && !m->restored_on.n && m->copies < COPIES && copies_keeps(s->census.nodes.v, s->census.nodes.n, m->id, m->copies ? m->holder : m->made_on, s->n->id) &&
+		if (m->wanted && !m->restored_on.n && m->copies < COPIES && copies_keeps(s->census.nodes.v, s->census.nodes.n, m->owner, m->id, m->copies ? m->holder : m->made_on, s->n->id) &&
 		    is_missing(s->n, s->t, m, &s->looked) && fetch_copy(s->n, m->account, m->id))
 			return true;
 	}

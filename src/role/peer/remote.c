@@ -10,6 +10,7 @@
 #include "codec/rec.h"
 #include "http/relay.h"
 #include "model/keys.h"
+#include "model/node/group.h"
 #include "model/node/node_kind.h"
 #include "store/node/worker.h"
 
@@ -191,6 +192,7 @@ static enum source source_kind(struct asking *k, struct str node)
 	auto_arena a = ARENA_INIT;
 	struct save_call call = { 0 };
 	struct node n = { 0 };
+	struct account owner = { 0 };
 	struct str ignored;
 	struct err e;
 
@@ -202,6 +204,8 @@ static enum source source_kind(struct asking *k, struct str node)
 		return SOURCE_LOST;
 	if (k->call.op != OP_SAVE || rec_decode(&a, k->call.body, save_call_fields, &call, &e) || !call.refs.n)
 		return SOURCE_OTHER;
+	if (view_get(&t, &a, key_make(&a, KEY_ACCOUNT, call.account), account_fields, &owner, &e) == 1 && !owner.operator_ && !node_knows(&n, &owner))
+		return SOURCES;
 	return view_get_raw(&t, &a, key_make(&a, "H", node, call.account, call.refs.v[0]), &ignored, &e) == 1 ? SOURCE_HOLDER : SOURCE_OTHER;
 }
 

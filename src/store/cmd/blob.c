@@ -105,6 +105,14 @@ static int may_hold(struct command_env *c, struct str holder, struct str id, str
 	               STR_ARG(holder));
 }
 
+struct str edit_group(const struct edit *x)
+{
+	struct account owner = { 0 };
+
+	account_get(x->c, x->account.n ? x->account : x->login, &owner, &(struct err){ 0 });
+	return owner.group;
+}
+
 int blob_create(struct edit *x, const struct object_change *q, struct err *e)
 {
 	struct blob b = { .size = q->object.size, .links = 1, .copies.wanted = q->object.copies };
@@ -126,6 +134,7 @@ int blob_create(struct edit *x, const struct object_change *q, struct err *e)
 		list_set(c, &b.copies.holders, q->holders.v[i], true);
 	}
 	b.copies.expendable = str_is(x->login, EXPENDABLE_LOGIN);
+	b.copies.group = edit_group(x);
 	b.charged = b.size * (int64_t)b.copies.holders.n;
 	x->bytes += b.charged;
 	return group_count(c, id, &b, 1, e) ? -1 : blob_save(c, id, &b, e);
@@ -137,6 +146,17 @@ int blob_set_expendable(struct command_env *c, struct str id, struct blob *b, bo
 	if (group_count(c, id, b, -1, e))
 		return -1;
 	b->copies.expendable = expendable;
+	return group_count(c, id, b, 1, e);
+}
+
+int blob_set_group(struct command_env *c, struct str id, struct blob *b, struct str group,
+                   struct err *e)
+{
+	if (str_eq(b->copies.group, group))
+		return 0;
+	if (group_count(c, id, b, -1, e))
+		return -1;
+	b->copies.group = group;
 	return group_count(c, id, b, 1, e);
 }
 

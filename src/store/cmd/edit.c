@@ -53,6 +53,7 @@ int edit_locate(struct edit *x, struct command_env *c, const struct object_chang
 	x->bypass = q->bypass;
 	x->at_once = q->at_once;
 	x->login = w->path.login;
+	x->account = object_walk_account(c->a, w);
 	if (!c->operator_ && !str_eq(x->login, c->account))
 		return err_set(e, ENOENT, "/%.*s does not exist", STR_ARG(x->login));
 	return 0;

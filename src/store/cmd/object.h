@@ -11,6 +11,7 @@ struct edit {
 	struct command_env *c;
 	struct object_tree tree;
 	struct str login;
+	struct str account; /* object_walk_account(), if a path was walked */
 	int64_t objects, bytes;
 	bool bypass;     /* locks in governance mode do not hold */
 	bool forgetting; /* an operator removes the account: no lock holds */
@@ -112,6 +113,9 @@ int blob_create(struct edit *x, const struct object_change *q, struct err *e);
 /* Moves it to its new group. The caller saves it. */
 int blob_set_expendable(struct command_env *c, struct str id, struct blob *b, bool expendable,
                         struct err *e);
+int blob_set_group(struct command_env *c, struct str id, struct blob *b, struct str group,
+                   struct err *e);                              /* likewise */
+struct str edit_group(const struct edit *x);                    /* of its account */
 int blob_release(struct edit *x, struct str id, struct err *e); /* one link */
 /* Deletes some parts of a blob that has no links. 1: there are more. */
 int blob_expire(struct command_env *c, struct str id, struct err *e);

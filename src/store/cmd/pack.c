@@ -37,10 +37,11 @@ static int disown(struct edit *x, struct edit *defaults, struct str id, struct b
 int packs_link(struct edit *x, const struct strs *ids, struct err *e)
 {
 	struct edit defaults = edit_of(x->c, STR(EXPENDABLE_LOGIN));
+	const struct str group = edit_group(x); /* which may have changed during the upload */
 	struct blob b;
 
 	for (const struct str *id = ids->v; id < ids->v + ids->n; id++) {
-		if (blob_load(x->c, *id, &b, e) ||
+		if (blob_load(x->c, *id, &b, e) || blob_set_group(x->c, *id, &b, group, e) ||
 		    (!is_by_default(x) && b.copies.expendable && acquire(x, &defaults, *id, &b, e)))
 			return -1;
 		b.links++;

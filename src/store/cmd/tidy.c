@@ -111,13 +111,17 @@ static int survey(struct tidying *x, struct err *e)
 /* The node deletes the files once it sees that its key is gone. */
 static int copies_release(struct tidying *x, struct err *e)
 {
+	struct account owner = { 0 };
+
+	if (account_get(x->c, x->c->account, &owner, e) < 0)
+		return -1;
 	for (const struct str *id = x->held.v; id < x->held.v + x->held.n && !is_enough(x); id++) {
 		auto_arena a = ARENA_INIT;
 		struct image image = { 0 };
 		size_t others = 0;
 
 		for (size_t i = 0; i < x->nodes.n && others < COPIES; i++)
-			others += copies_counts(&x->nodes.v[i]) &&
+			others += copies_counts(&x->nodes.v[i], &owner) &&
 			          !str_eq(x->nodes.v[i].id, x->c->node) &&
 			          txn_has(x->c->t, copy_key(x, &a, x->nodes.v[i].id, *id));
 		if (others < COPIES || map_get(&x->used, *id))

@@ -104,19 +104,13 @@ static int join_parts(struct edit *x, struct map *parts, const struct strs *etag
 	return blob_save(c, obj->blob, &whole, e);
 }
 
-/* The account that has the object, or whose volume it is a default snapshot of. */
-static struct str account_of(const struct object_path *p)
-{
-	return str_is(p->login, EXPENDABLE_LOGIN) && p->names.n > 1 ? p->names.v[1] : p->login;
-}
-
 static bool may_share(struct edit *x, const struct object_path *source, struct str target)
 {
 	struct object_path to;
 
 	return str_eq(source->login, x->login) ||
 	       (object_path_parse(x->c->a, target, &to, &(struct err){ 0 }) == 0 &&
-	        str_eq(account_of(source), account_of(&to)));
+	        str_eq(object_path_account(source), object_path_account(&to)));
 }
 
 /* Returns the id of the packed blob at q->source, if `target` may build on it, and sets `parts`. */

@@ -90,17 +90,19 @@ static int find_wanted(struct view_txn *t, struct arena *a, const struct image_c
 	return 0;
 }
 
-static int count_copies(struct view_txn *t, struct arena *a, struct str node,
+static int count_copies(struct view_txn *t, struct arena *a, const struct node *n,
                         const struct map *index, struct err *e)
 {
-	auto_records all = view_keys(t, key_prefix(a, KEY_IMAGE_COPY, node), e);
+	auto_records all = view_keys(t, key_prefix(a, KEY_IMAGE_COPY, n->id), e);
 
 	while (view_keys_next(&all)) {
 		struct census_image *image = map_get(index, all.name);
 
-		if (image) {
+		if (image && copies_counts(n, image->owner)) {
 			image->copies++;
-			image->holder = node;
+			image->holder = n->id;
+		} else if (image) {
+			image->strays += !node_keeps_for(n, image->owner);
 		}
 	}
 	return all.failed ? -1 : 0;
@@ -109,6 +111,7 @@ static int count_copies(struct view_txn *t, struct arena *a, struct str node,
 int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e)
 {
 	auto_map index = { 0 }; /* "<account>/<image id>" -> struct census_image */
+	struct account *owner = NULL;
 	int rc;
 
 	*out = (struct image_census){ 0 };
@@ -119,27 +122,41 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 	for (size_t i = 0; i < out->images.n; i++) {
 		struct census_image *image = &out->images.v[i];
 
+		if (!i || !str_eq(image->account, image[-1].account)) {
+			owner = arena_new(a, struct account);
+			if (view_get(t, a, key_make(a, KEY_ACCOUNT, image->account), account_fields,
+			             owner, e) < 0)
+				return -1;
+		}
+		image->owner = owner;
 		image->wanted = !image->restored_on.n;
 		map_put(&index, name_of(a, image->account, image->id), image);
 	}
 	rc = find_wanted(t, a, out, &index, e);
 	for (size_t i = 0; rc == 0 && i < out->nodes.n; i++)
-		if (copies_counts(&out->nodes.v[i]))
-			rc = count_copies(t, a, out->nodes.v[i].id, &index, e);
+		if (!str_is(out->nodes.v[i].state, "lost"))
+			rc = count_copies(t, a, &out->nodes.v[i], &index, e);
 	return rc;
+}
+
+static size_t copies_possible(const struct nodes *all, const struct account *owner)
+{
+	size_t possible = 0;
+
+	for (size_t i = 0; i < all->n && possible < COPIES; i++)
+		possible += !str_is(all->v[i].availability, "drain") &&
+		            node_keeps_for(&all->v[i], owner);
+	return possible;
 }
 
 int64_t image_census_short(const struct image_census *c)
 {
-	size_t possible = 0;
 	int64_t count = 0;
 
 	if (c->nodes.n < COPIES)
 		return 0;
-	for (size_t i = 0; i < c->nodes.n && possible < COPIES; i++)
-		possible += !str_is(c->nodes.v[i].availability, "drain");
-	for (size_t i = 0; i < c->images.n; i++)
-		count += c->images.v[i].wanted && !c->images.v[i].restored_on.n &&
-		         c->images.v[i].copies < possible;
+	for (const struct census_image *m = c->images.v; m < c->images.v + c->images.n; m++)
+		count += m->wanted && !m->restored_on.n && m->copies < COPIES &&
+		         m->copies < copies_possible(&c->nodes, m->owner);
 	return count;
 }

@@ -3,7 +3,7 @@
 #ifndef STORE_IMAGE_CENSUS_H
 #define STORE_IMAGE_CENSUS_H
 
-#include "model/image/image.h"
+#include "model/node/group.h"
 #include "store/view.h"
 
 struct census_image {
@@ -11,6 +11,8 @@ struct census_image {
 	bool wanted;       /* false for an intermediate build step that nothing uses */
 	size_t copies;     /* on nodes that are neither lost nor drained */
 	struct str holder; /* one of those nodes */
+	size_t strays;     /* on workers of other groups, which do not count */
+	const struct account *owner;
 };
 
 struct image_census {

@@ -1,6 +1,7 @@
 #include "store/node/groups.h"
 
 #include "base/version.h"
+#include "model/object/object.h"
 #include "store/cmd.h"
 #include "store/record.h"
 
@@ -64,6 +65,9 @@ int account_regroup(struct command_env *c, struct account *a, struct str group, 
 	a->group = group;
 	a->former_group = former;
 	if (group_admit(c, &a->group, e))
+		return -1;
+	if (!str_eq(was.group, a->group) && txn_has(c->t, STR(KEY_STORAGE)) &&
+	    txn_put_raw(c->t, key_make(c->a, KEY_REGROUPING, a->login), STR(""), e))
 		return -1;
 	for (const struct str *it = names; it < names + 4; it++)
 		if (it->n && group_has(*it, &was) != group_has(*it, a) && sights_renew(c, *it, e))

@@ -14,6 +14,7 @@
 #include "model/volume/removed_volume.h"
 #include "object/path.h"
 #include "store/cmd/object.h"
+#include "store/node/groups.h"
 
 #include <errno.h>
 
@@ -154,11 +155,14 @@ static int permitted_commit(struct command_env *c, void *in, struct err *e)
 static int existing_images(struct command_env *c, void *in, struct err *e)
 {
 	struct strs *added = &((struct image_holdings *)in)->added;
+	struct str login, id;
 	size_t kept = 0;
 
 	(void)e;
 	for (size_t i = 0; i < added->n; i++)
-		if (txn_has(c->t, key_make(c->a, KEY_IMAGE, added->v[i])))
+		if (txn_has(c->t, key_make(c->a, KEY_IMAGE, added->v[i])) &&
+		    str_cut(added->v[i], '/', &login, &id) &&
+		    (str_is(login, OPERATOR_ACCOUNT) || group_knows_on(c, c->node, login)))
 			added->v[kept++] = added->v[i];
 	added->n = kept;
 	return 1;
@@ -182,13 +186,16 @@ static int own_move_finalized(struct command_env *c, void *in, struct err *e)
  * the blob is short of copies. */
 static int may_claim(struct command_env *c, struct str id, struct err *e)
 {
+	struct node self = { 0 };
 	struct blob b;
 	int64_t copies = 0;
 
-	if (blob_load(c, id, &b, e))
+	if (blob_load(c, id, &b, e) || node_get(c, c->node, &self, e) < 0)
 		return -1;
 	if (strs_has(&b.copies.holders, c->node) || strs_has(&b.copies.suspects, c->node))
 		return 1;
+	if (!group_takes(&self, &(struct account){ .group = b.copies.group }))
+		return 0;
 	for (size_t i = 0; i < b.copies.holders.n; i++) {
 		struct node n = { 0 };
 		int found = node_get(c, b.copies.holders.v[i], &n, e);
@@ -233,6 +240,7 @@ static int found_blob(struct command_env *c, void *in, struct err *e)
 		.sealed = q->sealed,
 	};
 	return dc.generation.n &&
+	       (str_is(p.login, OPERATOR_ACCOUNT) || group_knows_on(c, c->node, p.login)) &&
 	       str_starts(str_drop(p.text, p.login.n + 1), STR("/stor/lost+found"));
 }
 
@@ -286,8 +294,9 @@ int worker_hosts(struct command_env *c, struct str node, struct str account, str
 
 static bool has_hosted(struct command_env *c, struct str account)
 {
-	return txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, account)) ||
-	       txn_has(c->t, key_make(c->a, KEY_SPREAD, account, c->node));
+	return group_knows_on(c, c->node, account) &&
+	       (txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, account)) ||
+	        txn_has(c->t, key_make(c->a, KEY_SPREAD, account, c->node)));
 }
 
 /* Or it could put the blame for its connections on any account. */
@@ -360,6 +369,10 @@ int worker_command_check(struct command_env *c, const struct command_def *d, voi
 		return err_set(e, EPERM,
 		               "this node is a worker, and %s is for managers; ask one of them",
 		               command_name(d->cmd));
+	if (c->account.n && !str_is(c->account, OPERATOR_ACCOUNT) &&
+	    !group_knows_on(c, c->node, c->account))
+		return err_set(e, EPERM, "this node is a worker of another group than account %.*s",
+		               STR_ARG(str_head(c->account, 64)));
 	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
 		if (rules[i].cmd == d->cmd)
 			allowed = rules[i].allows(c, in, e);

@@ -81,10 +81,12 @@ static bool keeps_copy(const struct check *k, struct str account, struct str ima
 {
 	struct nodes all = { 0 };
 	struct image found = { 0 };
+	struct account owner = { 0 };
 
-	return get(k, KEY_IMAGE, account, image, image_size_fields, &found) &&
+	return get(k, KEY_ACCOUNT, account, STR_NONE, account_fields, &owner) &&
+	       get(k, KEY_IMAGE, account, image, image_size_fields, &found) &&
 	       view_nodes(k->t, k->a, &all, NULL) == 0 &&
-	       copies_keeps(all.v, all.n, image, STR_NONE, k->worker);
+	       copies_keeps(all.v, all.n, &owner, image, STR_NONE, k->worker);
 }
 
 static bool is_vmm(const struct check *k, struct str account, struct str image)

@@ -95,11 +95,51 @@ TEST(copies_go_to_other_racks_and_by_free_space)
 	struct strs none = { 0 }, have = { &v[0].id, 1 };
 	int picked[4] = { 0 };
 
-	CHECK(placement_pick(&all, &none, &none, STR("a"), 1) == v);
+	CHECK(placement_pick(&all, STR_NONE, &none, &none, STR("a"), 1) == v);
 	for (int i = 0; i < 1000; i++)
-		picked[placement_pick(&all, &have, &none, STR("b"), rand_r(&seed)) - v]++;
+		picked[placement_pick(&all, STR_NONE, &have, &none, STR("b"), rand_r(&seed)) - v]++;
 	CHECK_INT(picked[2] + picked[3], 1000);
 	CHECK(picked[2] > 200 && picked[2] < 300);
+}
+
+TEST(copies_leave_the_workers_of_other_groups_and_none_is_lost)
+{
+	static const char *const groups[] = { "", "default",
+		                              "anns" }; /* the first is a manager's */
+
+	for (int round = 0; round < 2000; round++) {
+		auto_arena a = ARENA_INIT;
+		struct holder v[6];
+		struct holders all = { v, 1 + below(6) };
+		struct blob_copies c = { .wanted = 1 + below(3),
+			                 .group = str_of(below(2) ? "anns" : "") };
+		struct verdict now;
+
+		for (size_t i = 0; i < all.n; i++) {
+			v[i] = (struct holder){ .id = arena_printf(&a, "%zu", i), .up = true };
+			v[i].only_for = str_of(groups[i ? below(3) : 0]);
+			if (below(2) || (i + 1 == all.n && !c.holders.n))
+				strs_add(&a, &c.holders, v[i].id);
+		}
+		for (int step = 0; (now = placement_judge(&all, &c)).needs_copy || now.surplus.n;
+		     step++) {
+			struct strs next = { 0 };
+
+			REQUIRE(step < 12);
+			for (size_t i = 0; i < c.holders.n; i++)
+				if (now.needs_copy || !str_eq(c.holders.v[i], now.surplus))
+					strs_add(&a, &next, c.holders.v[i]);
+			if (now.needs_copy)
+				strs_add(
+					&a, &next,
+					placement_pick(&all, c.group, &next, &next, STR_NONE, round)
+						->id);
+			c.holders = next;
+			REQUIRE(c.holders.n);
+		}
+		CHECK(!placement_stray(&all, &c).n);
+		CHECK_INT(c.holders.n, placement_possible(&all, c.group, c.wanted));
+	}
 }
 
 TEST(repair_settles_and_never_drops_a_needed_copy)
@@ -130,7 +170,9 @@ TEST(repair_settles_and_never_drops_a_needed_copy)
 					strs_add(&a, &next, c.holders.v[i]);
 			if (now.needs_copy)
 				strs_add(&a, &next,
-				         placement_pick(&all, &next, &next, STR_NONE, round)->id);
+				         placement_pick(&all, STR_NONE, &next, &next, STR_NONE,
+				                        round)
+				                 ->id);
 			c.holders = next;
 		}
 		CHECK(now.readable >= (usable < c.wanted ? usable : c.wanted));

@@ -14,7 +14,7 @@ static int keepers(struct str image, struct str made_on, bool out[NODES])
 	int n = 0;
 
 	for (size_t i = 0; i < NODES; i++)
-		n += out[i] = copies_keeps(nodes, NODES, image, made_on, nodes[i].id);
+		n += out[i] = copies_keeps(nodes, NODES, &(struct account){ 0 }, image, made_on, nodes[i].id);
 	return n;
 }
 
@@ -58,6 +58,6 @@ TEST(one_that_was_made_on_a_node_that_is_gone_is_kept_all_the_same)
 	bool k[NODES];
 
 	CHECK_INT(keepers(STR("sha256:1"), STR("z"), k), COPIES);
-	CHECK(!copies_keeps(nodes, NODES, STR("sha256:1"), STR("c"), STR("z")));
-	CHECK(copies_keeps(nodes, 1, STR("sha256:1"), STR("z"), STR("a")));
+	CHECK(!copies_keeps(nodes, NODES, &(struct account){ 0 }, STR("sha256:1"), STR("c"), STR("z")));
+	CHECK(copies_keeps(nodes, 1, &(struct account){ 0 }, STR("sha256:1"), STR("z"), STR("a")));
 }

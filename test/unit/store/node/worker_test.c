@@ -445,7 +445,7 @@ static struct str image_not_kept_there(int *next)
 
 	do
 		image.id = arena_printf(&f.a, "sha256:%064d", ++*next);
-	while (copies_keeps(all, 3, image.id, STR_NONE, WORKER));
+	while (copies_keeps(all, 3, &(struct account){ 0 }, image.id, STR_NONE, WORKER));
 	put(alices("i", image.id), image_fields, &image);
 	return image.id;
 }
