@@ -308,6 +308,9 @@ void overlay_close(struct overlay *o)
 	nft_elems_release(&o->node_ips[0]);
 	nft_elems_release(&o->node_ips[1]);
 	nft_elems_release(&o->peers);
+	nft_elems_release(&o->grouped);
+	nft_elems_release(&o->group_vnis);
+	free(o->vnis);
 	block_maps_release(&o->blocks.maps[0]);
 	block_maps_release(&o->blocks.maps[1]);
 	nft_elems_release(&o->stores[0]);

@@ -86,11 +86,14 @@ struct overlay_node_ip {
 	bool      peer;                               /* the one that its node has for its peers: these alone may send VXLAN */
 	uint16_t  store_port;                         /* of the object store at this address; 0: none */
 	bool      door, own;                          /* the door listens at it; it is no other node's, and listed only for that */
+	uint32_t  group;                              /* of a peer that may send only into that group's networks; else 0 */
 };
+
+struct overlay_group_vni { uint32_t group, vni; };
 
 /* All addresses of all other nodes. Containers find there what they find at this node's: published ports and the object store.
  * Nothing happens when it is the list of the last time; what fails, overlay_sync tries again. */
-int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t n, struct err *e);
+int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t n, const struct overlay_group_vni *vnis, size_t nvnis, struct err *e);
 
 /* The whole list of a network's containers on other nodes. Needs config.vtep and a vni. Nothing happens when it is the one of the last time. */
 int overlay_remotes_set(struct overlay *o, struct str network, const struct overlay_remote *v, size_t n, struct err *e);

@@ -6,6 +6,7 @@
 #include "overlay/state.h"
 #include "overlay/transit.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -205,6 +206,31 @@ static void nodes_become(struct overlay *o, uint8_t family, bool only_peers, str
 	nft_set_become(&o->nft, only_peers ? RULES_PEERS : RULES_NODES, has, known, &want);
 }
 
+/* In the table that the peers have just been put into. Two workers may claim one address. */
+static void groups_become(struct overlay *o, uint8_t family, bool known)
+{
+	struct nft_elems senders = { 0 }, vnis = { 0 };
+	struct map seen = { 0 };
+
+	for (const struct overlay_node_ip *at = o->nodes; at < o->nodes + o->nnodes; at++) {
+		struct nft_tuple key = rules_address(at->ip), group = { 0 };
+
+		nft_add_number(&group, at->group);
+		if (at->group && at->ip.family == family && !map_put(&seen, str_make(key.b, key.n), o))
+			nft_elems_add(&senders, &key, &group);
+	}
+	for (const struct overlay_group_vni *at = o->vnis; at < o->vnis + o->nvnis; at++) {
+		struct nft_tuple key = { 0 };
+
+		nft_add_number(&key, at->group);
+		nft_add_number(&key, htonl(at->vni << 8));
+		nft_elems_add(&vnis, &key, NULL);
+	}
+	map_release(&seen);
+	nft_set_become(&o->nft, RULES_GROUPED, &o->grouped, known, &senders);
+	nft_set_become(&o->nft, RULES_GROUP_VNIS, &o->group_vnis, known, &vnis);
+}
+
 static void stores_become(struct overlay *o, size_t f, bool known)
 {
 	struct nft_elems want = { 0 };
@@ -233,6 +259,7 @@ int nodes_apply(struct overlay *o, struct err *e)
 	if (nft_again(&o->nft, o->netns, e))
 		return -1;
 	nodes_become(o, o->vtep.family ?: 4, true, &o->peers, known);
+	groups_become(o, o->vtep.family ?: 4, known);
 	for (size_t f = 0; f < (o->v6 ? 2 : 1); f++) {
 		nodes_become(o, families[f].ip, false, &o->node_ips[f], known);
 		stores_become(o, f, known);
@@ -243,10 +270,14 @@ int nodes_apply(struct overlay *o, struct err *e)
 	return 0;
 }
 
-int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t n, struct err *e)
+int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t n, const struct overlay_group_vni *vnis, size_t nvnis, struct err *e)
 {
-	if (o->nodes_known && n == o->nnodes && (!n || memcmp(v, o->nodes, n * sizeof *v) == 0))
+	if (o->nodes_known && n == o->nnodes && (!n || memcmp(v, o->nodes, n * sizeof *v) == 0) &&
+	    nvnis == o->nvnis && (!nvnis || memcmp(vnis, o->vnis, nvnis * sizeof *vnis) == 0))
 		return 0;
+	o->vnis = or_die(reallocarray(o->vnis, nvnis + 1, sizeof *vnis));
+	for (o->nvnis = 0; o->nvnis < nvnis; o->nvnis++)
+		o->vnis[o->nvnis] = vnis[o->nvnis];
 	o->nodes = reallocarray(o->nodes, n + 1, sizeof *v);
 	if (!o->nodes)
 		abort();

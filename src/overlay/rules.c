@@ -295,6 +295,12 @@ static void node_input(struct nft *n, const struct rules_node *r)
 		nft_saddr_in(n, NFT_NOT, RULES_PEERS);
 		nft_counter(n);
 		nft_verdict(n, NFT_DROP);
+		nft_rule(n, "input");
+		nft_l4proto(n, IPPROTO_UDP);
+		nft_dport(n, r->vxlan_port);
+		nft_vni_not_of_sender(n, RULES_GROUPED, RULES_GROUP_VNIS);
+		nft_counter(n);
+		nft_verdict(n, NFT_DROP);
 	}
 }
 
@@ -323,6 +329,8 @@ void rules_node(struct nft *n, const struct rules_node *r)
 	nft_set(n, RULES_NODES, s->address, NULL);
 	nft_set(n, RULES_STORES, s->port_ip, NULL);
 	nft_set(n, RULES_PEERS, s->address, NULL);
+	nft_set(n, RULES_GROUPED, s->address, (const enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_END });
+	nft_set(n, RULES_GROUP_VNIS, (const enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_NUMBER, NFT_KEY_END }, NULL);
 	if (r->closed.n)
 		nft_set(n, RULES_CLOSED, interface, NULL);
 	for (size_t i = 0; i < r->closed.n; i++) {

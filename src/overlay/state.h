@@ -105,6 +105,9 @@ struct overlay {
 	struct overlay_node_ip *nodes;                /* last list given; owned. NULL: none in this process, those of before stay */
 	size_t      nnodes;
 	struct nft_elems node_ips[2], peers;          /* of that, in RULES_NODES of each family and in RULES_PEERS */
+	struct overlay_group_vni *vnis;               /* given with it; owned */
+	size_t      nvnis;
+	struct nft_elems grouped, group_vnis;         /* in RULES_GROUPED and RULES_GROUP_VNIS */
 	struct nft_elems stores[2];                   /* and in RULES_STORES */
 	bool        nodes_known;                      /* they hold those and no others */
 	struct { bool known, is_private; } door_source; /* door_source.h */

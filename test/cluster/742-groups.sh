@@ -44,6 +44,27 @@ bob_works() {
 	bob rm -f web
 }
 
+# Sends a datagram as a container of the network would, from that node to each of the others.
+inject() { # FROM NETWORK TEXT
+	local vni address mac
+	vni=$(t state dump --json N/ann/ | jq -r --arg name "$2" '.. | objects | select(.name? == $name).vni')
+	read -r address mac < <(ann inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.MacAddress}}{{end}}' ear)
+	on "$1" python3 -S "$ROOT/test/cluster/lib/vxlan.py" "$vni" "$address" "$mac" "$3" 10.77.0.{1,2,3}
+}
+
+only_its_group_sends_into_a_network() {
+	ann run -d --init --name ear --network net -e constraint:node==n2 bb:1 sleep 600
+	nsenter -t "$(ann inspect -f '{{.State.Pid}}' ear)" -n timeout 20 python3 -uSc '
+from socket import *
+ear = socket(type=SOCK_DGRAM)
+ear.bind(("", 9))
+while True: print(ear.recv(99).decode(), end="")' >"$C/heard" &
+	until_ok 10 eval 'inject 4 net bob && inject 3 net ann && grep -q ann "$C/heard"'
+	kill $!
+	is "$(sort -u "$C/heard")" ann
+	ann rm -f ear
+}
+
 test_a_worker_has_only_the_records_of_its_group() {
 	workers_create
 	t storage set grace 1s
@@ -62,6 +83,7 @@ test_a_worker_has_only_the_records_of_its_group() {
 	is "$(s3_curl "/$MARK-early-bucket/$MARK-early-100000" -o /dev/null)" 200
 
 	marks_make 1
+	only_its_group_sends_into_a_network
 	bob_works
 	[ "$(traces_on 2 $MARK)" ]
 	is "$(traces_on 4 $MARK)" ""

@@ -1,5 +1,6 @@
 /* What a node does about containers and ports on other nodes, and whose turn it is: that, and the making of networks, are shared out among accounts
  * (docs/limits.md, "Fair shares"). */
+#include "node/network/group_networks.h"
 #include "node/network/remotes.h"
 
 #include "base/clock.h"
@@ -485,7 +486,7 @@ static bool changes_tell(struct node_role *n, struct view_txn *t, struct str acc
 	return true;
 }
 
-struct node_ips { struct overlay_node_ip *v; size_t n; struct strs texts; struct str own; bool doors; }; /* texts: of the other nodes */
+struct node_ips { struct overlay_node_ip *v; size_t n; struct strs texts; struct str own; bool doors; struct group_networks groups; }; /* texts: of the other nodes */
 
 static void node_ips_add(struct arena *a, struct node_ips *all, const struct node *of, struct str text, bool peer)
 {
@@ -495,7 +496,8 @@ static void node_ips_add(struct arena *a, struct node_ips *all, const struct nod
 
 	if (!ip_parse(text, &ip))
 		return;
-	ARENA_APPEND(a, all, (struct overlay_node_ip){ ip, peer, bound_covers(store, ip) ? store.port : 0, all->doors && !of->worker, own });
+	ARENA_APPEND(a, all, (struct overlay_node_ip){ ip, peer, bound_covers(store, ip) ? store.port : 0, all->doors && !of->worker, own,
+		peer ? group_number(&all->groups, of) : 0 });
 	if (!own)
 		strs_add(a, &all->texts, text);
 }
@@ -524,7 +526,7 @@ static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a,
 	struct ip floating;
 	struct err e;
 
-	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e))
+	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e) || group_networks_read(t, a, nodes, &all.groups, &e))
 		return false;
 	addresses_compare(n, a, nodes);
 	for (size_t i = 0; i < nodes->n; i++) {
@@ -539,7 +541,7 @@ static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a,
 	if (door_floating_address(t, &floating))
 		ARENA_APPEND(a, &all, (struct overlay_node_ip){ .ip = floating, .door = true, .own = true });
 	address_nodes_set(all.texts);
-	if (overlay_nodes_set(n->overlay, all.v, all.n, &e))
+	if (overlay_nodes_set(n->overlay, all.v, all.n, all.groups.vnis.v, all.groups.vnis.n, &e))
 		log_failed("the firewall does not know the other nodes", &e);
 	return true;
 }

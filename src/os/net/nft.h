@@ -116,6 +116,9 @@ void nft_arp_request_for(struct nft *n, struct cidr net);        /* these two in
 void nft_arp_clear_sender(struct nft *n);                        /* its IP address */
 void nft_port_in_map(struct nft *n, const char *map, bool by_ip); /* that nft_dnat_map() would find */
 void nft_service_in(struct nft *n, const char *set);             /* protocol, destination address and port */
+/* A packet of VXLAN whose source the map `senders` gives a number, if `set` lacks that number with
+ * the packet's VNI, which is the upper 24 bits of a big-endian word. */
+void nft_vni_not_of_sender(struct nft *n, const char *senders, const char *set);
 
 void nft_saddr_in(struct nft *n, enum nft_cmp c, const char *set); /* a set of NFT_KEY_IP or NFT_KEY_IP6 */
 void nft_daddr_in(struct nft *n, enum nft_cmp c, const char *set);

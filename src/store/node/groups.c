@@ -34,7 +34,8 @@ static int sights_renew(struct command_env *c, struct str group, struct err *e)
 		return -1;
 	for (struct node *n = all.v; n < all.v + all.n; n++) {
 		n->sight = c->revision;
-		if ((!group.n || str_eq(node_present_group(n), group)) && node_put(c, n, e))
+		if ((!group.n || str_eq(node_present_group(n), group)) &&
+		    (node_put(c, n, e) || node_event(c, n, "update", e)))
 			return -1;
 	}
 	return 0;

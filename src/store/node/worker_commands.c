@@ -335,6 +335,13 @@ static int hosted_files(struct command_env *c, void *in, struct err *e)
 	       txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, c->account));
 }
 
+/* Here the operator's account is the network's owner, and no stand-in for the node. */
+static int known_account(struct command_env *c, void *in, struct err *e)
+{
+	(void)in, (void)e;
+	return group_knows_on(c, c->node, c->account);
+}
+
 static const struct {
 	int cmd;
 	int (*allows)(struct command_env *c, void *in, struct err *e);
@@ -355,6 +362,7 @@ static const struct {
 	{ CMD_NODE_REGISTER, own_record },
 	{ CMD_USAGE_PUT, hosted_usage },
 	{ CMD_PORT_BLOCKS, hosted_ports },
+	{ CMD_NETWORK_SELF, known_account },
 };
 
 int worker_command_check(struct command_env *c, const struct command_def *d, void *in,

@@ -342,10 +342,10 @@ TEST(ipv6_spans_nodes)
 	}
 	back = netns_enter(outside, &e);
 	REQUIRE_OK(overlay_remotes_set(second, STR("one"), from_2, 4, &e), e);
-	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), true, 0, false, false }, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), true, 0, false, false, 0 }, 1, NULL, 0, &e), e);
 	netns_leave(back);
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 4, &e), e);
-	REQUIRE_OK(overlay_nodes_set(first, &(struct overlay_node_ip){ ip(OUTSIDE), true, 0, false, false }, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(first, &(struct overlay_node_ip){ ip(OUTSIDE), true, 0, false, false, 0 }, 1, NULL, 0, &e), e);
 	CHECK_INT(reach(a, "fd00:1::3", 80, sb, seen), 0);
 	CHECK_STR(seen, "fd00:1::2");
 	CHECK_INT(reach(b, "fd00:1::2", 80, sa_, seen), 0);
@@ -368,7 +368,7 @@ TEST(other_nodes_are_closed_over_ipv6_from_the_first_network_on)
 	setup();
 	wires();
 	service = serve(outside, "::", 2377);
-	REQUIRE_OK(overlay_nodes_set(o, &(struct overlay_node_ip){ ip(OUTSIDE6), false, 0, false, false }, 1, &e), e); /* there is no table for it yet */
+	REQUIRE_OK(overlay_nodes_set(o, &(struct overlay_node_ip){ ip(OUTSIDE6), false, 0, false, false, 0 }, 1, NULL, 0, &e), e); /* there is no table for it yet */
 	ensure6("one");
 	a = container6("one", 2);
 	sa_ = serve(a, "::", 80);
@@ -383,7 +383,7 @@ TEST(other_nodes_are_closed_over_ipv6_from_the_first_network_on)
 	REQUIRE_OK(overlay_sync(o, &e), e);
 	CHECK_INT(reach(a, OUTSIDE6, 2377, service, NULL), ECONNREFUSED);
 
-	REQUIRE_OK(overlay_nodes_set(o, NULL, 0, &e), e);
+	REQUIRE_OK(overlay_nodes_set(o, NULL, 0, NULL, 0, &e), e);
 	CHECK_INT(reach(a, OUTSIDE6, 2377, service, NULL), 0);
 }
 

@@ -557,13 +557,13 @@ TEST(networks_span_nodes)
 	REQUIRE_OK(overlay_remotes_set(second, STR("one"), from_2, 2, &e), e);
 	service = serve(outside, "0.0.0.0", 2377);
 	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), 0); /* a machine like any other */
-	REQUIRE_OK(overlay_nodes_set(first, &(struct overlay_node_ip){ ip(OUTSIDE), true, 0, false, false }, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(first, &(struct overlay_node_ip){ ip(OUTSIDE), true, 0, false, false, 0 }, 1, NULL, 0, &e), e);
 	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), ECONNREFUSED);
 	CHECK_INT(reach(node, OUTSIDE, 2377, service, NULL), 0);
 	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0); /* the second node does not know the first yet */
-	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), false, 0, false, false }, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), false, 0, false, false, 0 }, 1, NULL, 0, &e), e);
 	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0); /* and takes VXLAN from no other address of it than the one for peers */
-	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), true, 0, false, false }, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), true, 0, false, false, 0 }, 1, NULL, 0, &e), e);
 	CHECK_INT(reach(a, "172.17.0.3", 80, sb, seen), 0);
 	CHECK_STR(seen, "172.17.0.2");
 	CHECK_INT(reach(b, "172.17.0.2", 80, sa_, seen), 0);
@@ -601,7 +601,7 @@ TEST(networks_span_nodes)
 	CHECK(!overlay_remotes_lost(first));
 	CHECK_INT(reach(a, "172.17.0.3", 80, sb, NULL), 0);
 
-	REQUIRE_OK(overlay_nodes_set(first, NULL, 0, &e), e); /* the second is removed */
+	REQUIRE_OK(overlay_nodes_set(first, NULL, 0, NULL, 0, &e), e); /* the second is removed */
 	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), 0);
 	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0);
 }
@@ -674,8 +674,8 @@ static void tell(const struct told *t)
 	struct overlay_node_ip nodes[8];
 
 	for (size_t i = 0; i < t->nremotes; i++)
-		nodes[i] = (struct overlay_node_ip){ t->remotes[i].node, true, 0, false, false };
-	REQUIRE_OK(overlay_nodes_set(o, nodes, t->nremotes, &e), e);
+		nodes[i] = (struct overlay_node_ip){ t->remotes[i].node, true, 0, false, false, 0 };
+	REQUIRE_OK(overlay_nodes_set(o, nodes, t->nremotes, NULL, 0, &e), e);
 	REQUIRE_OK(overlay_remotes_set(o, STR("one"), t->remotes, t->nremotes, &e), e);
 	REQUIRE_OK(overlay_ports_set(o, t->ports, t->nports, &e), e);
 }
@@ -1104,11 +1104,11 @@ static bool is_udp(void *ctx, const struct conntrack_flow *f)
 
 TEST(tunnels_between_nodes_take_no_conntrack_entries)
 {
-	struct overlay_node_ip peer = { ip(OUTSIDE), true, 0, false, false };
+	struct overlay_node_ip peer = { ip(OUTSIDE), true, 0, false, false, 0 };
 
 	setup();
 	spanning_open();
-	REQUIRE_OK(overlay_nodes_set(o, &peer, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(o, &peer, 1, NULL, 0, &e), e);
 	CHECK_INT(reach(node, OUTSIDE, 443, serve(outside, OUTSIDE, 443), NULL), 0); /* ARP is done */
 	open_flows(node, OUTSIDE, 4789, 2);
 	open_flows(outside, NODE, 4789, 2);

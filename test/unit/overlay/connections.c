@@ -164,7 +164,7 @@ struct member join(int which)
 	if (overlay_network_ensure(o, &n, &e) && e.code == EOPNOTSUPP)
 		SKIP("the kernel has no VXLAN");
 	REQUIRE_OK(overlay_remotes_set(o, n.id, remotes, 2, &e), e);
-	REQUIRE_OK(overlay_nodes_set(o, &peer, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(o, &peer, 1, NULL, 0, &e), e);
 	m.container = container("one", members[which].with_prefix);
 	m.network = open(arena_printf(&a, "%s%s/netns/one", test_dir(), members[which].dir).p,
 	                 O_RDONLY | O_CLOEXEC);
