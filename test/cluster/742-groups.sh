@@ -47,7 +47,7 @@ bob_works() {
 # Sends a datagram as a container of the network would, from that node to each of the others.
 inject() { # FROM NETWORK TEXT
 	local vni address mac
-	vni=$(t state dump --json N/ann/ | jq -r --arg name "$2" '.. | objects | select(.name? == $name).vni')
+	vni=$(t state dump --json N/ann/ | jq -r --arg name "$2" '.. | objects | select(.Name? == $name).vni')
 	read -r address mac < <(ann inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.MacAddress}}{{end}}' ear)
 	on "$1" python3 -S "$ROOT/test/cluster/lib/vxlan.py" "$vni" "$address" "$mac" "$3" 10.77.0.{1,2,3}
 }
