@@ -241,6 +241,8 @@ static void steps_note(struct run *r)
 			run_note_done(r, &p->removed, s->service);
 		if (s->is_sent && (!s->existed || s->in_the_way))
 			run_note_done(r, &p->done.created, s->service);
+		if (s->state == STEP_FAILED)
+			ARENA_APPEND(&r->lasting, &p->failed, *s);
 	}
 	p->done.wrote_files |= p->refreshed.n > 0;
 }

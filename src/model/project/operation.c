@@ -1,6 +1,7 @@
 #include "model/project/operation.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/json_format.h"
 #include "model/keys.h"
 
@@ -107,6 +108,8 @@ const struct field operation_progress_fields[] = {
 	FIELD(16, operation_progress, lines_dropped, "lines_dropped", 0),
 	FIELD(30, operation_progress, removed, "removed", 0),
 	FIELD_OBJ(31, operation_progress, done, "done", FIELD_NO_JSON, done_fields),
+	FIELD_LIST(32, operation_progress, failed, "failed", FIELD_NO_JSON, step_fields,
+	           struct operation_step),
 	FIELD_KEEP_UNKNOWN(operation_progress, unknown),
 	FIELD_END,
 };
@@ -340,6 +343,22 @@ static void steps_print(struct buf *b, const struct operation_steps *steps)
 		            STR_ARG(s->message), STR_ARG(s->task));
 }
 
+/* In the end, a step that has failed says more than the one that has undone it. */
+static struct operation_steps steps_shown(struct arena *a, const struct operation *op)
+{
+	const struct operation_progress *p = &op->progress;
+	struct operation_steps all = { 0 };
+
+	if (!operation_has_ended(op))
+		return p->steps;
+	for (size_t i = 0; i < p->failed.n; i++)
+		ARENA_APPEND(a, &all, p->failed.v[i]);
+	for (const struct operation_step *s = p->steps.v; s < p->steps.v + p->steps.n; s++)
+		if (s->state == STEP_FAILED || !FIND_BY(&p->failed, service, s->service))
+			ARENA_APPEND(a, &all, *s);
+	return all;
+}
+
 static void log_print(struct buf *b, struct arena *a, const struct operation_progress *p,
                       struct operation_view view)
 {
@@ -363,6 +382,7 @@ static void log_print(struct buf *b, struct arena *a, const struct operation_pro
 struct str operation_json(struct arena *a, const struct operation *op, struct operation_view view)
 {
 	const struct operation_progress *p = &op->progress;
+	const struct operation_steps steps = steps_shown(a, op);
 	auto_buf b = BUF_INIT(8 * OPERATION_PROGRESS_MAX);
 
 	json_printf(&b,
@@ -384,7 +404,7 @@ struct str operation_json(struct arena *a, const struct operation *op, struct op
 	            (long long)p->release, STR_ARG(p->snapshot), json_strings(a, p->snapshots).p,
 	            json_strings(a, p->warnings).p,
 	            (long long)p->lines_dropped + (long long)p->log.n);
-	steps_print(&b, &p->steps);
+	steps_print(&b, &steps);
 	json_printf(&b, "],'log':[");
 	log_print(&b, a, p, view);
 	buf_puts(&b, "]}");

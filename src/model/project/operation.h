@@ -199,6 +199,7 @@ struct operation_progress {
 
 	struct operation_done done;
 	struct operation_steps steps;
+	struct operation_steps failed;      /* those for which it goes back */
 	struct strs checked_out, refreshed; /* live paths; those whose files have changed */
 	struct strs removed;                /* the services, once it goes back */
 	struct strs answered;               /* the routes that worked before, as HOST/PATH */

@@ -132,10 +132,11 @@ static void history_print(struct arena *a, const struct json *p)
 	section_print(&releases);
 }
 
-/* The steps of one that is done are those of the services above. */
+/* Of one that is done or has gone back, only the steps that have failed say anything. */
 static void operation_print(struct deploy *d, const struct json *op)
 {
-	struct table steps = table_make(d->a, "STEP|ACTION|STATE|WAITS FOR");
+	struct table steps = table_make(d->a, "STEP|ACTION|STATE|DETAIL");
+	bool is_done = json_is(op, "phase", "done");
 
 	if (!op)
 		return;
@@ -145,10 +146,14 @@ static void operation_print(struct deploy *d, const struct json *op)
 	           project_time(d->a, json_at(op, "began")), json_text(op, "phase"),
 	           json_has(op, "error") || json_has(op, "activity") ? "; " : "",
 	           json_text(op, json_has(op, "error") ? "error" : "activity"));
-	JSON_EACH (s, json_is(op, "phase", "done") ? NULL : json_at(op, "steps"))
-		table_row(&steps, TEXT(s, "name"), TEXT(s, "action"), TEXT(s, "state"),
-		          TEXT(s, "message"));
+	JSON_EACH (s, is_done ? NULL : json_at(op, "steps"))
+		if (!json_is(op, "phase", "gone-back") || json_is(s, "state", "failed"))
+			table_row(&steps, TEXT(s, "name"), TEXT(s, "action"), TEXT(s, "state"),
+			          TEXT(s, "message"));
 	section_print(&steps);
+	JSON_EACH (line, is_done ? NULL : json_at(op, "log"))
+		if (json_is(line, "kind", "output"))
+			deploy_say(d, "%s", json_text(line, "text"));
 }
 
 int project_show(struct project_call *c, struct err *e)
