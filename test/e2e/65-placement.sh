@@ -70,7 +70,8 @@ test_a_drained_node_takes_nothing_new() {
 	local me
 	me=$(this_node)
 	docker run -d --name stays --restart always busybox sleep 1000 >/dev/null
-	node drain "$me" >/dev/null
+	has "$(node drain "$me" 2>&1)" "no node is active now"
+	has "$("$TRITON" status --run-dir "$RUN")" "every new container is refused"
 	has "$(node list)" "$me * drain"
 	refused "no node can take this container: of 1 node 1 is drained" docker run --rm busybox true
 	is "$(api_status POST /containers/create -H 'Content-Type: application/json' -d '{"Image":"busybox","Cmd":["true"]}')" 503

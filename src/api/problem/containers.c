@@ -62,14 +62,16 @@ static int lost_report(struct problem_search *s, struct problem p, const struct 
 }
 
 /* A start that fails ends the restarts, whatever the policy says. So does the loss of the right to
- * nest, which is recorded as a stop with an error. */
+ * nest, which is recorded as a stop with an error. One that has run until a move or a restore
+ * stopped it needs no policy to be missed. */
 static bool restart_has_failed(const struct container *c)
 {
 	struct str policy = c->host.restart_policy.name;
 
 	return c->want == WANT_STOPPED && c->error.n && c->started.ns &&
 	       (!c->stopped_by_user || c->nesting) &&
-	       (str_is(policy, "always") || str_is(policy, "unless-stopped"));
+	       (str_is(policy, "always") || str_is(policy, "unless-stopped") ||
+	        (c->held_gen && c->start_gen == c->held_gen));
 }
 
 static int container_check(struct problem_search *s, const struct container *c,

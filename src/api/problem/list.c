@@ -35,6 +35,7 @@ static const struct problem_type {
 } types[] = {
 	{ PROBLEM_NODE_DOWN, .find = find_down_nodes },
 	{ "removal", .find = find_unfinished_removals },
+	{ "drained", .find = find_no_active_node },
 	{ "disk", .check_node = check_node_disk },
 	{ "raid", .check_node = check_node_raid },
 	{ "filesystem", .check_node = check_node_filesystem },

@@ -173,6 +173,28 @@ int find_unfinished_removals(struct problem_search *s, struct err *e)
 	return 0;
 }
 
+int find_no_active_node(struct problem_search *s, struct err *e)
+{
+	const struct node_statuses *all = &s->dc->nodes;
+	struct str drained = STR_NONE;
+
+	(void)e;
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++) {
+		if (!str_is(n->state, "up"))
+			continue;
+		if (!n->availability.n || str_is(n->availability, "active"))
+			return 0;
+		drained = n->name;
+	}
+	if (drained.n && !s->stale)
+		problem_reportf(s,
+		                (struct problem){ .kind = STR("nodes"), .level = PROBLEM_CRITICAL },
+		                "none that is up is active, so every new container is refused; run "
+		                "`triton node activate %.*s`",
+		                STR_ARG(drained));
+	return 0;
+}
+
 void check_node_disk(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	int64_t percent = n->stale || n->disk < 100 ? 100 : n->disk_free / (n->disk / 100);

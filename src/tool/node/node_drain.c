@@ -63,6 +63,21 @@ static void print_removed_count(const char *node, const struct node_detail *d)
 		       node, (long long)d->removed_volumes, d->removed_volumes == 1 ? "" : "s");
 }
 
+static void last_active_warn(struct admin *c)
+{
+	struct node_details all = { 0 };
+
+	if (admin_get_list(c, STR("/triton/v1/nodes"), node_detail_fields, &all,
+	                   &(struct err){ 0 }))
+		return;
+	for (const struct node_detail *d = all.v; d < all.v + all.n; d++)
+		if (!str_is(d->node.state, "lost") &&
+		    (!d->node.availability.n || str_is(d->node.availability, "active")))
+			return;
+	fflush(stdout);
+	fputs("Warning: no node is active now, so every new container is refused.\n", stderr);
+}
+
 int node_print_staying(struct admin *c, const char *node, struct err *e)
 {
 	struct node_detail d;
@@ -72,6 +87,7 @@ int node_print_staying(struct admin *c, const char *node, struct err *e)
 	for (size_t i = 0; i < d.staying.n; i++)
 		printf("account %.*s\n", STR_ARG(problem_line(&c->arena, &d.staying.v[i])));
 	print_removed_count(node, &d);
+	last_active_warn(c);
 	return 0;
 }
 
@@ -172,6 +188,7 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 		printf("Node %s is drained, and has no containers or volumes left.\n", node);
 	if (!c->json)
 		print_removed_count(node, &left);
+	last_active_warn(c);
 	for (size_t i = 0; !c->json && i < all.refused.n; i++)
 		fprintf(stderr, "account %.*s\n", STR_ARG(table_clean(a, all.refused.v[i])));
 	return all.refused.n ? err_set(e, EBUSY,
