@@ -22,6 +22,7 @@
 #include "role/watchdog.h"
 #include "tool/import/helper.h"
 #include "tool/install/probe.h"
+#include "tool/served.h"
 #include "vm/vmm.h"
 #endif
 #include "tool/applet.h"
@@ -49,6 +50,12 @@ static int needs_linux(int argc, char **argv)
 #define ROLE_OR_TOOL(role, tool)             (tool)
 #else
 static int ssh_command(int argc, char **argv);
+
+static int api(int argc, char **argv)
+{
+	served_commands_install();
+	return role_api(argc, argv);
+}
 
 #define NODE_APPLET(...)         { __VA_ARGS__, false }
 #define ROLE_OR_TOOL(role, tool) (spawn_fd("serve", 0) >= 0 ? (role) : (tool))
@@ -131,7 +138,7 @@ static const struct applet applets[] = {
 	{ "door-hook", acme_hook_main, "the hook of the door's ACME client", NULL, NULL, true },
 	{ "backup-agent", backup_agent_main, "the command of a scheduled backup's container", NULL, NULL, true },
 	{ "backup-describe", backup_describe_main, "reads a backup for an installation", NULL, NULL, true },
-	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
+	{ "api",     api,          "a role: TLS, HTTP, the APIs", NULL, NULL, true },
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
 	{ "blob",    role_blob,    "a role: the files of the object store", NULL, NULL, true },
 	{ "join",    role_join,    "asks to join a data center (started by serve)", NULL, NULL, true },

@@ -6,7 +6,7 @@ ZIG_VERSION  := 0.15.2
 
 # The linker drops the functions that no command reaches, with their references to other files.
 CLIENT_SRC := triton.c $(filter-out \
-	$(patsubst %,src/%.c,base/relro tool/import/helper tool/install/probe tool/node/recover tool/ssh tool/ssh_setup tool/object/storage_adopt), \
+	$(patsubst %,src/%.c,base/relro tool/import/helper tool/install/probe tool/node/recover tool/served tool/ssh tool/ssh_setup tool/object/storage_adopt), \
 	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* deploy/* tool/* tool/backup/cli tool/backup/schedule tool/backup/status \
 	$(patsubst %,tool/%/*,account billing container deploy door image import install network node object project service volume) \
 	$(addprefix codec/,base64 csv field hex json* logline rec source tar* text uuid) \

@@ -6,6 +6,7 @@
 #include "admin/account/keys.h"
 #include "api/auth/access.h"
 #include "api/handler.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/size.h"
 #include "codec/json.h"
@@ -18,6 +19,7 @@
 #include "store/view_records.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 static int use_read(struct req *r, struct view_txn *t, struct str login, struct account_use *out, struct err *e)
 {
@@ -25,14 +27,29 @@ static int use_read(struct req *r, struct view_txn *t, struct str login, struct 
 	struct container c;
 
 	*out = (struct account_use){ 0 };
-	while (RECORDS_NEXT(&all, &c)) {
-		if (c.booking.own)
-			continue;
-		out->running += container_is_running(&c);
-		if (container_is_running(&c) && c.resources.cpu_quota_us > 0 && c.resources.cpu_period_us > 0)
-			out->cpu_percent += c.resources.cpu_quota_us * 100 / c.resources.cpu_period_us;
-	}
+	while (RECORDS_NEXT(&all, &c))
+		out->running += !c.booking.own && container_is_running(&c);
 	return all.failed ? -1 : holdings_read(r, t, login, &out->held, e);
+}
+
+/* Nodes report it by the hour, so this is the mean since the last hour began, or the account. */
+static int cpus_read(struct view_txn *t, const struct account *account, int64_t *percent, struct err *e)
+{
+	int64_t now_ns = agreed_now_ns(), from_ns = now_ns - now_ns % NS_PER_HOUR - NS_PER_HOUR;
+	int64_t span_us = MAX(now_ns - MAX(from_ns, account->created.ns), NS_PER_SECOND) / 1000;
+	struct usage_part sum = { 0 };
+	auto_arena a = ARENA_INIT;
+
+	for (int64_t at_ns = from_ns; at_ns <= now_ns; at_ns += NS_PER_HOUR) {
+		struct usage_total hour = { 0 };
+
+		if (view_get(t, &a, key_make(&a, "Y", usage_hour(&a, at_ns), account->login, account->id), usage_total_fields, &hour, e) < 0)
+			return -1;
+		for (size_t i = 0; i < hour.parts.n; i++)
+			usage_part_add(&sum, &hour.parts.v[i]);
+	}
+	*percent = sum.cpu_us / (span_us / 100);
+	return 0;
 }
 
 /* Each element has the members of the account and those of its use. */
@@ -48,7 +65,7 @@ int admin_accounts(struct req *r, struct err *e)
 		struct account_use use;
 		size_t seam;
 
-		if (use_read(r, &t, all.v[i].login, &use, e))
+		if (use_read(r, &t, all.v[i].login, &use, e) || cpus_read(&t, &all.v[i], &use.cpu_percent, e))
 			return -1;
 		json_encode(json_array_next(&b), account_fields, &all.v[i]);
 		seam = --b.n;                         /* "}{" becomes "," */
@@ -97,7 +114,7 @@ int admin_account_add(struct req *r, struct err *e)
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
 	in.account.limits = LIMITS_UNSTATED; /* the leader fills those in */
-	if (admin_limits_read(&q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) ||
+	if (admin_limits_read(&q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) || admin_keys_lines(r, q.login, &keys, e) ||
 	    api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
 	if (q.key.n && admin_keys_add(r, &keys, e)) {
@@ -178,6 +195,18 @@ int admin_account_show(struct req *r, struct err *e)
 	d.images = (int64_t)view_count(&t, key_prefix(a, "i", d.account.login, STR_NONE));
 	d.services = (int64_t)view_count(&t, key_prefix(a, KEY_SERVICE, d.account.login));
 	return reply(r, 200, account_detail_fields, &d, e);
+}
+
+int admin_own_limits(struct req *r, struct err *e)
+{
+	static const struct field fields[] = { FIELD_OBJ(0, account_detail, account.limits, "limits", 0, limits_fields),
+		FIELD_OBJ(0, account_detail, held, "held", 0, limits_fields), FIELD_END };
+	auto_view t = { 0 };
+	struct account_detail d = { 0 };
+
+	if (api_view(r, &t, e) || account_named(r, &t, who(r)->login, &d.account, e) || holdings_read(r, &t, d.account.login, &d.held, e))
+		return -1;
+	return reply(r, 200, fields, &d, e);
 }
 
 static int account_command(struct req *r, int cmd, struct err *e)

@@ -42,6 +42,7 @@ static const struct target {
 	{ "/triton/v1/alerts*", "alerts", NO_OBJECT },
 	{ "/triton/v1/silences", "alerts", NO_OBJECT },
 	{ "/triton/v1/bill", "statements", NO_OBJECT },
+	{ "/triton/v1/limits", "limits", NO_OBJECT },
 	{ "/triton/v1/accesskeys*", "accesskeys", PATH },
 	{ "/triton/v1/users*", "users", PATH },
 	{ "*", "machines", NO_OBJECT },

@@ -5,6 +5,8 @@
 #include "api/auth/access.h"
 #include "api/object/blobs.h"
 #include "api/project/operations.h"
+#include "codec/hex.h"
+#include "codec/rec.h"
 #include "store/project/read.h"
 
 #include <errno.h>
@@ -67,14 +69,28 @@ static int by_header(struct req *r, struct principal *p, struct err *e)
 	return 0;
 }
 
+static int by_caller(struct req *r, struct str header, struct principal *p, struct err *e)
+{
+	struct operation op = { 0 };
+	auto_view t = { 0 };
+	struct str record;
+
+	if (!hex_decode(&r->arena, header, &record))
+		return err_set(e, EINVAL, "the request names no caller");
+	return rec_decode(&r->arena, record, operation_head_fields, &op, e)
+	               ?: api_view(r, &t, e) ?: by_author(r, &t, &op, p, e);
+}
+
 int authorize_operation(struct req *r, struct err *e)
 {
 	struct principal *p = arena_new(&r->arena, struct principal);
+	struct str caller = req_header(r, CALLER_HEADER);
 
 	r->principal = p;
 	if (r->endpoint && r->endpoint->flags & ADMIN)
 		return err_set(e, EPERM, "an operation has no operator's routes");
-	if (api_fresh(api_of(r), &r->arena, e) || by_header(r, p, e) ||
+	if (api_fresh(api_of(r), &r->arena, e) ||
+	    (caller.n ? by_caller(r, caller, p, e) : by_header(r, p, e)) ||
 	    req_owner(r, p->operator_ ? STR_NONE : p->login, e))
 		return -1;
 	return docker_authorize_user(r, e);

@@ -34,6 +34,7 @@ const struct field keys_added_fields[] = {
 	FIELD(5, keys_added, client, "client", FIELD_OMIT_EMPTY),
 	FIELD(6, keys_added, domain, "domain", FIELD_OMIT_EMPTY),
 	FIELD(20, keys_added, code, "code", FIELD_OMIT_EMPTY),
+	FIELD(21, keys_added, lines, "lines", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field account_detail_fields[] = {

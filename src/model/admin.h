@@ -30,11 +30,12 @@ struct keys_added {                                   /* further members of the 
 	struct strs warnings;
 	struct str cloudapi, ca_fingerprint, client, domain; /* with tenants: how the key's owner connects, and its name at the door */
 	struct str code;                              /* of a new invitation */
+	struct str lines;                             /* for the portal: all of that, as the command prints it */
 };
 extern const struct field keys_added_fields[];
 struct account_use {                                  /* further members of an account in the list */
 	struct limits held;
-	int64_t running, cpu_percent;                 /* its running containers, and the sum of their CPU caps; 100 is one CPU */
+	int64_t running, cpu_percent;                 /* its running containers, and what its containers used in the last hour or two; 100 is one CPU */
 };
 extern const struct field account_use_fields[];
 struct account_detail {

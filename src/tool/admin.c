@@ -74,7 +74,7 @@ static int use_profile(struct admin *c, struct err *e)
 
 int admin_choose(struct admin *c, struct err *e)
 {
-	if (c->http.tls || c->http.unix_path.n)
+	if (c->http.tls || c->http.unix_path.n || c->http.dial)
 		return 0;
 	if (CLIENT_BUILD && c->run_dir)
 		return err_set(e, ENOTSUP, "--run-dir" NEEDS_LINUX);
@@ -152,7 +152,7 @@ struct str admin_local_headers;
 
 static struct str headers_of(struct admin *c, const char *own)
 {
-	return arena_printf(&c->arena, "%s%.*s", own, STR_ARG((c->as ? STR("") : admin_local_headers)));
+	return arena_printf(&c->arena, "%s%.*s%.*s", own, STR_ARG(c->headers), STR_ARG((c->as ? STR("") : admin_local_headers)));
 }
 
 /* Such a request has had no effect. */

@@ -43,6 +43,7 @@ struct admin {                                        /* zeroed */
 	struct { const char *name, *after, *every; bool heartbeat; } alert;
 	int         refusal;                          /* the status of the last request that was refused */
 	struct str  answer;                           /* of the last request of tool/request.h */
+	struct str  headers;                          /* lines for each request */
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;
 	struct tls_identity *identity;

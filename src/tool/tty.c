@@ -114,8 +114,17 @@ static void interrupted(int sig)
 	_exit(128 + sig);
 }
 
+static bool leaves_signals;
+
+void tty_leave_signals(void)
+{
+	leaves_signals = true;
+}
+
 void tty_on_interruption(const char *advice)
 {
+	if (leaves_signals)
+		return;
 	interruption_advice = str_of(advice);
 	signal(SIGINT, advice ? interrupted : SIG_DFL);
 	signal(SIGTERM, advice ? interrupted : SIG_DFL);

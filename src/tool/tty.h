@@ -17,5 +17,6 @@ int tty_confirm_file(const char *name, const char *what, struct err *e);
 
 /* From now on, SIGINT and SIGTERM print `advice`, which must stay valid, and end the process. NULL: they end it silently again. */
 void tty_on_interruption(const char *advice);
+void tty_leave_signals(void); /* for a role: from now on that does nothing */
 
 #endif

@@ -1,5 +1,6 @@
 #include "web/portal.h"
 
+#include "api/auth/access.h"
 #include "api/auth/revocation.h"
 #include "api/auth/session.h"
 #include "codec/json_format.h"
@@ -38,12 +39,17 @@ static int show_session(struct req *r, struct err *e)
 {
 	const struct principal *p = who(r);
 	struct buf *out = reply_buf(r, SESSION_MAX);
+	struct str may = req_query(r, "may");
 
 	json_printf(out, "{'account':'%.*s',", STR_ARG(p->login));
 	if (p->actor.n)
 		json_printf(out, "'actor':'%.*s',", STR_ARG(p->actor));
 	if (p->user.n)
 		json_printf(out, "'user':'%.*s',", STR_ARG(p->user));
+	if (may.n) /* to any object at all */
+		json_printf(out, "'may':%s,",
+		            JSON_BOOL_ARG(!api_authorize(r, arena_cstr(&r->arena, may),
+		                                         &(struct policy_resource){ 0 }, e)));
 	json_printf(out, "'operator':%s,'datacenter':'%.*s','quorum':%s}",
 	            JSON_BOOL_ARG(p->operator_), STR_ARG(api_of(r)->datacenter),
 	            JSON_BOOL_ARG(!p->stale));
@@ -54,7 +60,11 @@ static const struct endpoint endpoints[] = {
 	{ .method = GET, .path = "/", .fn = portal_asset, .flags = PUBLIC },
 	{ .method = GET, .path = "/{file...}", .fn = portal_asset, .flags = PUBLIC },
 	{ .method = POST, .path = "/session", .fn = sign_in, .flags = PUBLIC },
-	{ .method = GET, .path = "/session", .fn = show_session, .flags = STALE_OK },
+	{ .method = GET,
+	  .path = "/session",
+	  .fn = show_session,
+	  .flags = STALE_OK,
+	  .options = "may" },
 	{ .method = DELETE, .path = "/session", .fn = sign_out },
 	{ 0 },
 };

@@ -44,7 +44,7 @@ test_an_operator_works_as_a_disabled_account() {
 	has "$(acting boss ann "$TRITON" volume list)" data
 	has "$("$TRITON" volume list --as boss --act-as ann)" data
 	has "$(on_node account list)" "ann*disabled*1/5*1*128*"
-	is "$(on_node account list --json | jq -c '.[] | select(.login == "ann") | [.held.memory, .running, .cpu_percent > 0]')" \
+	is "$(on_node account list --json | jq -c '.[] | select(.login == "ann") | [.held.memory, .running, .cpu_percent < 100]')" \
 		"[134217728,1,true]"
 
 	refused "operator accounts only" acting boss ann docker create --pid host bb true
@@ -170,4 +170,16 @@ test_a_removal_names_the_data_and_leaves_nothing_to_the_next_account() {
 	is "$(on_node bill --account "$id" --json | jq -r '[.lines[].account_id] | unique[]')" "$id"
 	on_node account rm ann
 	has "$(on_node bill --account ann --csv)" "$id"
+}
+
+test_the_list_of_accounts_has_the_cpus_that_were_used() {
+	cpus() { on_node account list --json | jq '.[] | select(.login == "eve").cpu_percent'; }
+	counted() { kill -USR1 "$(role_pid node)" && [ "$(cpus)" -gt 0 ]; }
+	person eve
+	docker save busybox | as eve docker load
+	as eve docker run -d busybox sleep 600
+	is "$(cpus)" 0 "while it sleeps"
+	as eve docker run busybox sh -c 'ulimit -t 1; while :; do :; done' || :
+	wait_for 20 counted
+	[ "$(cpus)" -le 100 ] || fail "one busy process has used $(cpus) percent"
 }

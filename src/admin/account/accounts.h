@@ -26,4 +26,6 @@ int admin_own_or_operator(struct req *r, struct str *login, struct err *e);
 /* invitations.c */
 endpoint_fn admin_invitations, admin_invitation_add, admin_invitation_revoke;
 
+endpoint_fn admin_own_limits; /* the caller's limits, and what it holds of each */
+
 #endif

@@ -40,7 +40,7 @@ int admin_invitation_add(struct req *r, struct err *e)
 	struct invitation_request q = { 0 };
 
 	if (req_json(r, invitation_request_fields, &q, e) || terms_read(&q, &in, e) ||
-	    admin_keys_connection(r, &how, e) ||
+	    admin_keys_connection(r, &how, e) || admin_keys_lines(r, STR_NONE, &how, e) ||
 	    api_command(r, CMD_INVITATION_CREATE, account_invitation_fields, &in,
 	                account_invitation_fields, &out, e))
 		return -1;

@@ -1,6 +1,8 @@
 /* Adds the keys of a public key file to an account: all of them or none. */
 #include "admin/account/keys.h"
 
+#include "admin/client_code.h"
+#include "admin/door/routes.h"
 #include "api/handler.h"
 #include "base/agreed_time.h"
 #include "codec/crypto/keyfile.h"
@@ -77,6 +79,22 @@ int admin_keys_connection(struct req *r, struct keys_added *k, struct err *e)
 	k->cloudapi = arena_printf(&r->arena, "https://%.*s", STR_ARG(api_of(r)->portal.address));
 	k->ca_fingerprint = x509_fingerprint(&r->arena, ca);
 	k->client = STR(CLIENT_PLATFORM);
+	return 0;
+}
+
+/* The name by which the browser has reached this node is likelier to work than the node's own. */
+int admin_keys_lines(struct req *r, struct str login, struct keys_added *k, struct err *e)
+{
+	struct strs managers = { 0 };
+
+	if (!who(r)->session.n || !client_code)
+		return 0;
+	if (admin_keys_connection(r, k, e) || admin_managers_read(r, &managers, e))
+		return -1;
+	if (req_header(r, "Host").n)
+		k->cloudapi =
+			arena_printf(&r->arena, "https://%.*s", STR_ARG(req_header(r, "Host")));
+	k->lines = client_code->lines(&r->arena, login, k, managers);
 	return 0;
 }
 

@@ -15,6 +15,8 @@ int admin_keys_add(struct req *r, struct keys_added *k, struct err *e);
 
 /* Adds to `k` what a new client needs to connect. */
 int admin_keys_connection(struct req *r, struct keys_added *k, struct err *e);
+/* Adds k->lines, if the portal asks. */
+int admin_keys_lines(struct req *r, struct str login, struct keys_added *k, struct err *e);
 /* The same with its name at the door, but only in a data center for tenants. */
 int admin_keys_invite(struct req *r, struct str login, struct keys_added *k, struct err *e);
 

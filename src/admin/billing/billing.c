@@ -5,6 +5,8 @@
 #include "billing/money.h"
 #include "billing/statement.h"
 
+#include <errno.h>
+
 int admin_bill(struct req *r, struct err *e)
 {
 	struct bill_request in = {
@@ -13,9 +15,17 @@ int admin_bill(struct req *r, struct err *e)
 		.from = req_query(r, "from"),
 		.to = req_query(r, "to"),
 	};
+	struct buf *csv;
 	struct bill out;
 
-	return api_bill(r, &in, &out, e) ? -1 : reply(r, 200, bill_fields, &out, e);
+	if (api_bill(r, &in, &out, e))
+		return -1;
+	if (!req_query_bool(r, "csv"))
+		return reply(r, 200, bill_fields, &out, e);
+	bill_csv(&r->arena, &out, csv = reply_buf(r, BILL_CSV_MAX));
+	if (!buf_ok(csv))
+		return err_set(e, E2BIG, "the bill is too long; ask for one account at a time");
+	return reply_text(r, 200, "text/csv; charset=utf-8", buf_as_str(csv), e);
 }
 
 int admin_prices(struct req *r, struct err *e)

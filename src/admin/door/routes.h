@@ -34,4 +34,6 @@ int admin_choose_prefix(struct req *r, const char *kind, struct str *prefix, str
 endpoint_fn admin_removed_volumes, admin_removed_volume_show, admin_volume_undelete,
 	admin_volume_purge;
 
+int admin_managers_read(struct req *r, struct strs *endpoints, struct err *e); /* Docker's */
+
 #endif

@@ -55,14 +55,20 @@ static void endpoints_add(struct arena *a, const struct nodes *all, bool outside
 	}
 }
 
-int admin_managers(struct req *r, struct err *e)
+int admin_managers_read(struct req *r, struct strs *endpoints, struct err *e)
 {
-	struct managers out = { 0 };
 	struct nodes all = { 0 };
 
 	if (api_nodes(r, &all, e))
 		return -1;
-	endpoints_add(&r->arena, &all, true, &out.endpoints);
-	endpoints_add(&r->arena, &all, false, &out.endpoints);
-	return reply(r, 200, managers_fields, &out, e);
+	endpoints_add(&r->arena, &all, true, endpoints);
+	endpoints_add(&r->arena, &all, false, endpoints);
+	return 0;
+}
+
+int admin_managers(struct req *r, struct err *e)
+{
+	struct managers out = { 0 };
+
+	return admin_managers_read(r, &out.endpoints, e) ?: reply(r, 200, managers_fields, &out, e);
 }

@@ -57,17 +57,21 @@ void operation_drivers_init(struct api *api, struct server *server, struct door 
 
 /* --- its connections --- */
 
-static int api_dial(void *driver, int port, struct err *e)
+int operation_connect(struct str account, struct err *e)
 {
-	const struct driver *d = driver;
 	int ours, theirs;
 
-	(void)port;
 	if (fd_socket_pair(SOCK_STREAM, &ours, &theirs, e))
 		return -1;
 	fd_nonblock(theirs, true);
-	server_adopt(drivers.server, drivers.door, theirs, d->account.login, STR("operation"));
+	server_adopt(drivers.server, drivers.door, theirs, account, STR("operation"));
 	return ours;
+}
+
+static int api_dial(void *driver, int port, struct err *e)
+{
+	(void)port;
+	return operation_connect(((struct driver *)driver)->account.login, e);
 }
 
 static int refusal_read(struct driver *d, int status, struct err *e)

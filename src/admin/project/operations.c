@@ -18,7 +18,7 @@
 
 /* --- the hand-over --- */
 
-static struct operation_author author_of_request(struct req *r)
+struct operation_author operation_author_of(struct req *r)
 {
 	const struct principal *p = who(r);
 	struct strs roles = { 0 };
@@ -105,7 +105,7 @@ int admin_operation_begin(struct req *r, struct err *e)
 	    admin_project_named(r, &q.project, e) || request_validate(r, &q, e) ||
 	    rights_check(r, &q, e))
 		return -1;
-	q.author = author_of_request(r);
+	q.author = operation_author_of(r);
 	if (api_command(r, CMD_OPERATION_BEGIN, operation_begin_fields, &q, operation_head_fields,
 	                &op, e))
 		return -1;

@@ -7,6 +7,9 @@
 
 /* In the requests of a driver: ACCOUNT/PROJECT/NUMBER/TERM. */
 #define OPERATION_HEADER "Triton-Operation"
+/* In its place before an operation has begun: its account and author, as a record in hexadecimal.
+ */
+#define CALLER_HEADER "Triton-Caller"
 
 /* As JSON for this caller, in the request's arena, with its log from line `first` on. */
 struct str operation_describe(struct req *r, struct view_txn *t, const struct operation *op,

@@ -1,5 +1,7 @@
 #include "model/billing/billing.h"
 
+#include "codec/csv.h"
+
 static const struct field bill_item_fields[] = {
 	FIELD(1, bill_item, account, "account", 0),
 	FIELD(2, bill_item, account_id, "account_id", 0),
@@ -106,3 +108,19 @@ const struct field bill_fields[] = {
 	FIELD(6, bill, total, "total", 0),
 	FIELD_END,
 };
+
+void bill_csv(struct arena *a, const struct bill *b, struct buf *out)
+{
+	buf_puts(out, "account,package,kind,from,to,minutes,price_per_hour,amount,currency,"
+	              "account_id\n");
+	for (size_t i = 0; i < b->lines.n; i++) {
+		const struct bill_line *l = &b->lines.v[i];
+		struct str minutes = arena_printf(a, "%lld", (long long)l->minutes);
+		struct str cells[] = {
+			l->account, l->package, l->kind,   l->from,     l->to,
+			minutes,    l->price,   l->amount, b->currency, l->account_id
+		};
+
+		csv_row(out, cells, sizeof(cells) / sizeof(cells[0]));
+	}
+}

@@ -3,6 +3,7 @@
 #ifndef MODEL_BILLING_H
 #define MODEL_BILLING_H
 
+#include "base/buf.h"
 #include "codec/field.h"
 
 #define KEY_TALLY   "bill/tally"  /* /<container id> */
@@ -98,5 +99,8 @@ struct bill {
 
 extern const struct field price_text_fields[], price_list_fields[], billing_close_fields[],
 	bill_fields[];
+
+#define BILL_CSV_MAX (256 << 20)
+void bill_csv(struct arena *a, const struct bill *b, struct buf *out);
 
 #endif

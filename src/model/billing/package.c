@@ -102,7 +102,7 @@ int package_check(const struct package *p, struct err *e)
 		good = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || (i && (c == '.' || c == '_' || c == '-'));
 	}
 	if (!good)
-		return err_set(e, EINVAL, "invalid package name: 1 to 64 letters, digits, '.', '_' and '-' are, beginning with a letter or digit");
+		return err_set(e, EINVAL, "invalid package name: use 1 to 64 letters, digits, '.', '_' and '-', and begin with a letter or digit");
 	if (p->memory < 6 * MIB || p->memory > PACKAGE_MEMORY_MAX)
 		return err_set(e, EINVAL, "a package's memory is 6m to 64t");
 	if (p->swap < 0 || p->swap > 4 * PACKAGE_MEMORY_MAX || p->disk < MIB || p->disk > 2048 * 1024 * GIB)

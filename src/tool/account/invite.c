@@ -19,18 +19,6 @@ static struct str private_key_of(struct arena *a, struct str public_path)
 	                    shell_quote(a, str_head(name, name.n - suffix.n)).p);
 }
 
-/* The address by which the caller reaches the data center is likelier to work than the node's. */
-static struct invitation invitation_of(struct admin *c, const struct invitee *who)
-{
-	struct profile own = { 0 };
-	struct err none;
-
-	if (!c->as || profile_load(&c->arena, c->as, &own, &none))
-		own.cloudapi = who->cloudapi;
-	managers_fetch(&c->http, &c->arena, &own.managers);
-	return invitation_make(&c->arena, own.cloudapi, own.managers, who->ca_fingerprint);
-}
-
 static const char *download_text(struct arena *a, const struct invitation *in, struct str platform)
 {
 	if (!platform.n)
@@ -40,10 +28,9 @@ static const char *download_text(struct arena *a, const struct invitation *in, s
 	        .p;
 }
 
-const char *invite_text(struct admin *c, struct invitee who)
+const char *invite_lines(struct arena *a, struct invitee who, struct strs managers, struct str key)
 {
-	struct arena *a = &c->arena;
-	const struct invitation in = invitation_of(c, &who);
+	const struct invitation in = invitation_make(a, who.cloudapi, managers, who.ca_fingerprint);
 
 	if (who.code.n)
 		return arena_printf(
@@ -59,8 +46,19 @@ const char *invite_text(struct admin *c, struct invitee who)
 	                    "%sTo connect, run this with the path of the private key:\n"
 	                    "  triton setup -k %.*s -a %.*s %.*s\n"
 	                    "  eval \"$(triton env)\"\n",
-	                    download_text(a, &in, who.client),
-	                    STR_ARG(private_key_of(a, str_of(c->key))), STR_ARG(who.account),
-	                    STR_ARG(shell_quote(a, invitation_url(a, &in))))
+	                    download_text(a, &in, who.client), STR_ARG(private_key_of(a, key)),
+	                    STR_ARG(who.account), STR_ARG(shell_quote(a, invitation_url(a, &in))))
 	        .p;
+}
+
+/* The address by which the caller reaches the data center is likelier to work than the node's. */
+const char *invite_text(struct admin *c, struct invitee who)
+{
+	struct profile own = { 0 };
+	struct err none;
+
+	if (c->as && profile_load(&c->arena, c->as, &own, &none) == 0)
+		who.cloudapi = own.cloudapi;
+	managers_fetch(&c->http, &c->arena, &own.managers);
+	return invite_lines(&c->arena, who, own.managers, str_of(c->key));
 }

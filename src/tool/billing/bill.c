@@ -1,14 +1,11 @@
 /* `triton bill`: a bill as a table, as CSV or as JSON. */
 #include "base/clock.h"
 #include "billing/calendar.h"
-#include "codec/csv.h"
 #include "model/billing/billing.h"
 #include "tool/commands.h"
 #include "tool/request.h"
 
 #include <errno.h>
-
-#define CSV_MAX (256 << 20)
 
 const char bill_usage[] =
 	"usage: triton bill [--account LOGIN] [--month 2026-11] [--csv | --json]\n"
@@ -38,20 +35,9 @@ const struct option bill_options[] = {
 
 static int print_csv(struct arena *a, const struct bill *b, struct err *e)
 {
-	auto_buf out = BUF_INIT(CSV_MAX);
+	auto_buf out = BUF_INIT(BILL_CSV_MAX);
 
-	buf_puts(&out, "account,package,kind,from,to,minutes,price_per_hour,amount,currency,"
-	               "account_id\n");
-	for (size_t i = 0; i < b->lines.n; i++) {
-		const struct bill_line *l = &b->lines.v[i];
-		struct str minutes = arena_printf(a, "%lld", (long long)l->minutes);
-		struct str cells[] = {
-			l->account, l->package, l->kind,   l->from,     l->to,
-			minutes,    l->price,   l->amount, b->currency, l->account_id
-		};
-
-		csv_row(&out, cells, sizeof(cells) / sizeof(cells[0]));
-	}
+	bill_csv(a, b, &out);
 	if (!buf_ok(&out))
 		return err_set(e, E2BIG, "the bill is too long; ask for one account at a time");
 	admin_puts(buf_as_str(&out));

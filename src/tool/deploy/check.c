@@ -146,7 +146,7 @@ int release_check(struct deploy *d, const struct json *release, struct err *e)
 			return -1;
 		if (!verdict)
 			refusal_add(d, spec_key(spec), e->msg);
-		if (verdict && !json_has(verdict, "refusals"))
+		if (verdict && !json_has(verdict, "refusals") && !d->served)
 			listeners_note(d, spec);
 		json_set(d->a, d->hosts, spec->name, json_at(verdict, "hosts"));
 		JSON_EACH (refusal, json_at(verdict, "refusals"))

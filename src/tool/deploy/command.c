@@ -247,6 +247,8 @@ static int unchanged_verify(struct deploy *d, struct err *e)
 	const struct json *last = json_at(d->dc.history, "operation");
 
 	lock_release(d);
+	if (d->served)
+		return err_set(e, EBUSY, "%s runs that release already", d->project.name);
 	if (sites_verify_here(d, e))
 		return -1;
 	if (last && !json_is(last, "phase", "done") && !json_has(last, "dismissed"))
@@ -299,6 +301,11 @@ static int attempt(void *result, struct err *e)
 	r->outcome = "refused";
 	show_refusals(d);
 	return err_set(e, EINVAL, "nothing has changed");
+}
+
+int deploy_run(struct deploy *d, struct err *e)
+{
+	return deploy_attempts(d, attempt, &(struct result){ .d = d }, e);
 }
 
 /* --- the command line --- */

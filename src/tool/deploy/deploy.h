@@ -5,6 +5,7 @@
 #ifndef TOOL_DEPLOY_DEPLOY_H
 #define TOOL_DEPLOY_DEPLOY_H
 
+#include "admin/client_code.h"
 #include "deploy/run.h"
 #include "tool/deploy/release.h"
 #include "tool/profile.h"
@@ -64,6 +65,11 @@ struct deploy {
 	const struct json *operation; /* that it has followed, as it has ended */
 	struct strs addresses;        /* which that has left */
 
+	/* If a node runs the command for the portal: it says everything into `said`, waits for no
+	 * other command, and ends with the hand-over. */
+	struct served_return *served;
+	struct buf *said;
+
 	/* These two outlast an attempt. */
 	struct {
 		const char *token;
@@ -82,6 +88,8 @@ static inline bool deploy_has_tree(const struct deploy *d) /* an operator's acco
 {
 	return json_has(d->dc.history, "has_tree");
 }
+
+int deploy_run(struct deploy *d, struct err *e); /* command.c: all of it, once its flags are read */
 
 /* --- stages.c --- */
 

@@ -465,12 +465,12 @@ static int version_compare(struct deploy *d, const char *live, const char *versi
 		              .rules = { .prune = d->prune, .folder = d->folder_id } };
 	if (!json_has(d->dc.history, "record/operation"))
 		f->present = stack_version_at(d->a, &d->dc.stack, live);
+	ARENA_APPEND(d->a, &d->checkouts, f);
 	if (tree_open(d, e) || folder_read_version(&d->dc, f, e))
 		return -1;
 	folder_limit_to_present(f);
 	overwrites_mark(d, f);
 	files_merge(&f->files, &f->rules);
-	ARENA_APPEND(d->a, &d->checkouts, f);
 	folder_report(d, f);
 	return 0;
 }

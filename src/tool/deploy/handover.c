@@ -117,6 +117,8 @@ static int end_show(struct deploy *d, struct err *e)
 
 static int follow(struct deploy *d, int64_t number, struct err *e)
 {
+	if (d->served)
+		return d->served->number = number, 0;
 	if (operation_watch(d, number, e))
 		return -1;
 	if (json_is(d->operation, "kind", "rollback") && !json_has(d->operation, "watched"))

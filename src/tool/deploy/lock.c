@@ -112,6 +112,8 @@ void lock_release(struct deploy *d)
 	if (d->lock.keeper > 0) {
 		close(d->lock.pipe);
 		subprocess_wait(d->lock.keeper);
+	} else if (d->served && d->lock.token) {
+		queue_post(d, "leaves", &(struct err){ 0 });
 	}
 	d->lock.keeper = 0;
 	d->lock.token = NULL;
@@ -123,14 +125,15 @@ void lock_release(struct deploy *d)
 int lock_request(struct deploy *d, struct err *e)
 {
 	const struct json *state;
-	char host[64] = "";
+	char host[64] = "the portal";
 
-	gethostname(host, sizeof host - 1);
+	if (!d->served)
+		gethostname(host, sizeof host - 1);
 	d->lock.token = arena_printf(d->a, "%s on %s", rand_hex(d->a, 12).p, host).p;
 	if (queue_post(d, "waits", e) || !(state = state_read(d, d->a, e)))
 		return -1;
 	d->lock.is_held = is_ours(d, state) && !json_has(d->dc.history, "locked");
-	return keeper_start(d, e);
+	return d->served ? 0 : keeper_start(d, e);
 }
 
 static void waiting_say(struct deploy *d, const struct json *state, const char **said)
@@ -159,6 +162,11 @@ int lock_await(struct deploy *d, struct err *e)
 			return -1;
 		if ((d->lock.is_held = is_ours(d, state)))
 			break;
+		if (d->served)
+			return err_set(
+				e, EBUSY,
+				"something else is changing %s; try again when that has ended",
+				d->project.name);
 		if (json_has(state, "locked") || has_asked) {
 			waiting_say(d, state, &said);
 			clock_sleep_ms(json_has(state, "locked") ? WATCH_MS : 5 * WATCH_MS);

@@ -18,11 +18,17 @@ void deploy_say(const struct deploy *d, const char *format, ...)
 {
 	FILE *to = d->admin.json ? stderr : stdout;
 	auto_arena a = ARENA_INIT;
+	const char *line;
 	va_list ap;
 
 	va_start(ap, format);
-	fprintf(to, "%s\n", table_clean(&a, arena_vprintf(&a, format, ap)).p);
+	line = table_clean(&a, arena_vprintf(&a, format, ap)).p;
 	va_end(ap);
+	if (d->said) {
+		buf_printf(d->said, "%s\n", line);
+		return;
+	}
+	fprintf(to, "%s\n", line);
 	fflush(to);
 }
 
@@ -34,6 +40,8 @@ void show_sending(struct deploy *d, const char *path, int64_t bytes)
 
 void show_refusals(struct deploy *d)
 {
+	if (d->served)
+		return;
 	fprintf(stderr, "%s cannot be deployed:\n", d->project.name);
 	for (size_t i = 0; i < d->findings.refusals.n; i++)
 		fprintf(stderr, "  %s\n", table_clean(d->a, d->findings.refusals.v[i]).p);

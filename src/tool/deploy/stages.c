@@ -30,8 +30,11 @@ int deploy_timeout_read(struct deploy *d, struct err *e)
 
 int deploy_account_choose(struct admin *c, struct err *e)
 {
-	struct strs logins = profile_list(&c->arena);
+	struct strs logins;
 
+	if (c->http.dial)
+		return 0;
+	logins = profile_list(&c->arena);
 	act_as_choose(c);
 	for (size_t i = 0; i < logins.n && !c->as; i++)
 		if (docker_uses_login(&c->arena, logins.v[i]))
@@ -130,10 +133,12 @@ int deploy_attempts(struct deploy *d, int (*attempt)(void *ctx, struct err *e), 
 	struct deploy asked;
 	int rc;
 
-	signal(SIGPIPE, SIG_IGN);
+	if (!d->served)
+		signal(SIGPIPE, SIG_IGN);
 	d->dc = deploy_remote(&d->admin);
 	asked = *d;
-	while ((rc = attempt(ctx, e)) && e->code == ESTALE && d->turn.attempts < ATTEMPTS_MAX) {
+	while ((rc = attempt(ctx, e)) && e->code == ESTALE && !d->served &&
+	       d->turn.attempts < ATTEMPTS_MAX) {
 		sync_disconnect(&d->dc.tree);
 		asked.admin = d->admin;
 		asked.lock = d->lock;
@@ -196,7 +201,10 @@ static int confirm(struct deploy *d, const char *question, struct err *e)
 {
 	int answer;
 
-	if (d->yes || !question)
+	if (d->served && !(buf_ok(d->said) && str_eq(buf_as_str(d->said), d->served->agreed)))
+		return err_set(e, EBUSY, "the plan for %s has changed; read it again",
+		               d->project.name);
+	if (d->yes || d->served || !question)
 		return 0;
 	lock_release(d);
 	if ((answer = tty_confirm(question, e)) < 0)

@@ -208,6 +208,16 @@ static int attempt(void *invocation, struct err *e)
 	return v->changes ? change(c, v, e) : project_shown_read(c, e) ?: v->run(c, e);
 }
 
+int project_restore_run(struct project_call *c, struct err *e)
+{
+	const struct verb *v = verbs;
+
+	while (v->run != project_restore)
+		v++;
+	c->result = json_make(c->deploy.a, "{}");
+	return deploy_attempts(&c->deploy, attempt, &(struct invocation){ c, v, c->label }, e);
+}
+
 static void operation_report(struct project_call *c)
 {
 	struct deploy *d = &c->deploy;

@@ -20,6 +20,8 @@ int project_shown_read(struct project_call *c, struct err *e);
 /* Returns 1 if the plan is to be carried out, and then has the lock; 0 after a dry run; or -1. */
 int project_plan_confirm(struct project_call *c, const char *question, struct err *e);
 
+int project_restore_run(struct project_call *c, struct err *e); /* that verb, with all its stages */
+
 /* report.c */
 int project_list(struct project_call *c, struct err *e);
 int project_show(struct project_call *c, struct err *e);

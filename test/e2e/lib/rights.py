@@ -32,7 +32,7 @@ FRONT_ENDS = {
     "src/manta/listener.c authenticate": ["manta", "s3"],
     "src/web/portal.c authorize": ["portal-manta"],
     "src/role/api.c authorize_local": "root on the node, who is no user",
-    "src/role/api.c authorize_operation": "only a deploy's driver, which 25-user-command.sh tries",
+    "src/role/api.c authorize_operation": "a deploy's driver (25-user-command.sh) and the portal's plans (148-class.sh)",
     "src/role/peer/peer.c authorize": "other nodes, which are no users",
     "src/web/metrics.c authorize": "it only reads",
     "src/cloud/metadata_service.c authorize": "an instance and its own metadata",
