@@ -14,5 +14,6 @@ test_a_tenant_and_an_operator_work_in_a_browser() {
 	laptop_account bob
 	[ -z "${TEST_LONG:-}" ] || registry_on_node_1
 	ssh-keygen -q -t ed25519 -N '' -f "$C/home/dev"
+	ssh-keygen -q -t ed25519 -N '' -f "$C/home/cleo"
 	browse journey.js
 }

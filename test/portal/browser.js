@@ -1,9 +1,11 @@
 // Drives the portal in Chromium as a user does: by labels and visible text.
+const { ok } = require('node:assert/strict');
 const { execFileSync } = require('node:child_process');
 const { readFileSync } = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { chromium } = require('playwright-core');
 
-const { TRITON, RUN, HOME } = process.env;
+const { TRITON, RUN, HOME, PORTAL_PICTURES } = process.env;
 const run = (program, args, options) =>
   execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe', ...options }).trim();
 
@@ -13,6 +15,10 @@ const docker = (login, ...args) => run('docker', ['--tlsverify', '-H', '10.77.0.
   { env: { ...process.env, DOCKER_CERT_PATH: `${HOME}/.triton/docker/${login}` } });
 const linkFor = (login) => triton('portal', '--no-open', '--seconds=600', '--as', login);
 const killNode = (n) => process.kill(Number(readFileSync(`${RUN}/${n}/serve.pid`)), 'SIGKILL');
+
+async function until(holds) {
+  for (let tries = 240; !holds(); await sleep(500)) ok(tries--, `not in time: ${holds}`);
+}
 
 class Tab {
   constructor(page) {
@@ -59,8 +65,28 @@ class Tab {
   async submit(button, fields) {
     await this.open(button, fields);
     const command = await this.find('dialog code').textContent();
-    await this.find('dialog .primary').press('Enter');
+    await this.confirm();
     return command;
+  }
+
+  confirm() {
+    return this.find('dialog .primary:enabled').press('Enter');
+  }
+
+  // Only with PORTAL_PICTURES=DIRECTORY: on a desktop and a phone, light and dark.
+  async shoot(name) {
+    if (!PORTAL_PICTURES) return;
+    const { page } = this, size = page.viewportSize();
+    const fullPage = !await page.locator('dialog').count();
+    if (fullPage) await page.evaluate(() => globalThis.scrollTo(0, 0));
+    for (const width of [1280, 390]) {
+      await page.setViewportSize({ width, height: 800 });
+      for (const colorScheme of ['dark', 'light']) {
+        await page.emulateMedia({ colorScheme });
+        await page.screenshot({ path: `${PORTAL_PICTURES}/${name}-${width}-${colorScheme}.png`, fullPage });
+      }
+    }
+    await page.setViewportSize(size);
   }
 
   async act(button, fields) {
@@ -105,4 +131,4 @@ async function withBrowser(options, use) {
   process.exitCode = errors.length ? 1 : 0;
 }
 
-module.exports = { asRoot, docker, killNode, linkFor, run, triton, withBrowser };
+module.exports = { asRoot, docker, killNode, linkFor, run, triton, until, withBrowser };

@@ -1,8 +1,8 @@
 // A tenant and an operator use the portal. Nodes 1 and 2 serve; node 3 waits to be accepted.
 const { equal, match, ok } = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
-const { setTimeout: sleep } = require('node:timers/promises');
-const { asRoot, docker, killNode, linkFor, run, triton, withBrowser } = require('./browser.js');
+const { asRoot, docker, linkFor, run, triton, until, withBrowser } = require('./browser.js');
+const operator = require('./operator.js');
 
 const HTML = '<img id=injected src=x onerror=alert(1)>';
 const ann = (...args) => docker('ann', ...args);
@@ -12,8 +12,13 @@ async function staysText(tab, selector) {
   equal(await tab.page.locator('#injected').count(), 0);
 }
 
-async function until(holds) {
-  for (let tries = 240; !holds(); await sleep(500)) ok(tries--, `not in time: ${holds}`);
+async function missScript(tab) {
+  await tab.page.route('**/ui.js', (request) => request.abort());
+  await tab.page.goto('https://10.77.0.1:8443/--portal/');
+  await tab.sees('h1', 'The portal has not loaded');
+  await tab.shoot('not-loaded');
+  await tab.page.unrouteAll();
+  await tab.page.goto('about:blank');
 }
 
 async function signIn(tab) {
@@ -150,6 +155,7 @@ async function seeNothingOfOthers(tab) {
   await tab.sees('h3', 'Not found');
   await tab.go('rack');
   await tab.sees('h3', 'Not allowed');
+  equal(await tab.page.locator('main button').count(), 0);
 }
 
 async function manageResources(tab) {
@@ -190,7 +196,7 @@ async function copyVolume(tab) {
   ann('run', '--rm', '-v', 'data:/data', 'bb:1', 'true');
   await tab.sees('tr', 'data', 'everything');
   await tab.act('Snapshot', { Label: 'first' });
-  await tab.act(['data@first', 'Restore'], { 'New volume': 'copy' });
+  await tab.act(['data@first', 'Copy'], { 'New volume': 'copy' });
   await tab.sees('tr', 'copy', 'ready');
   await tab.sees('tr', 'data', /ready\s*n\d\s*\d+ (second|minute)/);
   await tab.act(['data', 'Move']);
@@ -207,6 +213,10 @@ async function storeFiles(tab) {
   await tab.dismiss();
   const [saved] = await Promise.all([tab.page.waitForEvent('download'), tab.open('Download')]);
   equal(readFileSync(await saved.path(), 'utf8'), HTML);
+  await tab.act('New folder', { Name: 'twice' });
+  await tab.submit('New folder', { Name: 'twice' });
+  await tab.sees('dialog .notice', 'twice exists already');
+  await tab.dismiss();
   const path = `/--manta/ann/public/${encodeURIComponent(File.name)}`;
   equal(await tab.page.evaluate(async (url) => (await fetch(url)).status, path), 401);
 }
@@ -253,7 +263,7 @@ async function operateService(tab) {
   await tab.sees('.log', 'sécret');
   await tab.find('input[name=match]').fill('never written');
   await tab.find('button', 'Search').click();
-  await tab.sees('.log', 'No lines');
+  await tab.sees('.log', 'No line matches');
   await tab.go('instances');
   await tab.sees('tr', 'api.1.', 'running');
   equal(await tab.page.locator('tr', { hasText: 'api.1.' }).count(), 1, 'only the running task');
@@ -278,7 +288,7 @@ async function manageAccessKeys(tab) {
 
 async function manageUsers(tab) {
   await tab.act('Add user', { Login: 'dev', Email: 'dev@example.com' });
-  await tab.act('Add policy', { Name: 'read', Rules: 'CAN listmachines, getmachine *' });
+  await tab.act('Add policy', { Name: 'read', Rules: 'CAN listmachines, getmachine, rebootmachine *' });
   await tab.act('Add role', { Name: 'viewer', Members: 'dev', Policies: 'read' });
   await tab.sees('tr', 'viewer', 'dev', 'read');
   await tab.go('access/dev');
@@ -291,9 +301,11 @@ async function manageUsers(tab) {
   await tab.sees('aside', 'ann/dev');
   await tab.go('instances/web/terminal');
   await tab.sees('.notice', 'dev may not execmachine');
-  await tab.submit('Stop');
-  await tab.sees('dialog .notice', 'dev may not stopmachine');
-  await tab.dismiss();
+  await tab.sees('button', 'Restart');
+  await tab.misses('button', /Stop|Delete|Resize|Rename|Reconnect/);
+  await tab.shoot('user');
+  triton('setup', '-y', '-a', 'ann', '-k', `${process.env.HOME}/../clients/ann/key.pem`,
+    'https://10.77.0.1:8443');
 }
 
 async function administer(tab) {
@@ -304,19 +316,9 @@ async function administer(tab) {
   await tab.submit('Add node');
   await tab.sees('dialog code', /--join 10.77.0.1:2377 --token \S+/);
   await tab.dismiss();
-  await tab.go('rack/n3');
-  equal(await tab.act('Drain'), 'triton node drain n3');
-  await tab.sees('h1', 'drained');
-  await tab.go('accounts');
-  await tab.act('Add account', { Login: 'cleo', Memory: '8g' });
-  await tab.sees('tr', 'cleo', '8 GiB');
   await tab.go('packages');
-  await tab.act(['t4-standard-1G', 'Set price'], { 'Per hour running': '0.026', From: 'today' });
+  await tab.act(['t4-standard-1G', 'Set price'], { 'Per hour running': '0.026', From: 'Today' });
   await tab.sees('tr', 't4-standard-1G', '0.026');
-  await tab.go('pools');
-  await tab.act('Add pool',
-    { Name: 'lan', Subnet: '10.77.0.0/24', Range: '10.77.0.50-10.77.0.59' });
-  await tab.sees('.card', 'lan', '0 of 10');
   await tab.go('events');
   await tab.page.getByLabel('Filter').fill('web');
   await tab.sees('tr', 'web', 'exec_start', 'ann');
@@ -356,26 +358,14 @@ async function manageAccounts(tab) {
   await tab.sees('tr', 'cleo');
 }
 
-async function loseNodes(tab) {
-  await tab.go('rack');
-  await until(() => JSON.parse(asRoot('status', '--json')).state.voters === 3);
-  killNode(3);
-  await tab.sees('.nodes .card', 'n3', /unreachable|lost/);
-  killNode(2);
-  await tab.sees('.notice', 'No quorum');
-  await tab.sees('.tiles', '1 of 3');
-  const other = await tab.another('rack');
-  await other.sees('.tiles');
-  await tab.page.getByLabel('Sign out').press('Enter');
-  await tab.sees('h1', 'Sign in');
-  await other.sees('h1', 'Sign in');
-}
-
 const long = (...steps) => process.env.TEST_LONG ? steps : [];
-const STEPS = [signIn, keepFocus, runInstance, followList, seeWhatIsWrong, leaveFailures,
+const STEPS = [missScript, signIn, keepFocus, runInstance, followList, seeWhatIsWrong, leaveFailures,
   seeNothingOfOthers, manageResources,
   ...long(provisionSystem, pullImage, copyVolume), storeFiles, runJob, ...long(cancelJob),
-  operateService, manageAccessKeys, manageUsers, administer, manageAccounts, loseNodes];
+  operateService, manageAccessKeys, manageUsers, administer,
+  operator.changeRole, operator.drainLastNode, operator.drainWithData, operator.addAccounts,
+  operator.clickTwice, operator.useKeyboardAlone, operator.sortAccounts, operator.usePool, manageAccounts,
+  operator.loseQuorum, operator.removeLostNode];
 
 // Few pixels, because they are drawn in software.
 withBrowser({ viewport: { width: 870, height: 400 } }, async (tab) => {

@@ -23,5 +23,6 @@ laptop_account() { # LOGIN
 
 browse() { # SCRIPT ARGUMENT...
 	laptop env NODE_PATH="$BROWSER_MODULES" TRITON="$TRITON" RUN="$RUN" TMPDIR="$RUN/.tmp" \
+		LINK="$ROOT/build/harness/link" LINK_SOCKET="$C/link.sock" \
 		timeout --foreground 900 node "$ROOT/test/portal/$1" "${@:2}"
 }

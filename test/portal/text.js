@@ -13,7 +13,7 @@ const some = (n, make) => Array.from({ length: n }, make);
 const text = (alphabet) =>
   some(random(8), () => [...alphabet][random([...alphabet].length)]).join('');
 
-load('text.js').then(({ sh, words, csv, portBindings, bytes, ago }) => {
+load('text.js').then(({ sh, words, sizeFlag, portBindings, bytes, ago }) => {
   const special = 'q7 \'"\\$`*~#=!{},\né😀';
   const any = some(500, () => text(`${special}\t\r\x1b`));
   deepEqual(String(execFileSync('bash', ['-c', sh`printf '%s\\0' ${any}`])).split('\0'),
@@ -22,7 +22,8 @@ load('text.js').then(({ sh, words, csv, portBindings, bytes, ago }) => {
   deepEqual(words(sh`${printable}`), printable);
   deepEqual(words(' a"b \\" \\n"  c\\ d '), ['ab " \\n', 'c d']);
   throws(() => words('echo "x'), /unmatched/);
-  equal(csv([['=1+1', 'a"b', 2]]), '"\'=1+1","a""b","2"\r\n');
+  deepEqual([2 ** 30, 1536 * 2 ** 20, 2 ** 20 + 1].map(sizeFlag), ['1g', '1536m', '1048577']);
+  equal(ago(new Date(Date.now() + 86399e3)), 'in 24 hours');
   deepEqual(portBindings(['8080:80', '53/udp']),
     { '80/tcp': [{ HostPort: '8080' }], '53/udp': [{ HostPort: '' }] });
   throws(() => portBindings(['http']), /port http/);

@@ -1,8 +1,9 @@
 // Every change is an Action (types.d.ts), and so has a command line to show.
 import { h, html, render, useLayoutEffect, useRef, useState } from './lib.js';
-import { refresh } from './load.js';
+import { ONCE, refresh, useLoad } from './load.js';
+import { ifAllowed } from './rights.js';
 import { messageOf } from './text.js';
-import { badge, button, command, iconButton, notice } from './ui.js';
+import { badge, button, command, iconButton, notice, withCommands } from './ui.js';
 
 const TOAST_MS = 6000;
 const toasts = Object.assign(document.createElement('div'), { id: 'toasts', role: 'status' });
@@ -22,27 +23,30 @@ function layer(parent) {
   return { show: (/** @type {View} */ view) => render(view, element), close, signal };
 }
 
-/** Follows work in a toast. A failure stays until it is dismissed or its page is left.
- * @param {string} title @param {string} line @param {Promise<unknown>} work */
-export async function report(title, line, work) {
+/**
+ * Follows work in a toast. A result stays until it is dismissed, and a failure also goes when its
+ * page is left. Returns what shows the work's progress.
+ * @param {string} title @param {string} line @param {Promise<unknown>} work
+ * @param {Action['result']} [result] @returns {Progress}
+ */
+export function report(title, line, work, result) {
   const { show, close, signal } = layer(toasts);
   /** @param {string} state @param {View} body */
-  const toast = (state, body) => show(html`
+  const toast = (state, body) => signal.aborted || show(html`
     <div class="card">
       <header>${badge(state)}<h2>${title}</h2>${iconButton('close', 'Dismiss', close)}</header>
       ${body}
     </div>`);
   toast('working', line && command(line));
-  try {
-    await work;
-    toast('done', line && command(line));
-    setTimeout(close, TOAST_MS);
-  } catch (error) {
-    toast('failed', html`<p>${messageOf(error)}</p>`);
+  work.then((answer) => {
+    toast('done', result ? html`<div>${result(answer)}</div>` : line && command(line));
+    if (!result) setTimeout(close, TOAST_MS);
+  }, (error) => {
+    toast('failed', html`<p>${withCommands(messageOf(error))}</p>`);
     const page = location.hash;
     addEventListener('hashchange', () => location.hash === page || close(), { signal });
-  }
-  refresh();
+  }).finally(refresh);
+  return (text) => toast('working', html`<p>${text}</p>`);
 }
 
 /** @param {Field} field */
@@ -92,23 +96,44 @@ function Dialog({ action, close }) {
   const values = Object.fromEntries(fields.map(({ name, type }) =>
     [name, type === 'lines' || type === 'password' ? typed[name] : typed[name].trim()]));
   const dismiss = () => dialog.current?.close();
+  const [attempt, setAttempt] = useState(0);
+  const plan = useLoad(async () => action.plan?.(values) ?? '',
+    action.plan ? JSON.stringify([values, attempt]) : '', ONCE);
+  const running = useRef(/** @type {{work: Promise<unknown>, show: Progress} | null} */ (null));
+  const isReady = !state.progress && !(action.plan && !plan.data);
+  // The button that had the focus is gone, or was disabled.
+  useLayoutEffect(() => {
+    if (state.result || state.error) dialog.current?.querySelector('footer')?.querySelector('button')?.focus();
+  }, [state.result, state.error]);
+
+  /** The work goes on in a toast. */
+  function closed() {
+    const run = running.current;
+    if (run && !state.result) run.show = report(title, '', run.work, action.result);
+    close();
+  }
 
   /** @param {SubmitEvent & {target: HTMLFormElement}} event */
   async function submit(event) {
     event.preventDefault();
+    if (running.current || !isReady) return;
     const file = /** @type {File} */ (new FormData(event.target).get('file'));
+    const agreed = action.plan ? { ...values, plan: plan.data ?? '' } : values;
     setState({ progress: 'Working…' });
-    const work = (async () => action.run(values, (progress) => setState({ progress }), file))();
+    const work = (async () => action.run(agreed, (text) => running.current?.show(text), file))();
+    running.current = { work, show: (progress) => setState({ progress }) };
     const [outcome] = await Promise.allSettled([work]);
-    if (outcome.status === 'rejected' && dialog.current) {
+    if (!dialog.current?.open) return;
+    if (outcome.status === 'rejected') {
+      running.current = null;
       setState({ error: messageOf(outcome.reason) });
-      refresh();
-    } else if (outcome.status === 'fulfilled' && action.result) {
+      setAttempt(attempt + 1);
+    } else if (action.result) {
       setState({ result: action.result(outcome.value) });
     } else {
       dismiss();
-      report(title, '', work);
     }
+    refresh();
   }
 
   const inputs = fields.filter((field) => field.when?.(values) ?? true).map((field) => html`
@@ -119,19 +144,22 @@ function Dialog({ action, close }) {
       ${field.help && html`<small class="muted">${field.help}</small>`}
     </div>`);
   return html`
-    <dialog ref=${dialog} onClose=${close} aria-label=${title}><form onSubmit=${submit}>
+    <dialog ref=${dialog} onClose=${closed} aria-label=${title}><form onSubmit=${submit}>
       <h2>${title}</h2>
       ${state.result ?? html`
         ${action.text && html`<p class="muted">${action.text}</p>`}
+        ${action.warning && notice('warn', '', withCommands(action.warning))}
         ${inputs.length > 0 && html`<div class="fields">${inputs}</div>`}
+        ${action.plan && (plan.error ? notice('bad', '', withCommands(plan.error.message)) : html`
+          <pre class="output" tabindex="0">${plan.data ?? 'Making the plan…'}</pre>`)}
         ${command(preview(action, values))}`}
-      ${state.error && notice('bad', '', state.error)}
+      ${state.error && notice('bad', '', withCommands(state.error))}
       <footer class="actions">
         <span class="muted" role="status">${state.progress}</span>
         ${button(state.progress || state.result ? 'Close' : 'Cancel', dismiss)}
         ${!state.result && html`
-          <button class="primary ${action.danger ? 'danger' : ''}" disabled=${!!state.progress}>
-            ${title.split(' ')[0]}
+          <button class="primary ${action.danger ? 'danger' : ''}" disabled=${!isReady}>
+            ${action.verb ?? title.split(' ')[0]}
           </button>`}
       </footer>
     </form></dialog>`;
@@ -143,20 +171,31 @@ function open(action) {
   show(h(Dialog, { action, close }));
 }
 
+// The second click of a double click would hit whatever the first has put under the pointer.
+addEventListener('click', (event) => {
+  if (event.detail < 2 || !(event.target instanceof Element) ||
+      !event.target.closest('dialog button, .actions button')) return;
+  if (event.target.closest('footer.toolbar')) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, true);
+
 /**
  * A button that opens an action's dialog.
  * @param {string} label
  * @param {Action | (() => Promise<Action>)} action a function, if its choices must be loaded
  * @param {'' | 'primary'} kind
+ * @param {string} [needs] as in an Action, for such a function
  */
-export function actionButton(label, action, kind = '') {
+export function actionButton(label, action, kind = '', needs) {
   if (typeof action !== 'function')
-    return button(label, () => open(action), action.danger ? 'danger' : kind);
-  return button(label, () => action().then(
+    return ifAllowed(action.needs, button(label, () => open(action), action.danger ? 'danger' : kind));
+  return ifAllowed(needs, button(label, () => action().then(
     (ready) => document.querySelector('dialog') ?? open(ready),
-    (error) => report(label, '', Promise.reject(error))), kind);
+    (error) => report(label, '', Promise.reject(error))), kind));
 }
 
-/** @param {string} what @param {string} text @param {string} line @param {Action['run']} run */
-export const deleteButton = (what, text, line, run) => actionButton('Delete',
-  { title: `Delete ${what}`, text, danger: true, command: () => line, run });
+/** @param {string} what @param {string} text @param {string} line @param {Action['run']} run
+ * @param {string} [needs] */
+export const deleteButton = (what, text, line, run, needs) => actionButton('Delete',
+  { title: `Delete ${what}`, text, danger: true, needs, command: () => line, run });

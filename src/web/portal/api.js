@@ -61,6 +61,14 @@ export const hasStatus = (error, ...statuses) =>
 export const getIfAllowed = (path) =>
   get(path).catch((error) => hasStatus(error, 403, 501) ? null : Promise.reject(error));
 
+/** The APIs take the creation of what exists for a success, and drop its options.
+ * @param {string} name @param {string} path */
+export async function refuseTaken(name, path) {
+  const response = await request(path).catch(() => null);
+  response?.body?.cancel();
+  if (response) throw new Error(`${name} exists already; choose another name`);
+}
+
 /** @param {Response} response */
 export async function* chunks(response) {
   const reader = response.body?.getReader();

@@ -59,8 +59,14 @@ export async function packageField(current) {
   return { name: 'package', label: 'Package', type: 'select', options, value };
 }
 
+/** Its name and page, or those of its service. @param {ListedContainer} c */
+export function userOf({ Id, Names, Labels }) {
+  const service = Labels?.['com.docker.swarm.service.name'];
+  return service ? [service, 'services', service] : [Names[0].slice(1), 'instances', Id];
+}
+
 /**
- * The column "Used by".
+ * The column "Used by", without tasks that have ended.
  * @template T
  * @param {(container: ListedContainer) => (string | undefined)[]} uses keys of what it uses
  * @param {(row: T) => string} key
@@ -68,19 +74,20 @@ export async function packageField(current) {
  */
 export function useUsedBy(uses, key) {
   const { data } = useLoad(async () => {
-    /** @type {Map<string | undefined, ListedContainer[]>} */
+    /** @type {Map<string | undefined, Map<string, string[]>>} */
     const index = new Map();
-    for (const container of await get(`${DOCKER}/containers/json?all=1`))
-      for (const used of uses(container)) {
-        if (!index.has(used)) index.set(used, []);
-        index.get(used)?.push(container);
-      }
+    for (const container of await get(`${DOCKER}/containers/json?all=1`)) {
+      const [name, ...path] = userOf(container);
+      if (path[0] === 'services' && ['exited', 'dead'].includes(container.State)) continue;
+      for (const used of uses(container))
+        index.set(used, (index.get(used) ?? new Map()).set(name, path));
+    }
     return index;
   }, '', 30_000);
-  return ['Used by', (row) => data?.get(key(row))?.length ?? 0, (row) => {
-    const users = data?.get(key(row));
-    return users && html`<span class="links">
-      ${users.slice(0, 3).map((c) => link(c.Names[0].slice(1), 'instances', c.Id))}
+  return ['Used by', (row) => data?.get(key(row))?.size ?? 0, (row) => {
+    const users = [...data?.get(key(row)) ?? []];
+    return users.length > 0 && html`<span class="links">
+      ${users.slice(0, 3).map(([name, path]) => link(name, ...path))}
       ${users.length > 3 && muted(`+${users.length - 3}`)}</span>`;
   }];
 }

@@ -2,6 +2,7 @@
 import { actionButton, deleteButton } from './action.js';
 import { get, post, remove, segment } from './api.js';
 import { useLoad } from './load.js';
+import { rightFor } from './rights.js';
 import { loadedTable } from './table.js';
 import { fingerprint, sh } from './text.js';
 import { card, empty, mono, time } from './ui.js';
@@ -29,10 +30,12 @@ export function Keys({ path, add, drop }) {
     ],
     actions: (k) => deleteButton(`key ${k.name}`,
       'Its Docker certificates and portal sessions stop working at once.',
-      `${drop} ${sh`${k.fingerprint}`}`, () => remove(`${path}/${segment(k.fingerprint)}`)),
+      `${drop} ${sh`${k.fingerprint}`}`, () => remove(`${path}/${segment(k.fingerprint)}`),
+      rightFor('delete', path, 'key')),
     empty: empty('key', 'No keys', 'Signing in from another machine needs one.'),
   }), actionButton('Add key', {
     title: 'Add an SSH key',
+    needs: rightFor('create', path, 'key'),
     fields: [{ ...KEY_FIELD, required: true }],
     command: () => `${add} KEY.pub`,
     run: (v) => post(path, { key: v.key.trim() }),

@@ -2,6 +2,9 @@
 import { get, hasStatus } from './api.js';
 import { useLayoutEffect, useState } from './lib.js';
 
+/** In place of a period: it is loaded once for each key. */
+export const ONCE = 0;
+
 const changes = new EventTarget();
 
 /** Reloads everything on the page. */
@@ -32,10 +35,10 @@ export function useLoad(load, key = '', periodMs = 5000) {
       if (!mounted) return;
       const outage = 'error' in next && hasStatus(next.error, 0, 500, 503, 504);
       setState((old) => ({ key, data: outage && old.key === key ? old.data : undefined, ...next }));
-      timer = setTimeout(() => document.hidden || run(), again ? 0 : periodMs);
+      if (periodMs !== ONCE) timer = setTimeout(() => document.hidden || run(), again ? 0 : periodMs);
     }
     run();
-    changes.addEventListener('change', run);
+    if (periodMs !== ONCE) changes.addEventListener('change', run);
     return () => {
       mounted = false;
       clearTimeout(timer);

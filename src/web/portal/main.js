@@ -8,6 +8,7 @@ import {
   h, html, render, useEffect, useErrorBoundary, useLayoutEffect, useRef, useState,
 } from './lib.js';
 import { useGet } from './load.js';
+import { rightsFollow } from './rights.js';
 import { messageOf } from './text.js';
 import { button, command, empty, href, iconButton, loaded, muted, notice } from './ui.js';
 
@@ -148,12 +149,14 @@ function Frame({ session, error, path: [name, ...path] }) {
     </aside>
     <main ref=${main} tabindex="-1">
       ${error ? notice('bad', 'No connection.', `${error.message}. This page keeps trying.`)
-        : !session.quorum && notice('bad', 'No quorum.', `This node cannot reach a majority of the
-          voters. Nothing can be changed until they are back, and what you see may be old.`)}
+        : !session.quorum && notice('bad', 'No quorum.', 'This node cannot reach a majority of ' +
+          'the voters. Nothing can be changed until they are back, and what you see may be old.')}
       ${session.actor && notice('warn', `You act as ${session.account}.`, [
         `Its audit log names ${session.actor} for each change. `,
         button(`Back to ${session.actor}`, () => actAs(''))])}
-      ${page && h(Content, { key: `${page[0]}/${path[0]}`, page, session, path })}
+      ${page && (OPERATOR.includes(page) && !session.operator
+        ? empty('shield', 'Not allowed', 'This page is for operators.')
+        : h(Content, { key: `${page[0]}/${path[0]}`, page, session, path }))}
     </main>`;
 }
 
@@ -166,6 +169,7 @@ function App({ path }) {
     if (ended && actingAs()) actAs(''); // the operator's own session may still be good
     else if (ended) endSession();
   }, [ended]);
+  if (data) rightsFollow(data);
   if (ended) return welcome(error?.message);
   return data ? h(Frame, { session: data, error, path }) : loaded({ error }, () => null);
 }
@@ -190,6 +194,7 @@ async function navigate() {
   render(hasToken() ? h(App, { path: currentPath() }) : welcome(), root);
 }
 
+document.getElementById('unloaded')?.remove();
 theme.colorScheme = localStorage.getItem('theme') ?? '';
 addEventListener('keydown', shortcut);
 addEventListener('hashchange', navigate);

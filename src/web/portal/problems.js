@@ -3,7 +3,7 @@ import { ADMIN } from './api.js';
 import { html } from './lib.js';
 import { useGet } from './load.js';
 import { count } from './text.js';
-import { mono, notice, time } from './ui.js';
+import { notice, time, withCommands } from './ui.js';
 
 const SHOWN_MAX = 5; // the others are folded
 
@@ -12,9 +12,6 @@ function subjectOf({ kind, name, account }) {
   const words = [kind[0].toUpperCase() + kind.slice(1), [account, name].filter(Boolean).join('/')];
   return `${words.join(' ').trim()}:`;
 }
-
-/** @param {string} text with commands between backticks */
-const withCommands = (text) => text.split('`').map((part, i) => i % 2 ? mono(part) : part);
 
 /** @param {Problem} p */
 const problemNotice = (p) =>

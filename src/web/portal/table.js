@@ -1,7 +1,7 @@
 // A table that filters, sorts and selects among all rows, and renders one page of them.
 import { h, html, useState } from './lib.js';
 import { number } from './text.js';
-import { button, filterBox, loaded, muted } from './ui.js';
+import { button, filterBox, loaded, muted, withValue } from './ui.js';
 
 const PAGE = 50;
 const collator = new Intl.Collator('en', { numeric: true });
@@ -55,14 +55,25 @@ function cell(row, [title, value, show = value]) {
 function Table(props) {
   const { columns, actions, select } = props;
   const [filter, setFilter] = useState('');
-  const [order, setOrder] = useState({ column: -1, sign: 1 });
-  const [wantedPage, setPage] = useState(0);
+  // The browser's history keeps these, so that Back finds the table as it was.
+  const name = columns.map(([title]) => title).join();
+  const [order, setView] = useState(/** @type {{column: number, sign: number, page: number}} */ (
+    history.state?.[name] ?? { column: -1, sign: 1, page: 0 }));
+  /** @param {typeof order} view */
+  function keep(view) {
+    history.replaceState({ ...history.state, [name]: view }, '');
+    setView(view);
+  }
+  const setPage = (/** @type {number} */ page) => page === order.page || keep({ ...order, page });
+  /** Numbers begin with the largest. @param {number} column */
+  const sortBy = (column) => keep({ column, page: 0,
+    sign: order.column === column ? -order.sign : align(columns[column]?.[0] ?? '') ? -1 : 1 });
   const [ids, setIds] = useState(new Set());
   if (!props.rows.length) return props.empty;
 
   const rows = sorted(matching(props, filter), columns[order.column], order.sign);
   const lastPage = Math.max(0, Math.ceil(rows.length / PAGE) - 1);
-  const page = Math.min(wantedPage, lastPage);
+  const page = Math.min(order.page, lastPage);
   const shown = rows.slice(page * PAGE, (page + 1) * PAGE);
   const selected = rows.filter((row) => ids.has(select?.id(row)));
 
@@ -81,13 +92,18 @@ function Table(props) {
     const sign = order.column === column ? order.sign : 0;
     return html`
       <th class=${align(title)} aria-sort=${['descending', null, 'ascending'][sign + 1]}>
-        ${button(title.replace('>', ''), () => setOrder({ column, sign: -sign || 1 }))}
+        ${button(title.replace('>', ''), () => sortBy(column))}
       </th>`;
   });
   return html`
     ${(select || filter || props.rows.length > 10) && html`
       <div class="toolbar">
         ${filterBox(filter, (text) => { setFilter(text); setPage(0); })}
+        <select class="sort" aria-label="Sort by" value=${order.column}
+          onChange=${withValue((column) => sortBy(Number(column)))}>
+          <option value="-1">Sort by…</option>
+          ${columns.map(([title], i) => html`<option value=${i}>${title.replace('>', '')}</option>`)}
+        </select>
         <div class="actions">
           ${selected.length > 0 &&
             [muted(`${selected.length} selected`), select?.actions(selected)]}

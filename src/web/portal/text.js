@@ -10,6 +10,12 @@ export function bytes(n) {
   return `${Number(value.toFixed(value < 100 ? 1 : 0))} ${units[i]}`;
 }
 
+/** Exactly, as a flag takes it. @param {number} n */
+export function sizeFlag(n) {
+  const i = [4, 3, 2, 1].find((power) => n % 1024 ** power === 0);
+  return i ? `${n / 1024 ** i}${' kmgt'[i]}` : String(n);
+}
+
 const decimal = new Intl.NumberFormat('en', { maximumFractionDigits: 2 });
 /** @param {number} n */
 export const number = (n) => decimal.format(n);
@@ -23,12 +29,13 @@ export const timestamp =
 
 /** @param {Date} time */
 export function ago(time) {
-  const minutes = (Date.now() - time.getTime()) / 60_000;
+  const past = (Date.now() - time.getTime()) / 60_000, minutes = Math.abs(past);
   if (minutes < 1) return 'just now';
-  if (minutes < 60) return `${Math.floor(minutes)} min ago`;
-  if (minutes < 2880) return `${count(Math.floor(minutes / 60), 'hour')} ago`;
-  if (minutes < 30 * 1440) return `${count(Math.floor(minutes / 1440), 'day')} ago`;
-  return time.toLocaleDateString('sv'); // 2026-11-28
+  if (minutes >= 30 * 1440) return time.toLocaleDateString('sv'); // 2026-11-28
+  const whole = past > 0 ? Math.floor : Math.round;
+  const span = minutes < 60 ? `${whole(minutes)} min`
+    : minutes < 2880 ? count(whole(minutes / 60), 'hour') : count(whole(minutes / 1440), 'day');
+  return past > 0 ? `${span} ago` : `in ${span}`;
 }
 
 /** As `ssh-keygen -l` prints it. @param {string} line an OpenSSH public key */
@@ -110,7 +117,3 @@ export function portBindings(specs) {
   }
   return bindings;
 }
-
-/** No cell begins like a spreadsheet formula. @param {unknown[][]} rows */
-export const csv = (rows) => rows.map((row) => row.map((cell) =>
-  `"${String(cell).replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`) + '\r\n').join('');

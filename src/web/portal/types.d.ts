@@ -31,9 +31,15 @@ interface Field {
 }
 
 interface Action {
-  /** Its first word labels the button that confirms. */
   title: string;
+  /** Labels the button that confirms; by default the title's first word does. */
+  verb?: string;
   text?: string;
+  warning?: string;
+  /** The action that a user's rule must allow. Without one, only the account itself may. */
+  needs?: string;
+  /** What it will do. It is shown first, and `run` gets it as the value "plan". */
+  plan?(values: Values): Promise<string>;
   danger?: boolean;
   fields?: Field[];
   command(values: Values): string;
@@ -42,6 +48,18 @@ interface Action {
   /** Keeps the dialog open to show the response. */
   result?(response: unknown): View;
 }
+
+type Limits = Record<string, number>;
+
+interface Transfer { state: string; error: string; switched: boolean; bytes_done: number; bytes_total: number }
+
+interface Move extends Transfer {
+  id: string; name: string; account: string; source: string; source_name: string;
+  target_name: string; created: string; held: boolean; waiting?: string;
+  volumes: Values | null; containers: Values | null;
+}
+
+interface Restore extends Transfer { installed: boolean; unkept?: string; notes: string[] | null }
 
 interface Machine {
   id: string; name: string; state: string; error?: string; image: string; package: string;
@@ -71,7 +89,7 @@ interface Container {
 interface Instance { machine: Machine; container: Container }
 
 interface ListedContainer extends Pick<Container, 'Id' | 'Mounts' | 'NetworkSettings'> {
-  Names: string[]; ImageID: string;
+  Names: string[]; ImageID: string; State: string; Labels: Values | null;
 }
 
 interface TaskSpec {

@@ -21,6 +21,12 @@ export const muted = (text) => html`<span class="muted">${text}</span>`;
 export const chips = (texts) => texts.length > 0 &&
   html`<span class="chips">${texts.map((text) => html`<span>${text}</span>`)}</span>`;
 
+/** @param {string} text with commands between backticks */
+export const withCommands = (text) => text.split('`').map((part, i) => i % 2 ? mono(part) : part);
+
+/** @param {string[]} all */
+export const sentences = (all) => all.map((text) => html`<p>${withCommands(text)}</p>`);
+
 /** @param {string | number} value */
 export function time(value) {
   const date = new Date(value);
@@ -32,7 +38,7 @@ export function tone(state) {
   if (/^(running|up|active|enabled|healthy|done|ready|connected|successful)$/.test(state))
     return 'good';
   if (/^(failed|offline|lost|unreachable|dead|out of memory|exited \d+)$/.test(state)) return 'bad';
-  return /ing$|^(paused|suspended|unhealthy|drained|queued|shutting down)$/.test(state) ? 'warn' : 'idle';
+  return /ing$|^(paused|suspended|unhealthy|drained|stays|queued|shutting down)$/.test(state) ? 'warn' : 'idle';
 }
 
 /** @param {string} state @param {string} [kind] */
@@ -85,13 +91,14 @@ export const tiles = (...all) => html`
 
 /**
  * @param {string} label @param {number} used @param {number} total
- * @param {(n: number) => string} format
+ * @param {(n: number) => string} format @param {string} [none] in place of a total of 0
  */
-export function meter(label, used, total, format) {
+export function meter(label, used, total, format, none) {
   const percent = total ? Math.min(100, 100 * used / total) : 0;
   return html`
     <div class="meter">
-      ${label && muted(label)}<span>${format(used)} ${muted(`of ${format(total)}`)}</span>
+      ${label && muted(label)}<span>${format(used)} ${
+        muted(none && !total ? `(${none})` : `of ${format(total)}`)}</span>
       <div><i class=${percent > 90 ? 'warn' : ''} style=${{ width: `${percent}%` }} /></div>
     </div>`;
 }

@@ -2,6 +2,7 @@
 import { actionButton, deleteButton, report } from '../action.js';
 import { post, remove } from '../api.js';
 import { packageField } from '../catalog.js';
+import { ifAllowed } from '../rights.js';
 import { count, messageOf, sh } from '../text.js';
 import { button, href } from '../ui.js';
 
@@ -34,18 +35,19 @@ export function lifecycleButtons(machines) {
   /** @param {string} verb @param {string} action */
   const interrupt = (verb, action) => running > 0 && actionButton(verb, {
     title: `${verb} ${what}`,
+    needs: `${action}machine`,
     text: 'Processes get the stop signal, and are killed if they do not exit in time.',
     command: () => sh`docker ${verb.toLowerCase()} ${names}`,
     run: () => send(action),
   });
   return [
-    running < machines.length &&
-      button('Start', () => report(`Start ${what}`, sh`docker start ${names}`, send('start'))),
+    running < machines.length && ifAllowed('startmachine',
+      button('Start', () => report(`Start ${what}`, sh`docker start ${names}`, send('start')))),
     interrupt('Stop', 'stop'),
     interrupt('Restart', 'reboot'),
     deleteButton(what, 'Files, logs and anonymous volumes are lost. Named volumes stay.',
       sh`docker rm -f -v ${names}`,
-      () => forAll(machines, remove).then(() => location.assign(href('instances')))),
+      () => forAll(machines, remove).then(() => location.assign(href('instances'))), 'deletemachine'),
   ];
 }
 
@@ -56,9 +58,10 @@ export const editButtons = (m) => [
     fields: [await packageField(m.package)],
     command: (v) => sh`npx triton instance resize ${m.name} ${v.package}`,
     run: (v) => post(machinePath(m), { action: 'resize', ...v }),
-  })),
+  }), '', 'resizemachine'),
   actionButton('Rename', {
     title: `Rename ${m.name}`,
+    needs: 'renamemachine',
     fields: [{ name: 'name', label: 'Name', value: m.name, required: true }],
     command: (v) => sh`docker rename ${m.name} ${v.name}`,
     run: (v) => post(machinePath(m), { action: 'rename', ...v }),
@@ -71,6 +74,7 @@ export function settingButton(m, setting, on) {
   const action = `${verb} ${setting}`.toLowerCase();
   return actionButton(verb, {
     title: `${verb} ${setting} for ${m.name}`,
+    needs: `${verb}machine${setting}`.toLowerCase().replace(' ', ''),
     command: () => sh`npx triton instance ${action.replaceAll(' ', '-')} ${m.name}`,
     run: () => post(machinePath(m), { action: action.replaceAll(' ', '_') }),
   });

@@ -31,7 +31,7 @@ export function useChangefeed(changed) {
   }, [attempt]);
 }
 
-async function listMachines() {
+export async function listMachines() {
   /** @type {Machine[][]} */
   const pages = [await get('/my/machines')];
   while (pages.at(-1)?.length === PAGE)

@@ -5,7 +5,7 @@ import { sh, timestamp } from '../text.js';
 import { button, card, command, filterBox, loaded, muted } from '../ui.js';
 import { logReader } from './log-reader.js';
 
-const LINES = 1000;
+export const LINES = 1000;
 const RENDER_MS = 100;
 const RETRY_MS = 3000;
 
@@ -13,7 +13,7 @@ const RETRY_MS = 3000;
 
 /** Holds the newest lines of a log, which is read again when `version` changes.
  * @param {string} path @param {boolean} framed @param {unknown} version @returns {Load<Line[]>} */
-export function useLog(path, framed, version) {
+function useLog(path, framed, version) {
   const [log, setLog] = useState(/** @type {Load<Line[]>} */ ({}));
   const [attempt, setAttempt] = useState(0);
   useEffect(() => {
@@ -23,7 +23,6 @@ export function useLog(path, framed, version) {
     let timer = 0;
     const show = () => {
       timer = 0;
-      if (path.startsWith('services/')) lines.sort((a, b) => +(a.time > b.time) - +(a.time < b.time));
       lines.splice(0, lines.length - LINES);
       setLog({ data: [...lines] });
     };

@@ -1,6 +1,7 @@
 // An instance's tags, metadata, snapshots and audit trail.
 import { actionButton, deleteButton } from '../action.js';
 import { post, remove, segment } from '../api.js';
+import { follow } from '../follow.js';
 import { useGet } from '../load.js';
 import { loadedTable, table } from '../table.js';
 import { flags, sh } from '../text.js';
@@ -18,6 +19,7 @@ function keyValues(m, kind, title, use) {
   /** @returns {Action} */
   const set = (key = '', value = '') => ({
     title: `Set ${noun}`,
+    needs: kind === 'tags' ? 'addmachinetags' : 'updatemachinemetadata',
     fields: [{ name: 'key', label: 'Key', value: key, required: true },
       { name: 'value', label: 'Value', value, type: kind === 'tags' ? undefined : 'lines' }],
     command: (v) => sh`npx triton instance ${noun} set ${m.name} ${`${v.key || 'KEY'}=${v.value}`}`,
@@ -32,7 +34,7 @@ function keyValues(m, kind, title, use) {
     actions: ([key, value]) => key.startsWith('docker:label:') ? muted('Docker label') : [
       actionButton('Edit', set(key, String(value))),
       deleteButton(`${noun} ${key}`, use, sh`npx triton instance ${noun} delete ${m.name} ${key}`,
-        () => remove(`${path}/${segment(key)}`)),
+        () => remove(`${path}/${segment(key)}`), `deletemachine${noun}`),
     ],
     empty: empty('tag', `No ${kind}`, use),
   }), actionButton(`Add ${noun}`, set()));
@@ -58,6 +60,7 @@ export function Snapshots({ machine: m }) {
     actions: ({ name }) => [
       actionButton('Restore', {
         title: `Restore ${m.name} to ${name}`,
+        needs: 'startmachinefromsnapshot',
         text: 'The instance restarts. What it has written since, outside volumes, is lost.',
         danger: true,
         command: () => sh`npx triton instance start --snapshot ${name} ${m.name}`,
@@ -65,14 +68,20 @@ export function Snapshots({ machine: m }) {
       }),
       deleteButton(`snapshot ${name}`, 'The instance does not change.',
         sh`npx triton instance snapshot delete ${m.name} ${name}`,
-        () => remove(`${path}/${segment(name)}`)),
+        () => remove(`${path}/${segment(name)}`), 'deletemachinesnapshot'),
     ],
     empty: empty('layers', 'No snapshots', 'A snapshot keeps the files, without volumes.'),
   }), actionButton('Take snapshot', {
     title: `Take a snapshot of ${m.name}`,
+    needs: 'createmachinesnapshot',
     fields: [{ name: 'name', label: 'Name', required: true }],
     command: (v) => sh`npx triton instance snapshot create ${flags(v)} ${m.name}`,
-    run: (v) => post(path, v),
+    async run(v, progress) {
+      await post(path, v);
+      const { state } = await follow(`${path}/${segment(v.name)}`, (/** @type {Values} */ s) =>
+        ['queued', 'creating'].includes(s.state) && 'Saving its files', progress);
+      if (state !== 'created') throw new Error(`the snapshot ${v.name} is ${state}`);
+    },
   }));
 }
 

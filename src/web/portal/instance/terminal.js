@@ -1,6 +1,7 @@
 // A shell in a container, or the serial console of a virtual machine.
 import { DOCKER, post, socket } from '../api.js';
 import { h, html, useEffect, useRef, useState } from '../lib.js';
+import { ifAllowed } from '../rights.js';
 import { messageOf, sh } from '../text.js';
 import { badge, button, card, command, empty, muted, notice } from '../ui.js';
 
@@ -102,7 +103,8 @@ function Connection({ container, reconnect }) {
   return card(
     [isVm(container) ? 'Serial console' : 'Shell', badge(state)],
     [error && notice('bad', '', error), html`<div class="screen shell"><div ref=${box} /></div>`],
-    state === 'closed' ? button('Reconnect', reconnect) : muted('Shift+Tab leaves the terminal'));
+    state === 'closed' ? ifAllowed('execmachine', button('Reconnect', reconnect))
+      : muted('Shift+Tab leaves the terminal'));
 }
 
 /** @param {Instance} instance */

@@ -3,13 +3,17 @@ import { actionButton, deleteButton } from '../action.js';
 import { ADMIN, actAs, get, post, put, remove, segment } from '../api.js';
 import { KEY_FIELD, Keys } from '../keys.js';
 import { h } from '../lib.js';
+import { LIMITS, limitOf, limitsCard } from '../limits.js';
 import { useGet, useLoad } from '../load.js';
 import { loadedTable } from '../table.js';
-import { bytes, flags, number, sh } from '../text.js';
-import { badge, button, card, heading, href, link, loaded, muted, tiles } from '../ui.js';
+import { billTable } from '../tenant/billing.js';
+import { bytes, count, flags, sh, sizeFlag } from '../text.js';
+import {
+  badge, button, card, command, heading, href, link, loaded, mono, muted, sentences, time,
+} from '../ui.js';
+import { placementTable } from './node.js';
 
 /**
- * @typedef {Record<string, number>} Limits
  * @typedef {{login: string, id: string, operator: boolean, disabled: boolean, suspended?: boolean,
  *   invitation?: string, limits: Limits}} Account
  * @typedef {{id: string, by: string, expires: string, uses: number, used: number}} Invitation
@@ -19,30 +23,62 @@ import { badge, button, card, heading, href, link, loaded, muted, tiles } from '
 
 const BILL_MS = 60_000; // between two readings, each of which adds up all containers
 
-const LIMITS = [
-  { name: 'containers', label: 'Instances', format: number },
-  { name: 'memory', label: 'Memory', format: bytes },
-  { name: 'disk', label: 'Disk', format: bytes },
-  { name: 'addresses', label: 'Pool addresses', format: number },
-];
+const LIMITS_TEXT = 'Write sizes as 512m, 64g or 2t. “none” lifts a limit.';
 
 /** @param {Limits} now @returns {Field[]} */
-const limitFields = (now) => LIMITS.map(({ name, label, format }) =>
-  ({ name, label, half: true, placeholder: now[name] ? format(now[name]) : 'No limit' }));
+const limitFields = (now) => LIMITS.map(({ name, label, format }) => ({
+  name, label, half: true, placeholder: limitOf(now, name) ? format(limitOf(now, name)) : 'No limit',
+}));
 
-/** @type {Action} */
-const ADD = {
+/** Filled in with the limits of new accounts. @returns {Promise<Field[]>} */
+async function newLimitFields() {
+  /** @type {Limits} */
+  const defaults = (await get(`${ADMIN}/datacenter`)).default_limits ?? {};
+  return limitFields(defaults).map((field, i) => ({ ...field,
+    value: defaults[field.name] ? (LIMITS[i].format === bytes ? sizeFlag : String)(defaults[field.name]) : '' }));
+}
+
+/** @param {string} lines */
+const toSend = (lines) => h('div', { class: 'lines' }, command(lines.trimEnd()));
+
+/** @returns {Promise<Action>} */
+const addAction = async () => ({
   title: 'Add an account',
-  text: 'Write sizes as 512m, 64g or 2t.',
+  text: LIMITS_TEXT,
   fields: [
-    { name: 'login', label: 'Login', required: true }, KEY_FIELD, ...limitFields({}),
+    { name: 'login', label: 'Login', required: true }, KEY_FIELD, ...await newLimitFields(),
     { name: 'operator', label: 'Operator: has root’s power on all nodes', type: 'checkbox' },
   ],
   command: ({ login, key, operator, ...limits }) => sh`triton account add ${login || 'LOGIN'}
     ${flags({ key: key && 'KEY.pub', operator: !!operator, ...limits })}`,
   run: ({ login, key, operator, ...limits }) =>
     post(`${ADMIN}/accounts`, { login, key, operator: !!operator, limits }),
-};
+  result: (/** @type {Values & {keys: unknown[] | null}} */ { login, keys, domain, lines }) => [
+    sentences([`Account ${login} is there.${domain ? ` Its sites may use ${domain} and the names below it.` : ''}
+      ${keys?.length ? 'Send its owner this:' : 'Add a key on its page, and then send its owner this:'}`]),
+    toSend(lines),
+  ],
+});
+
+/** @returns {Promise<Action>} */
+const inviteAction = async () => ({
+  title: 'Invite people',
+  text: `Whoever has the invitation creates an account with these limits. ${LIMITS_TEXT}`,
+  warning: (await get(`${ADMIN}/datacenter`)).tenants === 'on' ? ''
+    : 'This data center is not set up for strangers; run `triton datacenter set tenants on`.',
+  fields: [
+    { name: 'uses', label: 'Accounts', half: true, type: 'number', value: '1', required: true },
+    { name: 'expires', label: 'Valid for', half: true, value: '7d', required: true },
+    ...await newLimitFields(),
+  ],
+  command: (v) => sh`triton account invite ${flags(v)}`,
+  run: ({ uses, expires, ...limits }) => post(`${ADMIN}/invitations`, { uses, expires, limits }),
+  result: (/** @type {Invitation & {lines: string}} */ it) => [
+    sentences([`Invitation ${it.id} is good for ${count(it.uses, 'account')}. Its code is shown only
+      now. Send this:`]),
+    toSend(it.lines),
+  ],
+});
 
 /** @param {Account} a */
 const stateOf = (a) => a.suspended ? 'suspended' : a.disabled ? 'disabled' : 'active';
@@ -63,8 +99,8 @@ function suspensionButton({ login, suspended }) {
     async run() {
       const { failed } = await post(`${ADMIN}/accounts/${segment(login)}/${verb}`);
       const reasons = Object.entries(failed ?? {}).map((entry) => entry.join(': ')).join('; ');
-      if (reasons) throw new Error(`The account is ${suspended ? 'resumed' : 'suspended'}, but not
-        all of its containers have followed. ${reasons}`);
+      if (reasons) throw new Error(`The account is ${suspended ? 'resumed' : 'suspended'}, but not ` +
+        `all of its containers have followed. ${reasons}`);
     },
   });
 }
@@ -105,16 +141,21 @@ function Detail({ login, session }) {
   const path = `${ADMIN}/accounts/${segment(login)}`;
   /** @type {Load<{account: Account, held: Limits}>} */
   const detail = useGet(path);
+  /** @type {[Load<import('../tenant/billing.js').Bill>, Load<[Status, Placement[]]>]} */
+  const [bill, placed] = [useLoad(() => get(`${ADMIN}/bill?account=${segment(login)}`), login, BILL_MS),
+    useLoad(() => Promise.all([get(`${ADMIN}/status`), get(`${ADMIN}/containers`)]))];
   return loaded(detail, ({ account, held }) => [
     heading([login, badges(account)], [link('Accounts', 'accounts'), ` / ${login}`],
       // Root on a node signs in to the account "operator", and has no key to act with.
       session.account !== login && session.account !== 'operator' &&
         button('Act as', () => actAs(login)),
       accountButtons(account, path)),
-    tiles(...LIMITS.map(/** @returns {[string, View, View]} */ ({ name, label, format }) => [
-      label, format(held[name]),
-      account.limits[name] ? `of ${format(account.limits[name])}` : 'no limit'])),
     account.invitation && muted(`It was created with invitation ${account.invitation}.`),
+    limitsCard(account.limits, held),
+    card('Instances', loaded(placed, ([status, all]) =>
+      placementTable(session, status, all.filter((p) => p.account === login)))),
+    card('Bill of this month', loaded(bill, billTable),
+      bill.data && `${bill.data.total} ${bill.data.currency} so far`),
     h(Keys, { path: `${path}/keys`, add: sh`triton key add ${login}`,
       drop: sh`triton key rm ${login}` }),
   ]);
@@ -130,6 +171,10 @@ function totals(bill) {
   return new Map([...units].map(([id, n]) => [id, (n / 10 ** decimals).toFixed(decimals)]));
 }
 
+/** @param {Invitation} it */
+const invitationState = (it) =>
+  it.used >= it.uses ? 'used up' : Date.parse(it.expires) < Date.now() ? 'expired' : 'active';
+
 function Invitations() {
   /** @type {Load<Invitation[]>} */
   const all = useGet(`${ADMIN}/invitations`);
@@ -143,9 +188,10 @@ function Invitations() {
   });
   return !!all.data?.length && card('Invitations', loadedTable(all, {
     columns: [
-      ['Invitation', (it) => it.id],
+      ['Invitation', (it) => it.id, (it) => mono(it.id)],
+      ['State', invitationState, (it) => badge(invitationState(it))],
       ['>Used', (it) => it.used, (it) => `${it.used} of ${it.uses}`],
-      ['Expires', (it) => it.expires, (it) => new Date(it.expires).toLocaleString()],
+      ['Expires', (it) => it.expires, (it) => time(it.expires)],
       ['By', (it) => it.by],
     ],
     actions: revoke,
@@ -158,12 +204,13 @@ function List() {
     [useGet(`${ADMIN}/accounts`), useLoad(() => get(`${ADMIN}/bill`), '', BILL_MS)];
   const owed = totals(bill.data);
   /** @type {import('../table.js').Column<Row>[]} */
-  const [instances, memory, ...others] = LIMITS.map(({ name, label, format }) => [
+  const [instances, memory, ...others] = LIMITS.slice(0, 4).map(({ name, label, format }) => [
     `>${label}`, (a) => a.held[name],
     (a) => [format(a.held[name]), a.limits[name] > 0 && muted(` of ${format(a.limits[name])}`)]]);
   return [
-    heading('Accounts', 'What each tenant uses now, its limits, and its bill for this month.',
-      actionButton('Add account', ADD, 'primary')),
+    heading('Accounts', 'What each tenant uses, its limits, and its bill for this month. CPUs are ' +
+      'the mean of the last hour or two.',
+      actionButton('Invite', inviteAction), actionButton('Add account', addAction, 'primary')),
     card('', loadedTable(accounts, {
       columns: [
         ['Login', (a) => a.login, (a) => link(a.login, 'accounts', a.login)],

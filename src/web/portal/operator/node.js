@@ -1,21 +1,20 @@
 // One node: its capacity, instances and maintenance.
 import { actionButton } from '../action.js';
-import { ADMIN, get, post, remove, upload } from '../api.js';
-import { html } from '../lib.js';
+import { ADMIN, get, post, upload } from '../api.js';
+import { follow } from '../follow.js';
+import { h, html } from '../lib.js';
 import { useGet } from '../load.js';
 import { problemList } from '../problems.js';
 import { table } from '../table.js';
-import { bytes, flags, number, sh, shortId } from '../text.js';
+import { bytes, number, sh, shortId } from '../text.js';
 import {
-  badge, card, chips, empty, facts, heading, href, link, loaded, meter, mono, muted, time,
+  badge, card, chips, empty, facts, heading, link, loaded, meter, mono, muted, time,
 } from '../ui.js';
 import { disksCard } from './disks.js';
+import { StillThere, drainButton, pathOf, removeButton } from './drain.js';
 
 const POLL_MS = 2000;
 const RETURN_MINUTES = 30;
-
-/** @param {NodeStatus} node */
-const pathOf = (node) => `${ADMIN}/nodes/${node.id}`;
 
 /** @param {NodeStatus | undefined} node @param {Placement} p */
 export const stateOn = (node, p) =>
@@ -25,7 +24,7 @@ export const stateOn = (node, p) =>
 export const nodeBadges = (status, node) => [
   status.quorum && node.server === status.state.leader_server && badge('leader', 'info'),
   node.role !== 'manager' && badge(node.role),
-  node.availability === 'drain' && badge('drained'),
+  node.availability === 'drain' && badge(node.containers ? 'drained, not empty' : 'drained', 'warn'),
   badge(node.planned ?? node.state),
 ];
 
@@ -74,10 +73,15 @@ async function upgrade(node, file, progress) {
   throw new Error(`${node.name} is not back after ${RETURN_MINUTES} minutes; see its console`);
 }
 
-/** @param {NodeStatus} node */
-async function evacuate(node) {
-  const { refused } = await post(`${pathOf(node)}/evacuate`);
-  if (refused?.length) throw new Error(`It is drained, but these stay: ${refused.join('; ')}`);
+/** @param {NodeStatus} node @param {string} verb @param {string} wanted @param {Progress} progress */
+async function changeRole(node, verb, wanted, progress) {
+  const { asked } = await post(`${pathOf(node)}/${verb}`);
+  if (asked && wanted === 'worker')
+    throw new Error(`${node.name} becomes a worker, and stops serving this page; sign in at a manager`);
+  const { role } = await follow(pathOf(node), (/** @type {{role: string, node: Values}} */ it) =>
+    it.role !== wanted && it.node.state !== 'lost' && `${node.name} is ${it.role}`, progress);
+  if (role !== wanted)
+    throw new Error(`${node.name} does not respond, and is still ${role}; it goes on when it is back`);
 }
 
 /** @param {NodeStatus} node */
@@ -94,6 +98,7 @@ const systemButtons = (node) => [
     text: 'Its containers stop first.',
     command: () => sh`triton node reboot ${node.name}`,
     run: () => post(`${pathOf(node)}/reboot`),
+    result: () => html`<p>Node ${node.name} stops its containers and reboots.</p>`,
   }),
 ];
 
@@ -104,24 +109,18 @@ const nodeButtons = (node) => [
     text: 'It takes new containers again.',
     command: () => sh`triton node activate ${node.name}`,
     run: () => post(pathOf(node), { availability: 'active' }),
-  }) : actionButton('Drain', {
-    title: `Drain ${node.name}`,
-    text: 'It takes no new containers. Those that can be rescheduled restart on other nodes.',
-    fields: [{ name: 'data', label: 'Move the others too, with their data', type: 'checkbox' }],
-    command: (v) => sh`triton node drain ${node.name} ${flags({ 'move-data': !!v.data })}`,
-    run: (v) => v.data ? evacuate(node) : post(pathOf(node), { availability: 'drain' }),
-  }),
+  }) : drainButton(node),
   ['manager', 'promoting'].includes(node.role) ? actionButton('Demote', {
     title: `Make ${node.name} a worker`,
     text: 'It wipes the keys, and serves neither the APIs nor the portal. '
       + 'Afterwards, replace the keys with triton datacenter rotate.',
     command: () => sh`triton node demote ${node.name}`,
-    run: () => post(`${pathOf(node)}/demote`),
+    run: (_, progress) => changeRole(node, 'demote', 'worker', progress),
   }) : actionButton('Promote', {
     title: `Make ${node.name} a manager`,
     text: 'It gets the keys of the CA and of all secrets, and may vote.',
     command: () => sh`triton node promote ${node.name}`,
-    run: () => post(`${pathOf(node)}/promote`),
+    run: (_, progress) => changeRole(node, 'promote', 'manager', progress),
   }),
   actionButton('Label', {
     title: `Label ${node.name}`,
@@ -133,16 +132,7 @@ const nodeButtons = (node) => [
       post(pathOf(node), v.value ? { labels: { [v.key]: v.value } } : { labels_rm: [v.key] }),
   }),
   systemButtons(node),
-  actionButton('Remove', {
-    title: `Remove ${node.name}`,
-    text: 'It leaves the data center for good. If it is lost, its volumes are restored on other ' +
-      'nodes, without the writes since their newest copies.',
-    danger: true,
-    fields: [{ name: 'force', label: 'Give up the data that only it has', type: 'checkbox' }],
-    command: (v) => sh`triton node remove ${node.name} ${flags({ force: !!v.force })}`,
-    run: (v) => remove(`${pathOf(node)}?force=${!!v.force}`)
-      .then(() => location.assign(href('rack'))),
-  }),
+  removeButton(node),
 ];
 
 /** @param {{id: string, session: Session, status: Status, placements: Load<Placement[]>}} props */
@@ -155,7 +145,8 @@ export function NodePage({ id, session, status, placements }) {
   return html`
     ${heading([node.name, nodeBadges(status, node)],
       [link('Rack', 'rack'), ' / ', mono(shortId(node.id))], nodeButtons(node))}
-    ${problemList(status.problems.filter((p) => p.kind === 'node' && p.name === node.name))}
+    ${problemList(status.problems.filter((p) => p.kind === 'nodes' || p.kind === 'node' && p.name === node.name))}
+    ${node.availability === 'drain' && status.quorum && h(StillThere, { node })}
     ${card('Capacity', capacity(node))}
     ${disksCard(node)}
     ${card('Machine', facts({

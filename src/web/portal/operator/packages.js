@@ -41,12 +41,12 @@ const priceAction = (name, now) => ({
   fields: [
     { name: 'running', label: 'Per hour running', half: true, required: true, value: now?.running },
     { name: 'stopped', label: 'Per hour stopped', half: true, value: now?.stopped },
-    { name: 'from', label: 'From', placeholder: 'Tomorrow', options: ['today'],
-      help: '“today”, or a day (UTC) as YYYY-MM-DD.' },
+    { name: 'from', label: 'From', placeholder: 'tomorrow', options: ['today', 'tomorrow'],
+      help: '“today”, “tomorrow”, or a day (UTC) as YYYY-MM-DD.' },
   ],
-  command: ({ running, ...rest }) =>
-    sh`triton package price ${name} ${running || 'PRICE'} ${flags(rest)}`,
-  run: (v) => post(`${ADMIN}/prices`, { package: name, ...v }),
+  command: ({ running, stopped, from }) => sh`triton package price ${name} ${running || 'PRICE'}
+    ${flags({ stopped, from: from.toLowerCase() })}`,
+  run: (v) => post(`${ADMIN}/prices`, { package: name, ...v, from: v.from.toLowerCase() }),
 });
 
 export default function Packages() {

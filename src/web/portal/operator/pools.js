@@ -1,19 +1,45 @@
 // Address pools, and who holds their addresses.
 import { actionButton, deleteButton } from '../action.js';
 import { ADMIN, post, remove, segment } from '../api.js';
+import { follow } from '../follow.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { flags, items, number, sh } from '../text.js';
-import { badge, card, empty, facts, heading, loaded, meter, mono, notice } from '../ui.js';
+import { badge, card, empty, facts, heading, loaded, meter, mono, notice, sentences } from '../ui.js';
 
 /**
  * @typedef {object} Pool
  * @property {Values & {accounts: string[] | null}} pool
  * @property {number} size
  * @property {number} free
- * @property {{node: string, problem: string}[] | null} links
+ * @property {{node: string, interface: string, problem: string}[] | null} links
+ * @property {Values | null} foreign addresses that other machines use
  * @property {Values | null} holders
  */
+
+const REPORT_MS = 10_000;
+
+/** A pool that cannot give an address would make every `docker run -p` fail, so it is taken back.
+ * @param {string} name @param {Progress} progress */
+async function verify(name, progress) {
+  const path = `${ADMIN}/networks/${segment(name)}`, until = Date.now() + REPORT_MS;
+  /** @param {Pool} it */
+  const isReported = (it) => (it.links ?? []).every((l) => l.interface || l.problem);
+  const pool = await follow(path, (/** @type {Pool} */ it) =>
+    !isReported(it) && Date.now() < until && 'Waiting for the nodes', progress);
+  const unserved = (pool.links ?? []).filter((l) => l.problem || !l.interface);
+  const warnings = [
+    ...unserved.map((l) => `Node ${l.node} does not serve it: ${l.problem || 'it has not reported yet'}`),
+    ...Object.keys(pool.foreign ?? {}).map((ip) => `Another machine uses ${ip}, which is skipped.`),
+  ];
+  if (isReported(pool) && !Object.keys(pool.holders ?? {}).length &&
+      (unserved.length === (pool.links?.length ?? 0) || !pool.free)) {
+    await remove(path);
+    throw new Error([`Pool ${name} was not added: ${pool.free ? 'no node can serve it'
+      : 'none of its addresses is free'}.`, ...warnings].join('\n'));
+  }
+  return [`Pool ${name} has ${number(pool.free)} free address${pool.free === 1 ? '' : 'es'}.`, ...warnings];
+}
 
 /** @type {Action} */
 const ADD = {
@@ -31,8 +57,12 @@ const ADD = {
   ],
   command: ({ name, ...v }) => sh`triton network add ${name || 'NAME'}
     ${flags({ ...v, nodes: items(v.nodes).join(), accounts: items(v.accounts).join() })}`,
-  run: (v) => post(`${ADMIN}/networks`,
-    { ...v, vlan: Number(v.vlan), nodes: items(v.nodes), accounts: items(v.accounts) }),
+  async run(v, progress) {
+    await post(`${ADMIN}/networks`,
+      { ...v, vlan: Number(v.vlan), nodes: items(v.nodes), accounts: items(v.accounts) });
+    return verify(v.name, progress);
+  },
+  result: sentences,
 };
 
 /** @param {Pool} detail */

@@ -45,9 +45,10 @@ function Waiting() {
 /** @param {Status} status */
 function summary({ nodes, state, quorum, accounts }) {
   const up = nodes.filter((n) => !n.stale);
+  const drained = nodes.filter((n) => n.availability === 'drain').length;
   return tiles(
     ['Nodes up', `${up.length} of ${nodes.length}`,
-      quorum ? count(state.voters, 'voter') : 'no quorum'],
+      (quorum ? count(state.voters, 'voter') : 'no quorum') + (drained ? `, ${drained} drained` : '')],
     ['Running', number(sum(up, (n) => n.running)),
       `of ${number(sum(nodes, (n) => n.containers))}, in ${count(accounts, 'account')}`],
     ['Memory reserved', bytes(sum(up, (n) => n.memory_given)),

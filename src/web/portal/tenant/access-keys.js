@@ -3,6 +3,7 @@ import { actionButton, deleteButton } from '../action.js';
 import { getIfAllowed, post, remove, segment } from '../api.js';
 import { html } from '../lib.js';
 import { refresh, useGet } from '../load.js';
+import { rightFor } from '../rights.js';
 import { loadedTable } from '../table.js';
 import { sh } from '../text.js';
 import { card, command, empty, mono, time } from '../ui.js';
@@ -10,6 +11,7 @@ import { card, command, empty, mono, time } from '../ui.js';
 /** @param {string} path @returns {Action} */
 const createAction = (path) => ({
   title: 'Create an access key',
+  needs: rightFor('create', path, 'accesskey'),
   fields: [{ name: 'description', label: 'Description', placeholder: 'Nightly backup' }],
   command: (v) => sh`npx triton cloudapi -X POST ${path} -d ${JSON.stringify(v)}`,
   async run(v) {
@@ -36,7 +38,7 @@ export function AccessKeys({ path }) {
     ],
     actions: ({ accesskeyid: id }) => deleteButton(`access key ${id}`,
       'Clients that use it stop working at once.', sh`triton accesskey remove ${id}`,
-      () => remove(`${path}/${segment(id)}`)),
+      () => remove(`${path}/${segment(id)}`), rightFor('delete', path, 'accesskey')),
     empty: empty('folder', 'No access keys', 'S3 clients such as rclone and restic need one.'),
   }), actionButton('Create access key', createAction(path)));
 }

@@ -24,6 +24,7 @@ function saveButton(kind, old, fields, body) {
   const path = old ? `${PATHS[kind]}/${old.id}` : PATHS[kind];
   return actionButton(old ? 'Edit' : `Add ${kind}`, {
     title: old ? `Update the ${kind}` : `Add a ${kind}`,
+    needs: `${old ? 'update' : 'create'}${kind}`,
     fields,
     command: (v) => sh`npx triton cloudapi -X POST ${path} -d ${JSON.stringify(body(v))}`,
     run: (v) => post(path, body(v)),
@@ -33,7 +34,7 @@ function saveButton(kind, old, fields, body) {
 /** @param {keyof PATHS} kind @param {string} id @param {string} name */
 const removeButton = (kind, id, name) => deleteButton(`${kind} ${name}`,
   'The access that it gives ends at once.', sh`npx triton rbac ${kind} -d ${name}`,
-  () => remove(`${PATHS[kind]}/${id}`));
+  () => remove(`${PATHS[kind]}/${id}`), `delete${kind}`);
 
 /** @param {User} [old] */
 const userButton = (old) => saveButton('user', old, [

@@ -1,11 +1,13 @@
 // A month's bill and usage: the account's own, or everybody's for an operator.
-import { ADMIN, download } from '../api.js';
+import { report } from '../action.js';
+import { ADMIN, download, request } from '../api.js';
 import { html } from '../lib.js';
+import { limitsCard } from '../limits.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
-import { MIB, bytes, csv, number, sh, sum } from '../text.js';
+import { bytes, number, sh, sum } from '../text.js';
 import {
-  button, card, command, empty, heading, href, loaded, meter, muted, tiles, withValue,
+  button, card, command, empty, heading, href, loaded, muted, tiles, withValue,
 } from '../ui.js';
 
 /**
@@ -14,8 +16,9 @@ import {
  * @typedef {{closed: boolean, currency: string, total: string, lines: Line[] | null}} Bill
  * @typedef {{account: string, package: string, container_seconds: number, cpu_seconds: number,
  *   memory_mib_seconds: number, received_bytes: number, sent_bytes: number}} Usage
- * @typedef {{by: string, used: number, value: number}} Limit
  */
+
+const STORAGE = 'manta:GiB'; // in place of a package; its minutes are those of one GiB
 
 /** @param {Date} date @param {number} months */
 const monthAfter = (date, months) =>
@@ -24,18 +27,11 @@ const monthAfter = (date, months) =>
 /** @param {number} seconds */
 const hours = (seconds) => number(seconds / 3600);
 
-/** @param {Limit} limit */
-function limitMeter({ by, used, value }) {
-  if (by === 'machines') return meter('Instances', used, value, number);
-  return by === 'ram' ? meter('Memory', used, value, (n) => bytes(n * MIB))
-    : meter('Disk', used, value, (n) => bytes(n * 1024 * MIB));
-}
-
 /** @param {Bill} bill */
-const billTable = ({ lines, currency }) => table({
+export const billTable = ({ lines, currency }) => table({
   rows: lines ?? [],
   columns: [
-    ['Package', (l) => l.package],
+    ['Package', (l) => l.package === STORAGE ? 'Object storage, per GiB' : l.package],
     ['Account', (l) => l.account],
     ['While', (l) => l.kind],
     ['>Minutes', (l) => l.minutes, (l) => number(l.minutes)],
@@ -65,13 +61,15 @@ export default function Billing({ session, path }) {
   const months = Array.from({ length: 13 }, (_, i) => monthAfter(new Date(), -i));
   const month = months.find((m) => m === path[0]) ?? months[0];
   const period = `from=${month}-01T00:00:00Z&to=${monthAfter(new Date(month), 1)}-01T00:00:00Z`;
-  /** @type {[Load<Bill>, Load<{totals: Usage[] | null}>, Load<Limit[]>]} */
+  /** @type {[Load<Bill>, Load<{totals: Usage[] | null}>, Load<Record<string, Limits>>]} */
   const [bill, usage, limits] = [useGet(`${ADMIN}/bill?month=${month}`),
-    useGet(`${session.operator ? ADMIN : '/my'}/usage?${period}`), useGet('/my/limits')];
-  const lines = bill.data?.lines?.map((l) => ({ ...l, currency: bill.data?.currency })) ?? [];
+    useGet(`${session.operator ? ADMIN : '/my'}/usage?${period}`),
+    useGet(`${ADMIN}/limits`)];
+  const lines = bill.data?.lines ?? [];
   const totals = usage.data?.totals ?? [];
-  const save = () =>
-    download(`bill-${month}.csv`, csv([Object.keys(lines[0]), ...lines.map(Object.values)]));
+  const save = () => report('Save the bill', sh`triton bill --month ${month} --csv`,
+    request(`${ADMIN}/bill?month=${month}&csv=1`)
+      .then(async (response) => download(`bill-${month}.csv`, await response.blob())));
   return [
     heading('Usage and bill',
       `${session.operator ? 'All accounts' : 'Your account'}, by the minute. Months are in UTC.`,
@@ -80,11 +78,10 @@ export default function Billing({ session, path }) {
         ${months.map((m) => html`<option>${m}</option>`)}</select>`),
     bill.data && tiles(
       [bill.data.closed ? 'Total' : 'Total so far', `${bill.data.total} ${bill.data.currency}`],
-      ['Billed hours', hours(60 * sum(lines, (l) => l.minutes))],
+      ['Billed hours', hours(60 * sum(lines, (l) => l.package === STORAGE ? 0 : l.minutes))],
       ['CPU hours', usage.data ? hours(sum(totals, (u) => u.cpu_seconds)) : '–'],
       ['Traffic', usage.data ? bytes(sum(totals, (u) => u.received_bytes + u.sent_bytes)) : '–']),
-    !!limits.data?.length &&
-      card('Limits', html`<div class="meters">${limits.data.map(limitMeter)}</div>`),
+    limits.data && limitsCard(limits.data.limits, limits.data.held),
     card('Bill', loaded(bill, billTable), lines.length > 0 && button('Save as CSV', save)),
     card('Usage', loaded(usage, () => usageTable(totals))),
     command(sh`triton bill --month ${month}`),

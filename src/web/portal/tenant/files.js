@@ -1,6 +1,6 @@
 // A browser for the object store.
 import { actionButton, deleteButton } from '../action.js';
-import { hasStatus, jsonLines, request, upload } from '../api.js';
+import { hasStatus, jsonLines, refuseTaken, request, upload } from '../api.js';
 import { icon } from '../icons.js';
 import { useLoad } from '../load.js';
 import { downloadButton, objectUrl as url } from '../objects.js';
@@ -45,11 +45,16 @@ const folderButtons = (dir) => [
     title: 'Create a folder',
     fields: [{ name: 'name', label: 'Name', required: true }],
     command: (v) => sh`mmkdir ${text(...dir, v.name || 'NAME')}`,
-    run: (v) => request(url(...dir, v.name),
-      { method: 'PUT', headers: { 'Content-Type': 'application/json; type=directory' } }),
+    needs: 'putdirectory',
+    async run(v) {
+      await refuseTaken(v.name, `${url(...dir, v.name)}?limit=1`);
+      await request(url(...dir, v.name),
+        { method: 'PUT', headers: { 'Content-Type': 'application/json; type=directory' } });
+    },
   }),
   actionButton('Upload', {
     title: 'Upload a file',
+    needs: 'putobject',
     text: dir[1] === 'public' ? 'Anyone can read what is in this folder.' : '',
     fields: [{ name: 'file', label: 'File', type: 'file', required: true },
       { name: 'replace', label: 'Replace an object of that name', type: 'checkbox' }],
@@ -69,7 +74,8 @@ function entryButtons(dir, { name, type }) {
     isObject && downloadButton(path),
     deleteButton(name, isObject ? 'All its copies are removed.' : 'The folder must be empty.',
       sh`${isObject ? 'mrm' : 'mrmdir'} ${path}`,
-      () => request(url(...dir, name), { method: 'DELETE' })),
+      () => request(url(...dir, name), { method: 'DELETE' }),
+      isObject ? 'deleteobject' : 'deletedirectory'),
   ];
 }
 

@@ -16,6 +16,7 @@ const EXAMPLE = 'FROM tag role = web TO tag role = db ALLOW tcp PORT 5432';
 /** @param {Rule} [old] @returns {Action} */
 const ruleAction = (old) => ({
   title: old ? 'Update the rule' : 'Add a rule',
+  needs: old ? 'updatefirewallrule' : 'createfirewallrule',
   fields: [
     { name: 'rule', label: 'Rule', required: true, value: old?.rule, placeholder: EXAMPLE,
       help: 'Targets: any, all vms, tag KEY = VALUE, ip ADDRESS, subnet CIDR.' },
@@ -34,12 +35,13 @@ function ruleButtons(r) {
     actionButton('Edit', ruleAction(r)),
     actionButton(verb, {
       title: `${verb} the rule`,
+      needs: `${verb.toLowerCase()}firewallrule`,
       text: r.rule,
       command: () => sh`triton fwrule ${verb.toLowerCase()} ${r.id}`,
       run: () => post(`/my/fwrules/${r.id}/${verb.toLowerCase()}`),
     }),
     deleteButton('the rule', r.rule, sh`triton fwrule remove ${r.id}`,
-      () => remove(`/my/fwrules/${r.id}`)),
+      () => remove(`/my/fwrules/${r.id}`), 'deletefirewallrule'),
   ];
 }
 

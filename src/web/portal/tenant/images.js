@@ -13,6 +13,7 @@ import { card, command, empty, heading, loaded, mono, time } from '../ui.js';
 /** @type {Action} */
 const PULL = {
   title: 'Pull an image',
+  needs: 'createimage',
   text: 'A private registry needs a login, which is used for this pull only.',
   fields: [
     { name: 'image', label: 'Image', required: true, placeholder: 'nginx:1.27' },
@@ -44,9 +45,9 @@ export default function Images() {
         ['Created', (i) => i.Created, (i) => time(i.Created * 1000)],
       ],
       actions: ({ name }) => [
-        actionButton('Run', () => createAction(name)),
+        actionButton('Run', () => createAction(name), '', 'createmachine'),
         deleteButton(name, 'The image goes with its last tag.', sh`docker rmi ${name}`,
-          () => remove(`${DOCKER}/images/${segment(name)}`)),
+          () => remove(`${DOCKER}/images/${segment(name)}`), 'deleteimage'),
       ],
       empty: empty('layers', 'No images yet', 'Pull one, or build your own:',
         command('docker build -t app .')),

@@ -44,7 +44,7 @@ export default function Instances() {
   const images = new Map(useLoad(listImages, '', 15_000).data?.map((i) => [i.id, imageName(i)]));
   return [
     heading('Instances', 'Your containers and VMs on all nodes. Ended tasks are under Services.',
-      actionButton('Create instance', createAction, 'primary')),
+      actionButton('Create instance', createAction, 'primary', 'createmachine')),
     h(OwnProblems, {}),
     machines.data?.length ? summary(machines.data) : null,
     card('', loadedTable(machines, {

@@ -76,6 +76,7 @@ async function createAction(account) {
 /** @param {string} account @param {Job} job */
 const cancelButton = (account, job) => stateOf(job) === 'running' && actionButton('Stop', {
   title: `Stop job ${nameOf(job)}`,
+  needs: 'managejob',
   text: 'It is cancelled and cannot be resumed.',
   danger: true,
   command: () => sh`mjob cancel ${job.id}`,
@@ -98,7 +99,7 @@ function List({ account }) {
   const finished = useMemo(() => new Map(), []);
   return [
     heading('Jobs', `Commands that run where your files are stored. The last ${JOBS_MAX}.`,
-      actionButton('Run job', () => createAction(account), 'primary')),
+      actionButton('Run job', () => createAction(account), 'primary', 'createjob')),
     card('', loadedTable(useLoad(() => listJobs(account, finished)), {
       columns: [
         ['Name', nameOf, (j) => link(nameOf(j), 'jobs', j.id)],

@@ -10,6 +10,7 @@ import { card, chips, empty, heading, loaded } from '../ui.js';
 /** @type {Action} */
 const CREATE = {
   title: 'Create a network',
+  needs: 'createfabricnetwork',
   fields: [
     { name: 'name', label: 'Name', required: true, half: true },
     { name: 'subnet', label: 'Subnet', half: true, placeholder: 'Automatic' },
@@ -27,6 +28,7 @@ const CREATE = {
 /** @param {Network} n @param {'Connect' | 'Disconnect'} verb */
 const memberButton = (n, verb) => actionButton(verb, {
   title: `${verb} an instance`,
+  needs: verb === 'Connect' ? 'addnic' : 'removenic',
   fields: [{ name: 'Container', label: 'Instance', required: true }],
   command: (v) => sh`docker network ${verb.toLowerCase()} ${n.Name} ${v.Container || 'INSTANCE'}`,
   run: (v) => post(`${DOCKER}/networks/${n.Id}/${verb.toLowerCase()}`, v),
@@ -55,7 +57,8 @@ export default function Networks() {
         memberButton(n, 'Connect'),
         memberButton(n, 'Disconnect'),
         n.Name !== 'bridge' && deleteButton(`network ${n.Name}`, 'No instance may be using it.',
-          sh`docker network rm ${n.Name}`, () => remove(`${DOCKER}/networks/${n.Id}`)),
+          sh`docker network rm ${n.Name}`, () => remove(`${DOCKER}/networks/${n.Id}`),
+          'deletefabricnetwork'),
       ],
       empty: empty('network', 'No networks', 'Instances on one network find each other by name.'),
     }))),

@@ -1,13 +1,16 @@
 // The applications that `triton deploy` has made, as `triton project` shows them.
-import { ADMIN, segment } from '../api.js';
+import { ADMIN, get, segment } from '../api.js';
+import { priceOf } from '../catalog.js';
+import { listMachines } from '../instance/feed.js';
 import { h, html } from '../lib.js';
-import { useGet } from '../load.js';
+import { useGet, useLoad } from '../load.js';
 import { OwnProblems } from '../problems.js';
 import { table } from '../table.js';
-import { count, sh } from '../text.js';
+import { count, sh, sum } from '../text.js';
 import {
   badge, card, command, empty, heading, href, link, loaded, mono, muted, notice, tiles, time,
 } from '../ui.js';
+import { operationCard, restoreButton, rollbackButton } from './project-operation.js';
 import { ProjectTraffic } from './project-traffic.js';
 import { ServiceLog } from './service-log.js';
 
@@ -21,13 +24,13 @@ import { ServiceLog } from './service-log.js';
  *   shared_with: string}} Data
  * @typedef {{label: string, author: string, created: string, release: number}} Snapshot
  * @typedef {{number: number, author: string, created: string, commit: string, kept: boolean}} Release
- * @typedef {{name: string, action: string, state: string, message: string}} Step
- * @typedef {{number: number, kind: string, phase: string, author: string, began: string,
- *   ended?: string, activity: string, error: string, steps: Step[]}} Operation
+ * @typedef {import('./project-operation.js').Operation} Operation
  * @typedef {Summary & {services: Member[], volumes: Data[], snapshots: Snapshot[],
  *   releases: Release[], shared_paths: string[], operation?: Operation, standby?: string,
  *   failover_refusal?: string}} Project
  */
+
+const HOURS_A_MONTH = 730;
 
 /** @type {Values} */
 const TONES = {
@@ -70,22 +73,18 @@ function List() {
   ];
 }
 
-/** @param {string} project @param {Operation} op */
-const operationCard = (project, op) => card(`Operation ${op.number}: ${op.kind}`, [
-  html`<p>${badge(op.phase, op.phase === 'gone-back' ? 'warn' : undefined)} Begun by ${op.author}
-    ${' '}${time(op.began)}. ${op.activity}</p>`,
-  op.error && notice(op.phase === 'failed' ? 'bad' : 'warn', '', op.error),
-  op.steps.length > 0 && table({
-    rows: op.steps,
-    columns: [
-      ['Step', (s) => s.name],
-      ['Action', (s) => s.action],
-      ['State', (s) => s.state, (s) => badge(s.state, s.state === 'waiting' ? 'idle' : undefined)],
-      ['Detail', (s) => s.message],
-    ],
-  }),
-  !op.ended && command(sh`triton project cancel ${project}`),
-]);
+/** What its running containers cost, if there are prices. Volumes have none.
+ * @param {string} project @returns {Promise<[string, View, View] | null>} */
+async function costTile(project) {
+  /** @type {Prices} */
+  const prices = await get(`${ADMIN}/prices`);
+  if (!prices.prices?.length) return null;
+  const running = (await listMachines()).filter((m) =>
+    m.state === 'running' && m.tags['docker:label:com.docker.stack.namespace'] === project);
+  const amount = HOURS_A_MONTH * sum(running, (m) => Number(priceOf(prices, m.package).now?.running ?? 0));
+  return ['Cost a month', `${amount.toFixed(2)} ${prices.currency}`,
+    `${count(running.length, 'running container')}, at today’s prices`];
+}
 
 /** @param {Project} p */
 const servicesCard = (p) => card('Services', table({
@@ -123,6 +122,7 @@ const releasesCard = (p) => p.releases.length > 0 && card('Releases', table({
     ['By', (r) => r.author],
     ['Commit', (r) => r.commit, commitOf],
   ],
+  actions: (r) => r.kept && r.number !== p.release && rollbackButton(p.name, r.number),
 }));
 
 /** @param {Project} p */
@@ -134,6 +134,7 @@ const snapshotsCard = (p) => card('Snapshots', table({
     ['By', (s) => s.author],
     ['Release', (s) => s.release],
   ],
+  actions: (s) => restoreButton(p.name, s.label),
   empty: empty('disk', 'No snapshots', 'This saves its data, and keeps its release:',
     command(sh`triton project snapshot ${p.name}`)),
 }));
@@ -153,18 +154,20 @@ function logsOf(p, chosen) {
 function Detail({ name, service }) {
   /** @type {Load<Project>} */
   const project = useGet(`${ADMIN}/projects/${segment(name)}`);
+  const cost = useLoad(() => costTile(name), name, 15_000).data;
   return loaded(project, (p) => [
     heading([p.name, healthBadge(p)], [link('Projects', 'projects'), ' / ',
       addressesOf(p) || 'no public address']),
     p.message && notice(TONES[p.health] === 'bad' ? 'bad' : 'warn', '', p.message),
-    p.copy_of && notice('warn', `A copy of ${p.copy_of}.`, `It has real data, is in no backup, and
-      ${p.online ? 'can reach the outside' : 'reaches nothing outside'}.`),
+    p.copy_of && notice('warn', `A copy of ${p.copy_of}.`, 'It has real data, is in no backup, and ' +
+      (p.online ? 'can reach the outside.' : 'reaches nothing outside.')),
     tiles(['Release', p.release || muted('none'), commitOf(p)],
       ['Deployed', p.deployed ? time(p.deployed) : muted('unknown'), p.author && `by ${p.author}`],
       ['At risk', p.at_risk, 'if a server is lost'],
       ['Failover', p.failover ? 'on' : muted('off'), p.failover && p.failover_refusal
         ? `but ${p.failover_refusal}` : p.standby && `its standby is ${p.standby}`],
-      ['Data', count(p.volumes.length, 'volume'), count(p.snapshots.length, 'snapshot')]),
+      ['Data', count(p.volumes.length, 'volume'), count(p.snapshots.length, 'snapshot')],
+      ...cost ? [cost] : []),
     p.operation && p.operation.phase !== 'done' && operationCard(p.name, p.operation),
     p.hosts.length > 0 && h(ProjectTraffic, { hosts: p.hosts }),
     servicesCard(p),

@@ -1,6 +1,7 @@
 // Removed volumes whose files can still be brought back, on the page Volumes.
 import { actionButton } from '../action.js';
-import { ADMIN, get, post, remove, segment } from '../api.js';
+import { ADMIN, post, remove } from '../api.js';
+import { followRestore } from '../follow.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { bytes, flags, lines, sh } from '../text.js';
@@ -11,7 +12,6 @@ import { badge, card, time } from '../ui.js';
  *   removed: string, expires?: string, size: number}} Removed
  */
 
-const POLL_MS = 250;
 const REMOVED = `${ADMIN}/removed-volumes`;
 
 /** @param {Removed} it */
@@ -23,13 +23,10 @@ const undeleteAction = (it) => ({
   text: `It comes back on node ${it.node}, with its options and labels.`,
   fields: [{ name: 'to', label: 'New name', placeholder: it.name }],
   command: (v) => sh`triton volume undelete ${shortId(it)} ${flags({ to: lines(v.to) })}`,
-  async run(v) {
-    let [restore] = await post(`${REMOVED}/${it.id}/undelete?${new URLSearchParams(v)}`);
-    while (restore.state === 'running') {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-      restore = await get(`${ADMIN}/volumes/${segment(restore.volume)}/restore`);
-    }
-    if (restore.error) throw new Error(restore.error);
+  needs: 'createvolume',
+  async run(v, progress) {
+    for (const { volume } of await post(`${REMOVED}/${it.id}/undelete?${new URLSearchParams(v)}`))
+      await followRestore(volume, progress);
   },
 });
 
@@ -38,6 +35,7 @@ const purgeAction = (it) => ({
   title: `Purge volume ${it.name}`,
   text: 'Its files are lost.',
   danger: true,
+  needs: 'purgevolume',
   command: () => sh`triton volume purge ${shortId(it)}`,
   run: () => remove(`${REMOVED}/${it.id}`),
 });

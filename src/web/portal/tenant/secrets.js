@@ -12,6 +12,7 @@ import { card, empty, heading, link, loaded, time } from '../ui.js';
  * @typedef {{ID: string, UpdatedAt: string, Spec: {Name: string}}} Secret
  */
 
+const NOUNS = { secret: 'secret', config: 'serviceconfig' }; // in access rules
 const BYTES_MAX = 500 * 1024;
 
 /** @param {File} file */
@@ -24,6 +25,7 @@ async function base64(file) {
 /** @param {Kind} kind @returns {Action} */
 const createAction = (kind) => ({
   title: `Create a ${kind}`,
+  needs: `create${NOUNS[kind]}`,
   fields: [{ name: 'name', label: 'Name', required: true },
     { name: 'file', label: 'File', type: 'file', required: true }],
   command: (v) => sh`docker ${kind} create ${v.name || 'NAME'} ${v.file || 'FILE'}`,
@@ -51,7 +53,8 @@ function List({ kind, services }) {
       ['Updated', (s) => Date.parse(s.UpdatedAt), (s) => time(s.UpdatedAt)],
     ],
     actions: ({ ID, Spec: { Name } }) => deleteButton(`${kind} ${Name}`, 'Its data is lost.',
-      sh`docker ${kind} rm ${Name}`, () => remove(`${DOCKER}/${kind}s/${segment(ID)}`)),
+      sh`docker ${kind} rm ${Name}`, () => remove(`${DOCKER}/${kind}s/${segment(ID)}`),
+      `delete${NOUNS[kind]}`),
     empty: empty('lock', `No ${kind}s yet`, `Create one, or name it under ${kind}s: in a stack file.`),
   }));
 }

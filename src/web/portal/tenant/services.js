@@ -1,6 +1,7 @@
 // Services, their tasks and their rollouts.
 import { actionButton, deleteButton } from '../action.js';
-import { DOCKER, get, post, remove, segment } from '../api.js';
+import { ADMIN, DOCKER, get, post, remove, segment } from '../api.js';
+import { follow } from '../follow.js';
 import { h, html } from '../lib.js';
 import { useLoad } from '../load.js';
 import { table } from '../table.js';
@@ -18,6 +19,8 @@ const PERIOD_MS = 2000;
  * @typedef {{ID: string, Slot?: number, NodeID?: string, CreatedAt: string, DesiredState: string,
  *   Spec: TaskSpec, Status: {State: string, Err?: string, Timestamp: string,
  *   ContainerStatus?: {ContainerID: string}}}} Task
+ * @typedef {{state: string, message?: string, settled: boolean, failed: boolean,
+ *   finished?: boolean}} ServiceProgress
  * @typedef {{ID: string, Description: {Hostname: string}}} SwarmNode
  */
 
@@ -65,31 +68,39 @@ function healthOf({ JobStatus, ServiceStatus: n }) {
 const tasksOf = ({ JobStatus, ServiceStatus: n }) => JobStatus
   ? `${number(n.CompletedTasks)} completed` : `${number(n.RunningTasks)} of ${number(n.DesiredTasks)}`;
 
-/** Fails if somebody else has changed the service since it was shown.
- * @param {Service} s @param {(spec: Service['Spec']) => void} change */
-function update(s, change, query = '') {
+/** Fails if somebody else has changed the service since it was shown. Then it waits, as `triton
+ * service wait` does.
+ * @param {Service} s @param {Progress} progress @param {(spec: Service['Spec']) => void} change */
+async function update(s, progress, change, query = '') {
   const spec = structuredClone(s.Spec);
   change(spec);
-  return post(`${urlOf(s)}/update?version=${s.Version.Index}${query}`, spec);
+  await post(`${urlOf(s)}/update?version=${s.Version.Index}${query}`, spec);
+  const [end] = await follow(`${ADMIN}/services?name=${segment(s.Spec.Name)}`,
+    (/** @type {ServiceProgress[]} */ [it]) => !!it && !it.settled && (it.message || it.state), progress);
+  if (end?.failed && !end.finished && !(query && end.state === 'rollback_completed'))
+    throw new Error(end.message || end.state);
 }
 
 /** @param {Service} s */
 const scaleButton = (s) => s.Spec.Mode.Replicated && actionButton('Scale', {
   title: `Scale ${s.Spec.Name}`,
+  needs: 'updateservice',
   fields: [{ name: 'count', label: 'Replicas', type: 'number', required: true,
     value: String(s.Spec.Mode.Replicated.Replicas) }],
   command: (v) => sh`docker service scale ${`${s.Spec.Name}=${v.count}`}`,
-  run: (v) => update(s, (spec) => { spec.Mode.Replicated = { Replicas: Number(v.count) }; }),
+  run: (v, progress) =>
+    update(s, progress, (spec) => { spec.Mode.Replicated = { Replicas: Number(v.count) }; }),
 });
 
 /** @param {Service} s */
 const updateButton = (s) => actionButton('Update', {
   title: `Update ${s.Spec.Name}`,
+  needs: 'updateservice',
   text: 'Its tasks are replaced as its update policy says, even if the image is the same.',
   fields: [{ name: 'image', label: 'Image', required: true,
     value: s.Spec.TaskTemplate.ContainerSpec.Image }],
   command: (v) => sh`docker service update --force --image ${v.image} ${s.Spec.Name}`,
-  run: (v) => update(s, ({ TaskTemplate: task }) => {
+  run: (v, progress) => update(s, progress, ({ TaskTemplate: task }) => {
     task.ContainerSpec.Image = v.image;
     task.ForceUpdate = (task.ForceUpdate ?? 0) + 1;
   }),
@@ -98,16 +109,17 @@ const updateButton = (s) => actionButton('Update', {
 /** @param {Service} s */
 const rollbackButton = (s) => s.PreviousSpec && actionButton('Roll back', {
   title: `Revert ${s.Spec.Name}`,
+  needs: 'updateservice',
   text: `It returns to its previous settings, with ${imageOf(s.PreviousSpec.TaskTemplate)}.`,
   command: () => sh`docker service rollback ${s.Spec.Name}`,
-  run: () => update(s, () => {}, '&rollback=previous'),
+  run: (_, progress) => update(s, progress, () => {}, '&rollback=previous'),
 });
 
 /** @param {Service} s */
 const removeButton = (s) => deleteButton(`service ${s.Spec.Name}`,
   'Its tasks stop, and their logs are lost. Named volumes stay.',
   sh`docker service rm ${s.Spec.Name}`,
-  () => remove(urlOf(s)).then(() => { location.hash = href('services'); }));
+  () => remove(urlOf(s)).then(() => { location.hash = href('services'); }), 'deleteservice');
 
 /** @param {string} path @param {Record<string, string[]>} filters */
 const getFiltered = (path, filters, query = {}) =>

@@ -1,29 +1,28 @@
 // Volumes, and their moves between nodes.
 import { actionButton, deleteButton } from '../action.js';
 import { ADMIN, DOCKER, get, hasStatus, post, remove, segment } from '../api.js';
-import { useUsedBy } from '../catalog.js';
+import { useUsedBy, userOf } from '../catalog.js';
+import { followMove, moveFailure } from '../follow.js';
 import { h, html } from '../lib.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { bytes, flags, lines, pairs, sh } from '../text.js';
 import { badge, card, empty, heading, loaded, meter, muted, notice, time } from '../ui.js';
 import { RemovedVolumes } from './removed-volumes.js';
-import { VolumeSnapshots, snapshotAction } from './volume-snapshots.js';
+import { VolumeSnapshots, createVolume, snapshotAction } from './volume-snapshots.js';
 
-/**
- * @typedef {{Name: string, Driver: string, CreatedAt: string}} Volume
- * @typedef {Values & {switched: boolean, bytes_done: number, bytes_total: number}} Move
- */
+/** @typedef {{Name: string, Driver: string, CreatedAt: string}} Volume */
 
 /** @type {Action} */
 const CREATE = {
   title: 'Create a volume',
+  needs: 'createvolume',
   fields: [
     { name: 'name', label: 'Name', required: true },
     { name: 'options', label: 'Options', type: 'lines', placeholder: 'size=10g\nsnapshot=1h,keep=24' },
   ],
   command: (v) => sh`docker volume create ${flags({ o: lines(v.options) })} ${v.name || 'NAME'}`,
-  run: (v) => post(`${DOCKER}/volumes/create`, { Name: v.name, DriverOpts: pairs(v.options) }),
+  run: (v) => createVolume(v.name, pairs(v.options)),
 };
 
 /** @param {string} name @returns {Action} */
@@ -32,7 +31,11 @@ const moveAction = (name) => ({
   text: 'It is copied while its instances run. Then they restart on the other node.',
   fields: [{ name: 'node', label: 'To node', placeholder: 'Any with room' }],
   command: (v) => sh`triton volume move ${name} ${lines(v.node)}`,
-  run: (v) => post(`${ADMIN}/volumes/${segment(name)}/move?${new URLSearchParams(v)}`),
+  async run(v, progress) {
+    const begun = await post(`${ADMIN}/volumes/${segment(name)}/move?${new URLSearchParams(v)}`);
+    const failure = moveFailure(await followMove(begun, progress));
+    if (failure) throw new Error(failure);
+  },
 });
 
 /** Docker's error names one user, by its id. @param {string} name */
@@ -42,8 +45,11 @@ const removeVolume = (name) => remove(`${DOCKER}/volumes/${segment(name)}`).catc
   /** @type {ListedContainer[]} */
   const users = await get(`${DOCKER}/containers/json?${query}`).catch(() => []);
   if (!users.length) throw error;
-  throw new Error(`${name} is used by ${users.map((c) => c.Names[0].slice(1)).join(', ')}. ` +
-    `Delete ${users.length > 1 ? 'those instances' : 'that instance'} first.`);
+  const names = [...new Set(users.map((c) => userOf(c)[0]))];
+  const noun = users.some((c) => userOf(c)[1] === 'services') ? 'service' : 'instance';
+  throw new Error(`${name} is used by ${names.join(', ')}. ` +
+    `Delete ${names.length > 1 ? `those ${noun}s` : `that ${noun}`} first.` +
+    (noun === 'service' ? ' To take its data back, restore a snapshot instead.' : ''));
 });
 
 /** @param {Move[]} rows */
@@ -105,11 +111,11 @@ export default function Volumes() {
     card('', loaded(volumes, (list) => table({
       rows: (list.Volumes ?? []).map((v) => ({ ...v, home: homeOf.get(v.Name) })),
       columns: [
-        ['Name', (v) => v.Name, (v) => nameView(v.Name)],
+        ['Name', (v) => v.Name, (v) =>
+          [nameView(v.Name), v.Driver !== 'local' && [' ', badge(v.Driver, 'info')]]],
         ['State', (v) => v.home?.state, (v) => v.home && badge(v.home.state)],
         ['Node', (v) => v.home?.node, (v) => nodesView(v.home)],
         ['At risk', (v) => riskOf(v.home), (v) => riskView(v.home)],
-        ['Driver', (v) => v.Driver],
         usedBy,
         ['Created', (v) => Date.parse(v.CreatedAt), (v) => time(v.CreatedAt)],
       ],
@@ -117,7 +123,7 @@ export default function Volumes() {
         actionButton('Snapshot', snapshotAction(Name)),
         actionButton('Move', moveAction(Name)),
         deleteButton(`volume ${Name}`, 'Its files are kept only as long as the data center keeps ' +
-          'removed volumes.', sh`docker volume rm ${Name}`, () => removeVolume(Name)),
+          'removed volumes.', sh`docker volume rm ${Name}`, () => removeVolume(Name), 'deletevolume'),
       ],
       empty: empty('disk', 'No volumes yet', 'Create one for data that must stay.'),
     }))),
