@@ -7,8 +7,11 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#define FLOOD_BYTES 1024
 
 /* The descriptor is always non-blocking; "blocking" means waiting in poll with the timeout. */
 int conn_poll(struct conn *c, short events, struct err *e)
@@ -41,12 +44,39 @@ int fcntl_nonblock(int fd)
 	return fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
 }
 
+static void kept_drop(struct conn *c, size_t leave)
+{
+	char scratch[16 << 10];
+	ssize_t got;
+
+	while (c->kept > leave && (got = recv(c->fd, scratch, MIN(c->kept - leave, sizeof scratch), 0)) > 0)
+		c->kept -= (size_t)got;
+}
+
+/* As recv(2). Whether the other side has ended is asked first, since its last bytes may come in between. */
+static ssize_t recv_keeping(struct conn *c, void *p, size_t n)
+{
+	bool has_ended = c->kept && poll(&(struct pollfd){ .fd = c->fd, .events = POLLRDHUP }, 1, 0) == 1;
+	ssize_t got;
+
+	kept_drop(c, c->nonblock);                    /* who waits for more needs none of these */
+	got = recvmsg(c->fd, &(struct msghdr){ .msg_iov = (struct iovec[]){ { &(char){ 0 }, c->kept }, { p, n } }, .msg_iovlen = 2 }, MSG_PEEK);
+	c->may_have_more = got > (ssize_t)c->kept;
+	if (got <= 0)
+		return got;
+	got -= (ssize_t)c->kept;
+	c->kept += (size_t)got;
+	c->was_flooded |= c->nonblock && got > FLOOD_BYTES;
+	errno = EAGAIN;
+	return got || has_ended ? got : -1;
+}
+
 static ssize_t plain_read(struct conn *c, void *p, size_t n, struct err *e)
 {
 	if (conn_wait_first(c, e))
 		return -1;
 	for (;;) {
-		ssize_t got = recv(c->fd, p, n, 0);
+		ssize_t got = c->keeps ? recv_keeping(c, p, n) : recv(c->fd, p, n, 0);
 
 		if (got >= 0)
 			return got;
@@ -103,6 +133,18 @@ static bool plain_no(const struct conn *c)
 	return false;
 }
 
+static bool plain_pending(const struct conn *c)
+{
+	return c->keeps && c->nonblock && c->may_have_more;
+}
+
+/* A kept byte holds the whole buffer in which it came. A sender with little room would wait for that for ever. */
+static void plain_idle(struct conn *c)
+{
+	if (c->was_flooded && !poll(&(struct pollfd){ .fd = c->fd, .events = POLLRDHUP }, 1, 0))
+		kept_drop(c, 0);
+}
+
 static void plain_free(struct conn *c)
 {
 	close(c->fd);
@@ -110,7 +152,7 @@ static void plain_free(struct conn *c)
 }
 
 static const struct conn_ops plain_ops = {
-	plain_read, plain_write, plain_flush, plain_end, plain_no, plain_no, plain_free, NULL,
+	plain_read, plain_write, plain_flush, plain_end, plain_pending, plain_no, plain_free, plain_idle,
 };
 
 struct conn *conn_plain(int fd)
@@ -136,6 +178,15 @@ void conn_free(struct conn *c)
 void conn_reset_on_close(struct conn *c, bool on)
 {
 	setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &(struct linger){ .l_onoff = on }, sizeof(struct linger));
+	if (!on)
+		conn_keep_unread(c, false);
+}
+
+void conn_keep_unread(struct conn *c, bool on)
+{
+	c->keeps = on && !c->tls && c->uid != (unsigned)-1;
+	if (!on)
+		kept_drop(c, 0);
 }
 
 int conn_nonblock(struct conn *c, bool on)

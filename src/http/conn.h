@@ -30,6 +30,9 @@ struct conn {
 	int        timeout_ms;                        /* of each blocking read or write; -1: for ever */
 	bool       nonblock, tls;
 	bool       wait_first;                        /* nothing can have come yet: the next blocking read polls before it reads */
+	bool       keeps;                             /* see conn_keep_unread() */
+	bool       may_have_more, was_flooded;        /* meanwhile: the last read gave bytes; one gave many */
+	size_t     kept;                              /* bytes that were read, and are still in the socket */
 	char       peer[64];                          /* "192.0.2.7:51234", or "unix" */
 	struct str cert;                              /* DER of the client's certificate, owned by the connection; empty: none */
 	unsigned   uid;                               /* unix sockets: SO_PEERCRED; else -1 */
@@ -40,8 +43,12 @@ struct conn {
 
 struct conn *conn_plain(int fd);                      /* takes the descriptor; never NULL */
 void conn_free(struct conn *c);                       /* closes; NULL is fine */
-/* While it is on, closing is an error to the other side, also by the death of this process (socket(7), SO_LINGER). Unix sockets have no such thing. */
+/* While it is on, closing is an error to the other side, also by the death of this process (socket(7), SO_LINGER). A unix socket
+ * needs conn_keep_unread() for that, which turning this off ends. */
 void conn_reset_on_close(struct conn *c, bool on);
+/* Closing a unix socket is an error to the other side if it has unread bytes. While this is on, reads leave their last byte there, so only
+ * an edge-triggered wait makes sense. No effect on other connections. */
+void conn_keep_unread(struct conn *c, bool on);
 int  conn_nonblock(struct conn *c, bool on);
 int  conn_write_all(struct conn *c, const void *p, size_t n, struct err *e); /* with flush */
 int  conn_writev_all(struct conn *c, const struct iovec *v, int n, struct err *e); /* with flush; one syscall on plain sockets */

@@ -299,6 +299,8 @@ static int watch_both(struct stream *s)
 		conn |= EPOLLIN;
 	if (blocked)
 		conn |= EPOLLOUT;
+	if (conn && s->conn->keeps)
+		conn |= EPOLLET;
 	if (!s->down.eof && !blocked)
 		fd |= EPOLLIN;
 	if (s->up.pending.n > 0)
@@ -475,6 +477,8 @@ void pump_add(struct pump *p, struct conn *c, int fd, int witness, struct str ah
 	list_init(&s->again);
 	conn_nonblock(c, true);
 	fcntl_nonblock(fd);
+	if (mode != PUMP_BOTH)
+		conn_keep_unread(c, false);
 	if (mode == PUMP_BOTH)
 		buf_str(&s->up.pending, ahead);
 	else

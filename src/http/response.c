@@ -340,6 +340,7 @@ int reply_hijack(struct req *r, struct pump *p, const char *type, int fd, int wi
 
 struct conn *reply_take(struct req *r, const char *type, struct str *ahead, struct err *e)
 {
+	conn_keep_unread(r->conn, false);
 	if (hijack(r, type, e))
 		return NULL;
 	*ahead = buf_as_str(&r->in);

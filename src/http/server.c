@@ -288,7 +288,10 @@ static enum visit serve_request(struct server *s, struct client *c)
 	c->conn->timeout_ms = LINGER_MS;
 	request_id(&r, c->random, c->requests++);
 	seat_budget(c->conn->on_free_arg);
+	conn_keep_unread(c->conn, true);              /* a stream's client may send nothing after its request */
 	got = request_read(&r, &e);
+	if (got <= 0 || !http_header_has(&r.head, "Upgrade", "tcp"))
+		conn_keep_unread(c->conn, false);
 	if (got <= 0) {
 		then = got < 0 && e.code == ETIMEDOUT && !r.status ? PARK : CLOSE;
 	} else {
@@ -301,8 +304,10 @@ static enum visit serve_request(struct server *s, struct client *c)
 			refuse(&r, 503, &e, "too many connections to this node, or from your address; try again later");
 		} else {
 			request_answer(&r, &e);
-			if (!r.taken)
+			if (!r.taken) {
+				conn_keep_unread(c->conn, false);
 				seat_label(c->conn->on_free_arg, STR_NONE);
+			}
 			request_metrics_observe(&r);
 			if (!is_one_too_many(s, &r))
 				log_request(&r, c->peer, &e);

@@ -120,4 +120,13 @@ test_an_exec_whose_stream_ends_with_the_api_role_is_no_success() {
 	docker run -d --name dumps busybox sleep 100 >/dev/null
 	refused "connection reset" interrupted docker exec dumps sh -c 'echo half; sleep 100'
 	wait_for 20 docker rm -f dumps
+	export DOCKER_HOST=unix://$RUN/docker.sock DOCKER_TLS_VERIFY='' DOCKER_CERT_PATH=''
+	docker image inspect busybox >/dev/null 2>&1 || tar -C / -c "$(command -v busybox)" | docker import - busybox
+	docker run -d --name local busybox busybox sleep 100
+	is "$(head -c 3000000 /dev/zero | docker exec -i local busybox wc -c)" 3000000
+	refused "connection reset" interrupted docker exec local busybox sh -c 'echo half; busybox sleep 100'
+	wait_for 20 docker exec local busybox true
+	fed() { docker exec -i local busybox sh -c 'busybox cat; busybox sleep 20' <<<half; }
+	refused "connection reset" interrupted fed
+	wait_for 20 docker rm -f local
 }
