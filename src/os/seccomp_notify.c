@@ -31,11 +31,11 @@
 #define SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP 1UL
 #endif
 
-enum watched { SYSINFO, SOCKET, SOCKETPAIR, SETSOCKOPT, SOCKETCALL, WATCHED };
+enum watched { SYSINFO, SOCKET, SOCKETPAIR, SETSOCKOPT, SYNC, SYNCFS, SOCKETCALL, WATCHED };
 
 static int number_of(enum seccomp_abi abi, enum watched call)
 {
-	static const char *const names[WATCHED] = { "sysinfo", "socket", "socketpair", "setsockopt", "socketcall" };
+	static const char *const names[WATCHED] = { "sysinfo", "socket", "socketpair", "setsockopt", "sync", "syncfs", "socketcall" };
 	static int cache[ABI_COUNT][WATCHED];         /* one thread of a process comes here */
 
 	if (!cache[abi][call])
@@ -57,6 +57,8 @@ static const struct seccomp_rule rules[] = {          /* with an enum watched in
 	{ SOCKETPAIR, ASK,  ALWAYS },
 	{ SETSOCKOPT, ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_RX_RING)) },
 	{ SETSOCKOPT, ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_TX_RING)) },
+	{ SYNC,       ASK,  ALWAYS },
+	{ SYNCFS,     ASK,  ALWAYS },
 	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SOCKET)) },
 	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SOCKETPAIR)) },
 	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SETSOCKOPT)) },
@@ -114,6 +116,9 @@ static struct seccomp_call call_of(enum watched call, const __u64 arg[6])
 	switch (call) {
 	case SYSINFO:
 		return (struct seccomp_call){ .kind = CALL_SYSINFO, .address = arg[0] };
+	case SYNC:
+	case SYNCFS:
+		return (struct seccomp_call){ .kind = call == SYNC ? CALL_SYNC : CALL_SYNCFS, .fd = (int)arg[0] };
 	case SOCKETCALL:
 		return (struct seccomp_call){ .kind = CALL_MULTIPLEXED, .subcall = (int)arg[0], .address = arg[1] };
 	case SETSOCKOPT:

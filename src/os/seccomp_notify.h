@@ -1,5 +1,5 @@
-/* Answering system calls of others (seccomp_unotify(2)): those that would tell a container about the machine, and those that take
- * memory of the kernel which no control group counts.
+/* Answering system calls of others (seccomp_unotify(2)): those that would tell a container about the machine, those that take
+ * memory of the kernel which no control group counts, and those that FUSE does not pass on.
  *
  * The filter lies below whatever else is installed: for calls that it lets pass the kernel remembers so and does
  * not run it. A task can have one listener among all its filters: who wants one of his own inside gets EBUSY. */
@@ -18,6 +18,8 @@ enum seccomp_call_kind {
 	CALL_SOCKET,                                  /* socket(2), socketpair(2): all but unix sockets, IP's streams, and UDP */
 	CALL_RING,                                    /* setsockopt(2): PACKET_RX_RING, PACKET_TX_RING */
 	CALL_MULTIPLEXED,                             /* i386's socketcall(2) for any socket, socketpair or setsockopt */
+	CALL_SYNC,
+	CALL_SYNCFS,
 	CALL_HARMLESS,                                /* only from seccomp_call_unpack(): the filter passes the direct call */
 };
 
@@ -38,7 +40,7 @@ struct seccomp_call {
 	int      subcall;                             /* MULTIPLEXED: SYS_SOCKET and so on; its arguments are at `address` */
 	uint64_t room, address;                       /* in the caller's memory: of the answer; RING: of the option's value */
 	int      family, type, protocol;              /* SOCKET; the type without flags */
-	int      fd, option;                          /* RING */
+	int      fd, option;                          /* RING; the first also SYNCFS */
 };
 
 /* When the listener is readable. 1 a call, 0 none any more, -1 nobody is left who could call. */

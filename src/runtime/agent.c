@@ -213,6 +213,19 @@ static void init_wanted(int sock, struct str rec, const int *fds, size_t nfds, c
 		spawn_init(sock, &told, &given);
 }
 
+/* EINVAL: the container has no user namespace of its own. */
+static void serve_by_child(int conn, int pidfd, bool stand_in)
+{
+	struct err e;
+
+	if (proc_clone(stand_in ? 0 : CLONE_PARENT, -1, NULL, &e))
+		return;
+	fd_close_others((int[]){ conn, pidfd }, 2);
+	if (ns_enter(pidfd, CLONE_NEWNS, &e) == 0 && (ns_enter(pidfd, CLONE_NEWUSER, &e) ? e.code == EINVAL : !become_root_inside(&e)))
+		socketcall_serve(conn);
+	_exit(0);
+}
+
 static _Noreturn void agent_main(int sock, const struct runtime_spec *s, const struct start_io *io, bool stand_in)
 {
 	static _Alignas(4096) char buf[sizeof(struct agent_call) + SHIM_MSG_MAX]; /* .bss: only the pages that are used exist */
@@ -256,6 +269,8 @@ static _Noreturn void agent_main(int sock, const struct runtime_spec *s, const s
 				prctl(PR_SET_PDEATHSIG, SIGKILL); /* other rights, so it was forgotten */
 		} else if (call->kind == 'S' && inside && nfds == 1) {
 			socketcall_serve(fds[0]);
+		} else if (call->kind == 'S' && nfds == 2) {
+			serve_by_child(fds[0], fds[1], stand_in);
 		} else if (call->kind == 'X' && outside.code) {
 			reply(sock, -1, &outside);
 		} else if (call->kind == 'X' && stand_in) {
@@ -395,9 +410,9 @@ void agent_settle(struct agent *g, int pidfd)
 	fd_send(g->sock, &(struct agent_call){ .kind = 'E' }, sizeof(struct agent_call), &pidfd, 1, NULL);
 }
 
-int agent_socketcall(struct agent *g, int conn)
+int agent_socketcall(struct agent *g, int conn, int pidfd)
 {
-	return fd_send(g->sock, &(struct agent_call){ .kind = 'S' }, sizeof(struct agent_call), &conn, 1, NULL);
+	return fd_send(g->sock, &(struct agent_call){ .kind = 'S' }, sizeof(struct agent_call), (int[]){ conn, pidfd }, pidfd < 0 ? 1 : 2, NULL);
 }
 
 pid_t agent_spawn_exec(struct agent *g, const struct exec_spec *x, const struct start_io *io, int pidfd, int *fate, struct err *e)

@@ -57,7 +57,8 @@ int   agent_ask_init(struct agent *g, const struct runtime_spec *s, const struct
 pid_t agent_answer(struct agent *g, struct err *e);
 /* The container runs: the agent of a closed one (spec_is_closed()) enters it for good, or ends. */
 void agent_settle(struct agent *g, int pidfd);
-int  agent_socketcall(struct agent *g, int conn);     /* passes `conn` to socketcall_serve() in the agent; -1 with errno */
+/* Passes `conn` to socketcall_serve() in the agent. One that stays outside needs init's `pidfd`, and can only sync. -1 with errno. */
+int  agent_socketcall(struct agent *g, int conn, int pidfd);
 /* ECHILD: the agent is gone. *fate stays -1 where the process is a child of the caller; else its exit code comes there (an int), and its
  * number is not used again before the caller closes it. */
 pid_t agent_spawn_exec(struct agent *g, const struct exec_spec *x, const struct start_io *io, int pidfd, int *fate, struct err *e);

@@ -66,6 +66,28 @@ test_a_container_has_volumes_of_several_nodes() {
 	d rm -f one two both unfilled
 }
 
+test_sync_reaches_the_disk_of_the_home() {
+	local name tracer
+	synced() { grep -c 'syncfs.* = 0' "$C/calls"; }
+	until_is 40 "" servers 1
+	idle home 1 -v far:/v
+	idle closed 2 -v far:/v
+	idle open 2 -v far:/v --uts host # its agent stays outside
+	for name in closed open; do sh_in $name 'echo written >/v/f'; done
+	timeout 60 strace -f -A -o "$C/calls" -e trace=syncfs -p "$(servers 1 | xargs)" 2>"$C/strace" &
+	tracer=$!
+	until_is 10 2 grep -c attached "$C/strace"
+	for name in closed open; do
+		: >"$C/calls"
+		d exec -u 1000 $name busybox sync
+		is "$(synced)" 1 "after sync in $name"
+		sh_in $name 'busybox sync -f /v/f; busybox sync -f /tmp'
+		is "$(synced)" 2 "after syncfs in $name"
+	done
+	kill $tracer
+	d rm -f home closed open
+}
+
 test_a_shared_mapping_is_coherent_or_fails() {
 	local c
 	for c in at-home:1 away:2 next-door:2; do obedient "${c%:*}" "${c#*:}" -v mapped:/v; done

@@ -214,3 +214,16 @@ test_a_vlan() {
 	trap 'pools_clear; outside ip link del tagged' EXIT
 	second_lan tagged --interface e2e-up --vlan 5
 }
+
+# The answer fits into the server's socket, and not into the client's, which reads late.
+test_an_answer_is_whole_although_its_container_has_exited() {
+	lan 50 50
+	docker run -d --name hasty -p 80 --sysctl 'net.ipv4.tcp_wmem=4096 4000000 4000000' busybox \
+		nc -lp 80 -e head -c 1000000 /dev/zero
+	wait_for 10 eval 'docker exec hasty netstat -ltn | grep -q :80'
+	is "$(outside python3 -c 'import socket, time
+s = socket.create_connection(("192.0.2.50", 80), 5)
+time.sleep(1)
+print(len(s.makefile("rb").read()))')" 1000000
+	is "$(docker wait hasty)" 0
+}

@@ -5,6 +5,9 @@
 
 #include "codec/field.h"
 
+/* Whoever asks a served volume for this attribute has its home call syncfs(2). */
+#define SHARE_SYNC_XATTR "system.triton.sync"
+
 #define DRIVER_SHARED "tritonnfs"
 
 /* On a directory of a served volume: flock(LOCK_EX | LOCK_NB) on the home. FUSE keeps flock(2) of

@@ -238,7 +238,7 @@ static int read_output(struct shim *s, struct task *t, struct source *src)
 
 static void check_end(struct shim *s, struct task *t)
 {
-	if (t->ended || !t->exited || t->out.fd >= 0 || t->err.fd >= 0)
+	if (t->ended || !t->exited || t->out.fd >= 0 || t->err.fd >= 0 || (t->is_main && unsent_is_awaited(&s->unsent, clock_mono_ms())))
 		return;
 	t->ended = true;
 	task_ended(s, t);

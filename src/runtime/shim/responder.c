@@ -23,6 +23,7 @@
 
 struct responder {
 	struct procview *view;
+	const struct runtime_mounts *mounts;
 	int proc, main, epoll; /* main: the socket to the shim's main thread */
 	bool limited;          /* sockets are restricted; false only for operators' containers */
 	bool nests;            /* callers may be in other namespaces than the agent */
@@ -128,6 +129,8 @@ static void answer_next(struct responder *r, int listener)
 		answer_sysinfo(r, listener, &c);
 	else if (c.kind == CALL_MULTIPLEXED)
 		answer_socketcall(r, listener, &c);
+	else if (c.kind == CALL_SYNC || c.kind == CALL_SYNCFS)
+		sync_forward(r->proc, listener, &c, r->mounts, r->main);
 	else if (admit(r, listener, &c))
 		seccomp_call_continue(listener, &c);
 	if (r->delay_us)
@@ -216,6 +219,7 @@ int responder_start(struct procview *view, const struct runtime_spec *spec)
 		return -1;
 	r = (struct responder){
 		.view = view,
+		.mounts = &spec->mounts,
 		.proc = view->rt->held.proc,
 		.main = pair[1],
 		.current = -1,

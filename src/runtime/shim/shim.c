@@ -146,6 +146,15 @@ void task_ended(struct shim *s, struct task *t)
 	free(t);
 }
 
+/* Less has filled no window, and the tables of sockets take a millisecond to read. */
+static bool has_sent_much(const struct net_stats_list *nets)
+{
+	for (size_t i = 0; i < nets->n; i++)
+		if (nets->v[i].tx_bytes > 2048)
+			return true;
+	return false;
+}
+
 void task_exited(struct shim *s, struct task *t, int code)
 {
 	t->exited = true;
@@ -154,6 +163,8 @@ void task_exited(struct shim *s, struct task *t, int code)
 	if (t->is_main) {
 		net_dev_read(&s->used_arena, s->net_dev, &s->used.nets);
 		s->used.ended.ns = t->exit_ns;
+		if (code == 128 + SIGKILL || !has_sent_much(&s->used.nets))
+			unsent_close(&s->unsent);
 		fd_close(&s->net_dev);
 		tmpfs_release(s->tmpfs);
 		fd_close(&s->agent.sock);             /* the agent goes: it holds what the container's end gives back */
@@ -334,6 +345,7 @@ int shim_run(const struct shim_start *st, struct err *e)
 	s->used.started = ev.used.started = ev.time;
 	snprintf(net_dev, sizeof net_dev, "%d/net/dev", (int)st->pid);
 	s->net_dev = st->spec->net == NET_OWN ? openat(st->rt->held.proc, net_dev, O_RDONLY | O_CLOEXEC) : -1;
+	s->unsent = unsent_open(st->rt->held.proc, st->spec->net == NET_OWN ? st->pid : 0);
 	if (shim_open(s, e))
 		return -1;
 	s->main = (struct task){ .is_main = true, .tty = st->spec->tty, .stdin_once = st->spec->stdin_once, .pid = st->pid,

@@ -11,6 +11,7 @@
 #include "runtime/jsonlog.h"
 #include "runtime/parts.h"
 #include "runtime/shim/call.h"
+#include "runtime/shim/unsent.h"
 
 #include <pthread.h>
 
@@ -94,6 +95,7 @@ struct shim {
 	struct guest_sockets *sockets;
 	pthread_t       last;                         /* lets them go, if `leaving` */
 	bool            leaving;
+	struct unsent   unsent;
 	int             net_dev;                      /* /proc/<init>/net/dev: holds its network namespace until the counters were read; -1 */
 	struct run_figures used;
 	struct arena    used_arena;

@@ -1,15 +1,20 @@
 #include "runtime/shim/socketcall.h"
 
+#include "model/volume/share.h"
 #include "os/caps.h"
 #include "os/fd.h"
 #include "os/path.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <linux/net.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/xattr.h>
 
 #define STATUS_MAX (16 << 10)
 
@@ -119,7 +124,52 @@ void socketcall_forward(int proc, int listener, const struct seccomp_call *direc
 		seccomp_call_answer(proc, listener, direct, NULL, 0, error ? -error : fds[0]);
 }
 
+static int sync_ask(int relay, struct str path, int fd)
+{
+	struct socketcall call = { 0 };
+	struct reply r;
+
+	bytes_copy(call.value, path.p, str_head(path, sizeof call.value - 1).n);
+	r = ask_agent(relay, &call, fd);
+	reply_release(&r);
+	return r.error;
+}
+
+void sync_forward(int proc, int listener, const struct seccomp_call *c,
+                  const struct runtime_mounts *mounts, int relay)
+{
+	auto_fd fd = -1;
+	bool any = false;
+
+	for (const struct runtime_mount *m = mounts->v; m < mounts->v + mounts->n; m++) {
+		if (m->kind != MOUNT_SERVED || m->read_only)
+			continue;
+		any = true;
+		if (c->kind == CALL_SYNC)
+			sync_ask(relay, m->target, -1);
+	}
+	if (any && c->kind == CALL_SYNCFS && (fd = seccomp_call_fd(proc, listener, c)) >= 0 &&
+	    sync_ask(relay, STR_NONE, fd))
+		seccomp_call_answer(proc, listener, c, NULL, 0, -EIO);
+	else
+		seccomp_call_continue(listener, c);
+}
+
 /* --- the agent --- */
+
+/* Returns 0 or an errno. The first call sends the dirty pages of mappings. An older home lacks the
+ * attribute. */
+static int served_sync(int fd)
+{
+	struct statfs fs;
+
+	if (fstatfs(fd, &fs))
+		return errno;
+	if (fs.f_type != FUSE_SUPER_MAGIC ||
+	    (!syncfs(fd) && fgetxattr(fd, SHARE_SYNC_XATTR, NULL, 0) >= 0))
+		return 0;
+	return errno == ENOTSUP || errno == ENODATA ? 0 : errno;
+}
 
 /* Through the 32-bit entry, so that the kernel reads the value in its 32-bit layout. A pointer in
  * the value leads nowhere: this program is position independent and has nothing else below 4 GiB.
@@ -153,6 +203,8 @@ static struct reply perform(const struct socketcall *call, int sock)
 	int family = (int)call->args[0], type = (int)call->args[1], protocol = (int)call->args[2];
 	struct reply r = { 0 };
 
+	if (!call->subcall)
+		return (struct reply){ .error = served_sync(sock) };
 	if (call->subcall == SYS_SETSOCKOPT)
 		return (struct reply){ .error = setsockopt_i386(sock, call) };
 	if (call->subcall == SYS_SOCKETPAIR) {
@@ -176,6 +228,8 @@ void socketcall_serve(int conn)
 	if (fd_recv(conn, &call, sizeof call, &sock, &nfds, NULL) != sizeof call ||
 	    caps_get(&own, NULL))
 		return;
+	if (!call.subcall && sock < 0)
+		sock = open(call.value, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
 	lowered = own;
 	lowered.effective &= call.net_raw ? CAP_BIT(NET_RAW) : 0;
 	r = caps_set(&lowered, NULL) ? (struct reply){ .error = ENOBUFS } : perform(&call, sock);

@@ -5,16 +5,20 @@
  * cgroups, and uses no capability that the caller lacks.
  *
  * Two differences remain: an option whose value holds a pointer (SO_ATTACH_FILTER) fails with
- * EFAULT, and SO_PEERCRED of a socket pair names the agent. */
+ * EFAULT, and SO_PEERCRED of a socket pair names the agent.
+ *
+ * The agent also has the home of a served volume follow a sync(2) or syncfs(2), since FUSE does not
+ * pass those on, and admits only processes of the container's user namespace. */
 #ifndef RUNTIME_SHIM_SOCKETCALL_H
 #define RUNTIME_SHIM_SOCKETCALL_H
 
 #include "os/seccomp_notify.h"
+#include "runtime/runtime.h"
 
 #define SOCKETCALL_VALUE_MAX 1024 /* bytes of an option's value; EINVAL above that */
 
 struct socketcall {
-	int subcall; /* SYS_SOCKET, SYS_SOCKETPAIR or SYS_SETSOCKOPT */
+	int subcall; /* SYS_SOCKET, SYS_SOCKETPAIR, SYS_SETSOCKOPT; 0: sync the path in `value` */
 	int nr;      /* of the direct call */
 	uint32_t args[SOCKETCALL_ARGS];
 	bool net_raw; /* the caller has CAP_NET_RAW */
@@ -26,6 +30,10 @@ struct socketcall {
  * socketcall_serve() or be closed. Blocks. */
 void socketcall_forward(int proc, int listener, const struct seccomp_call *direct,
                         struct socketcall *call, int relay);
+
+/* The same for a CALL_SYNC or CALL_SYNCFS, which the kernel then makes too. */
+void sync_forward(int proc, int listener, const struct seccomp_call *c,
+                  const struct runtime_mounts *mounts, int relay);
 
 /* In an agent that has entered its container: serves the one request that is waiting on `conn`. */
 void socketcall_serve(int conn);

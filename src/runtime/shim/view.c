@@ -1,5 +1,6 @@
 /* Seccomp listeners wait in the shim's loop until their first call, and then move to the responder thread (responder.h). */
 #include "runtime/shim/shim.h"
+#include "runtime/held.h"
 #include "os/fd.h"
 #include "os/seccomp_notify.h"
 #include "runtime/shim/responder.h"
@@ -18,7 +19,7 @@ static void relay_to_agent(struct shim *s, struct source *src, uint32_t events)
 	(void)events;
 	if (fd_recv(src->fd, &byte, 1, &conn, &nfds, NULL) <= 0 || nfds != 1 || s->main.exited)
 		return;
-	if (agent_socketcall(&s->agent, conn) && errno == EPIPE)
+	if (agent_socketcall(&s->agent, conn, spec_is_closed(s->spec) ? -1 : s->pidfd) && errno == EPIPE)
 		fd_close(&s->agent.sock);
 	if (s->agent.sock < 0)
 		shim_conn_broadcast(s, &(struct runtime_event){ .kind = EVENT_HELPER_GONE, .id = str_of(s->id), .gen = s->spec->gen });

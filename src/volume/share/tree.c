@@ -2,6 +2,7 @@
  * that the descriptor names, even a symbolic link, so none is followed. */
 #include "volume/share/server.h"
 
+#include "model/volume/share.h"
 #include "os/fd.h"
 
 #include <fcntl.h>
@@ -249,9 +250,14 @@ ssize_t share_getxattr(struct share_request *r)
 	const struct fuse_getxattr_in *in = r->in;
 	struct fuse_getxattr_out *out = r->out;
 	size_t room = MIN(in->size, SHARE_IO_MAX);
-	ssize_t n = r->names[0] ? getxattr(r->link, r->names[0], r->out, room)
-	                        : listxattr(r->link, r->out, room);
+	ssize_t n;
 
+	if (!r->names[0])
+		n = listxattr(r->link, r->out, room);
+	else if (strcmp(r->names[0], SHARE_SYNC_XATTR) == 0)
+		n = syncfs(r->s->root);
+	else
+		n = getxattr(r->link, r->names[0], r->out, room);
 	if (n < 0 || room)
 		return n;
 	*out = (struct fuse_getxattr_out){ .size = (uint32_t)n };
