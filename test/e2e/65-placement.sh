@@ -40,6 +40,7 @@ test_constraints_on_labels_of_nodes() {
 	node label "$me" disk=ssd >/dev/null
 	has "$(node list)" "disk=ssd"
 	has_not "$(docker run --rm -e constraint:disk==ssd -e constraint:node!=other busybox env)" constraint
+	has "$(api POST /containers/create -d '{"Image":"busybox","Env":["constraint:disk!=ssd","constraint:disk!=hdd"]}')" "does not meet"
 	is "$(docker run --rm -e constraint:disk==s* -e A=1 busybox sh -c 'echo $A')" 1
 	is "$(docker run --rm --label 'com.docker.swarm.constraints=["disk==/^ss?d$/"]' busybox echo yes)" yes
 	refused "of 1 node 1 does not meet its constraints" docker run --rm -e constraint:disk==hdd busybox true

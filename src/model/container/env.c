@@ -15,6 +15,8 @@ struct strs env_merge(struct arena *a, const struct strs *l, const struct strs *
 			if (!entry.n)
 				continue;
 			str_cut(entry, '=', &key, &val);
+			if (str_ends(key, STR("!"))) /* a rule, such as constraint:node!=n1 */
+				key = entry;
 			place = map_get(&places, key);
 			if (!place)
 				map_put(&places, key, place = &out.v[out.n++]);
