@@ -71,13 +71,17 @@ bool docker_has_context(struct arena *a, struct str login)
 	return context_file(a, &(struct profile){ .account = login }, "meta", "meta.json").n;
 }
 
+bool docker_context_leads_to(struct arena *a, const struct profile *p, struct str endpoint)
+{
+	return str_contains(context_file(a, p, "meta", "meta.json"),
+	                    arena_printf(a, "\"%.*s\"", STR_ARG(endpoint)).p);
+}
+
 bool docker_context_is_stale(struct arena *a, const struct profile *p)
 {
-	struct str meta = context_file(a, p, "meta", "meta.json");
-	struct str host = arena_printf(a, "\"%.*s\"", STR_ARG(p->docker_host));
-
-	return meta.n && !(str_contains(meta, host.p) && has_copy(a, p, "ca.pem") &&
-	                   has_copy(a, p, "cert.pem"));
+	return docker_has_context(a, p->account) &&
+	       !(docker_context_leads_to(a, p, p->docker_host) && has_copy(a, p, "ca.pem") &&
+	         has_copy(a, p, "cert.pem"));
 }
 
 bool docker_context_write(struct arena *a, const struct profile *p)

@@ -10,6 +10,7 @@
 bool docker_uses_login(struct arena *a, struct str login);
 
 bool docker_has_context(struct arena *a, struct str login);
+bool docker_context_leads_to(struct arena *a, const struct profile *p, struct str endpoint);
 
 /* A context has copies of the profile's address and files. False if there is none. */
 bool docker_context_is_stale(struct arena *a, const struct profile *p);

@@ -7,11 +7,12 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#define CONNECT_MS   3000 /* for a node that is silent, if there is another to try */
-#define HANDSHAKE_MS 10000
-#define FETCH_MS     2000 /* without a quorum, the command's own request says why it fails */
-#define GLANCE_MS    1500 /* a shell may wait for it at each start */
-#define REFRESH_S    600
+#define CONNECT_MS     3000 /* for a node that is silent, if there is another to try */
+#define HANDSHAKE_MS   10000
+#define FETCH_MS       2000 /* without a quorum, the command's own request says why it fails */
+#define GLANCE_MS      1500 /* a shell may wait for it at each start */
+#define SECOND_LOOK_MS 500
+#define REFRESH_S      600
 
 bool managers_fetch(struct http_client *http, struct arena *a, struct strs *out)
 {
@@ -138,16 +139,51 @@ static bool try_endpoint(struct admin *c, struct str endpoint, const struct url 
 	return http_client_connect(&c->http, &ignored) == 0;
 }
 
+/* Private addresses come last. After a power cut, one may answer only because the servers have come
+ * up while the better ones were tried. */
+static bool try_better(struct admin *c, const struct profile *p, size_t found,
+                       const struct url *failed)
+{
+	const int connect_ms = c->http.connect_ms;
+	bool is_connected = false;
+
+	http_client_release(&c->http);
+	c->http.connect_ms = SECOND_LOOK_MS;
+	for (size_t i = 0; !is_connected && i < found; i++)
+		is_connected = try_endpoint(c, p->managers.v[i], failed);
+	c->http.connect_ms = connect_ms;
+	return is_connected || try_endpoint(c, p->managers.v[found], failed);
+}
+
 static bool try_others(struct admin *c, const struct profile *p)
 {
 	const struct url first = { .host = c->http.host, .port = c->http.port };
 
 	for (size_t i = 0; i < p->managers.n; i++)
-		if (try_endpoint(c, p->managers.v[i], &first))
+		if (try_endpoint(c, p->managers.v[i], &first) &&
+		    (i < 2 || try_better(c, p, i, &first)))
 			return true;
 	c->http.host = first.host;
 	c->http.port = first.port;
 	return false;
+}
+
+/* Only a context that has followed to another manager, and not one that its owner has changed. */
+static void contexts_return(struct arena *a, const struct profile *answered)
+{
+	struct strs logins = answered->managers.n > 1 ? profile_list(a) : (struct strs){ 0 };
+	struct profile p;
+
+	for (size_t i = 0; i < logins.n; i++) {
+		if (!docker_has_context(a, logins.v[i]) ||
+		    profile_load(a, logins.v[i].p, &p, NULL) ||
+		    !str_eq(p.docker_host, answered->docker_host) ||
+		    docker_context_leads_to(a, &p, p.docker_host))
+			continue;
+		for (size_t k = 0; k < answered->managers.n; k++)
+			if (docker_context_leads_to(a, &p, answered->managers.v[k]))
+				docker_context_mend(a, &p);
+	}
 }
 
 static int connect_any(struct admin *c, const struct profile *p, struct err *e)
@@ -158,8 +194,10 @@ static int connect_any(struct admin *c, const struct profile *p, struct err *e)
 		c->http.connect_ms = CONNECT_MS;
 		c->http.handshake_ms = HANDSHAKE_MS;
 	}
-	if (http_client_connect(&c->http, e) == 0)
+	if (http_client_connect(&c->http, e) == 0) {
+		contexts_return(&c->arena, p);
 		return 0;
+	}
 	if (!try_others(c, p))
 		return -1;
 	fprintf(stderr, "triton: warning: %.*s does not answer; using %.*s\n", STR_ARG(first),

@@ -170,11 +170,12 @@ test_a_restore_fails_if_a_service_stays_down() {
 	world_create 1 2
 	triton_install --yes $N1
 	deploy service create -q --name pinned --constraint node.hostname==n1 --init busybox sleep 1d
+	t accesskey add --account deploy
 	triton_install --yes --backup $BUCKET $N1
 	servers_lose 1
 	out=$(triton_install --yes --restore $BUCKET $N2 2>&1 || echo "status $?")
 	has "$out" "these services do not run: deploy/pinned" "The change of servers is complete." "status 1"
-	has "$out" "account deploy gets in with the key"
+	has "$out" "account deploy gets in with the key" "account deploy gets in with the S3 key deploy_"
 }
 
 context_host() { laptop docker context inspect -f '{{.Endpoints.docker.Host}}' triton-deploy; }
@@ -189,6 +190,13 @@ test_the_laptop_follows_the_nodes() {
 	server 1 triton datacenter rotate
 	triton_install --yes $N1
 	deploy ps
+
+	server_off 1
+	until_ok 20 t account list
+	[[ $(context_host) = tcp://198.51.100.[23]:2376 ]]
+	server_boot 1
+	until_ok 20 eval 't account list && [ "$(context_host)" = tcp://198.51.100.1:2376 ]'
+	until_ok 20 eval '[[ $(t node list) != *lost* ]]'
 
 	refused 'there is no node "n8"' triton_install --yes --remove n8 --remove n9 $N1
 	has "$out" 'there is no node "n9"'

@@ -4,6 +4,7 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
+#include "model/account/accesskey.h"
 #include "model/account/account.h"
 #include "model/account/rbac.h"
 #include "model/backup/backup_summary.h"
@@ -23,12 +24,14 @@ struct reading {
 	struct door door;
 	struct rbac_entries users;
 	LIST_OF(struct account_key) keys;
+	struct accesskeys s3_keys;
 };
 
 static int access_note(struct reading *r, struct str key, struct str val, struct err *e)
 {
 	struct account_key k = { 0 };
 	struct rbac_entry user = { 0 };
+	struct accesskey s3 = { 0 };
 
 	if (str_starts(key, STR(KEY_USER "/"))) {
 		if (rec_decode(r->a, arena_str(r->a, val), rbac_entry_fields, &user, e))
@@ -39,22 +42,33 @@ static int access_note(struct reading *r, struct str key, struct str val, struct
 		if (rec_decode(r->a, arena_str(r->a, val), account_key_fields, &k, e))
 			return -1;
 		ARENA_APPEND(r->a, &r->keys, k);
+	} else if (str_starts(key, STR(KEY_ACCESSKEY "/"))) {
+		if (rec_decode(r->a, arena_str(r->a, val), accesskey_public_fields, &s3, e))
+			return -1;
+		ARENA_APPEND(r->a, &r->s3_keys, s3);
 	}
 	return 0;
 }
 
+static void entrant_add(struct reading *r, struct str account, struct str user_id, struct str key)
+{
+	const struct rbac_entry *user = FIND_BY(&r->users, id, user_id);
+	struct str who = user ? arena_printf(r->a, "user %.*s of ", STR_ARG(user->name)) : STR("");
+
+	strs_add(r->a, &r->out.keys,
+	         arena_printf(r->a, "%saccount %.*s gets in with the %s", who.p, STR_ARG(account),
+	                      key.p));
+}
+
 static void keys_describe(struct reading *r)
 {
-	for (const struct account_key *k = r->keys.v; k < r->keys.v + r->keys.n; k++) {
-		const struct rbac_entry *user = FIND_BY(&r->users, id, k->user);
-		struct str who =
-			user ? arena_printf(r->a, "user %.*s of ", STR_ARG(user->name)) : STR("");
-
-		strs_add(r->a, &r->out.keys,
-		         arena_printf(r->a, "%saccount %.*s gets in with the key %.*s (%.*s)",
-		                      who.p, STR_ARG(k->account), STR_ARG(k->name),
-		                      STR_ARG(k->sha256)));
-	}
+	for (const struct account_key *k = r->keys.v; k < r->keys.v + r->keys.n; k++)
+		entrant_add(r, k->account, k->user,
+		            arena_printf(r->a, "key %.*s (%.*s)", STR_ARG(k->name),
+		                         STR_ARG(k->sha256)));
+	for (const struct accesskey *k = r->s3_keys.v; k < r->s3_keys.v + r->s3_keys.n; k++)
+		entrant_add(r, accesskey_login(k->id), k->user,
+		            arena_printf(r->a, "S3 key %.*s", STR_ARG(k->id)));
 }
 
 static int record_note(void *ctx, struct str key, struct str val, struct err *e)
