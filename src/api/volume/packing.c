@@ -25,6 +25,7 @@ struct run {
 	bool tracks;      /* a pass reads only the pages that have changed since the one before */
 	int64_t bound_ms; /* of this pause, if another may follow; or 0 */
 	bool may_repeat;  /* the packer may answer PACK_FINISH by asking for more passes */
+	bool may_trust;   /* it may look at old files after the pause, since a round may follow */
 	bool changed;     /* its last pass has found that something may have */
 	bool rests;       /* it is not frozen, but looked at again afterwards */
 	bool is_awaited;  /* with the answer to its frozen pass */
@@ -145,6 +146,7 @@ static int order_send(struct run *run, enum pack_order order, struct err *e)
 	struct copy_frame f = { .type = COPY_PASS, .count = order, .patched = run->may_repeat };
 	struct freezer *freezer = &run->p->freezer;
 
+	f.mode = run->may_trust;
 	if (freezer->count) /* after the thaw it would read for nothing */
 		f.size = MAX(freezer->began_ms + (run->bound_ms ?: freezer_limit_ms(freezer)) -
 		                     clock_mono_ms(),
@@ -430,9 +432,10 @@ static int reach_instant(const struct runs *all, struct err *e)
 	return has_stirred ? pause_make(all, e) : 0;
 }
 
-static int round_make(const struct runs *all, struct err *e)
+static int round_make(const struct runs *all, bool may_repeat, struct err *e)
 {
 	EACH_RUN (run, all) {
+		run->may_trust = may_repeat;
 		run->pause_ms = 0;
 		if (converge(run, e) < 0)
 			return blame(run);
@@ -455,15 +458,14 @@ static bool can_confirm(const struct transfer *t)
 }
 
 /* A packer that cannot confirm its tracking, as on a disk that is never idle, reads whole files in
- * a second round. That is one for all, so none finishes before each has been asked. Returns whether
- * it is needed, or -1. */
+ * a second round. One whose old files have changed looks at them in its pause then. That round is
+ * one for all, so none finishes before each has been asked. Returns whether it is needed, or -1. */
 static int confirm(const struct runs *all, struct err *e)
 {
 	int doubts = 0, rc;
 
 	EACH_RUN (run, all) {
-		rc = run->p->tracked && can_confirm(&run->p->transfer) ? order(run, PACK_CONFIRM, e)
-		                                                       : 0;
+		rc = can_confirm(&run->p->transfer) ? order(run, PACK_CONFIRM, e) : 0;
 		if (rc < 0)
 			return blame(run);
 		doubts |= rc;
@@ -513,9 +515,9 @@ int packings_run(struct packing *const *packings, size_t count, struct err *e)
 		run->stream.from = (struct source){ stream_read, &run->p->transfer };
 		rc = rc ?: run_open(run, e);
 	}
-	rc = rc ?: round_make(&all, e) ?: finish(&all, true, e);
+	rc = rc ?: round_make(&all, true, e) ?: finish(&all, true, e);
 	if (rc > 0)
-		rc = round_make(&all, e) ?: finish(&all, false, e);
+		rc = round_make(&all, false, e) ?: finish(&all, false, e);
 	EACH_RUN (run, &all) {
 		struct packing *p = run->p;
 

@@ -282,6 +282,38 @@ int packer_put_block(struct packer *p, const struct manifest_stack *s, struct er
 	return 0;
 }
 
+int64_t packer_position(struct packer *p, struct err *e)
+{
+	return blocks_flush(p, e) ? -1 : lseek(p->out.fd, 0, SEEK_CUR) + (int64_t)p->out.out.n;
+}
+
+void packer_seek_old(struct packer *p, int64_t offset)
+{
+	lseek(p->files.manifests[0], offset, SEEK_SET);
+	p->old.stream.from = source_of_fd(&p->files.manifests[0]);
+	p->old.stream.in.n = p->old.stream.consumed = 0;
+}
+
+int packer_put_old(struct packer *p, int64_t from, int64_t to, struct err *e)
+{
+	struct copy_stream *in = &p->old.stream;
+	const int64_t held_from = lseek(p->files.manifests[0], 0, SEEK_CUR) - (int64_t)in->in.n;
+
+	if (copy_stream_flush(&p->out, e))
+		return scratch_failed(e);
+	for (ssize_t n; from < to; from += n) {
+		n = MIN(COPY_BLOCK, to - from);
+		if (pread(p->files.manifests[0], p->block, (size_t)n, from) != n ||
+		    fd_write_all(p->out.fd, p->block, (size_t)n))
+			return scratch_failed(e);
+	}
+	if (to - held_from <= (int64_t)in->in.n)
+		in->consumed = (size_t)(to - held_from);
+	else
+		packer_seek_old(p, to);
+	return manifest_next_entry(&p->old, e);
+}
+
 static struct source newest_manifest(const struct packer *p)
 {
 	lseek(p->files.manifests[0], 0, SEEK_SET);
@@ -318,11 +350,13 @@ static int pass(struct packer *p, int (*fill)(struct packer *, struct err *), st
 	p->any_patched = false;
 	p->out.fd = p->files.manifests[1];
 	sha256_init(&p->digest);
+	spans_pass_begin(&p->spans);
 	if (scratch_empty(p->out.fd, e) || old_open(p, e) ||
 	    out_put(p, &(struct copy_frame){ .type = COPY_BEGIN }, e) || fill(p, e) ||
 	    entries_close(p, 0, e))
 		return -1;
 	sha256_end(&p->digest, p->copy->digest);
+	spans_pass_end(&p->spans);
 	p->files.manifests[1] = p->files.manifests[0];
 	p->files.manifests[0] = p->out.fd;
 	p->copy->progress.total = p->bytes;
@@ -367,7 +401,8 @@ static void tracking_begin(struct packer *p)
 static bool is_confirmed(struct packer *p)
 {
 	tracking_confirm(&p->copy->tracking);
-	return p->copy->tracking.doubts == p->doubts || !p->any_patched || p->was_given_up;
+	return p->was_given_up ||
+	       (!p->spans.were_wrong && (p->copy->tracking.doubts == p->doubts || !p->any_patched));
 }
 
 /* Replaces PACK_FINISH with its refusal. Further passes read the files in doubt whole. */
@@ -458,7 +493,7 @@ static int finish(struct packer *p, struct err *e)
 	struct pack_use *use;
 
 	tracking_end(p, &begin);
-	if (((p->holds_clones || p->was_given_up || p->shelf.runs.n) &&
+	if (((p->holds_clones || p->was_given_up || p->shelf.runs.n || p->spans.any_copied) &&
 	     pass(p, packer_rewrite, e)) ||
 	    pack_send(p, e))
 		return -1;
@@ -508,6 +543,8 @@ static int walk(struct packer *p, struct copy_frame *f, struct err *e)
 	p->order = p->rehearses ? PACK_LIVE : (enum pack_order)f->count;
 	p->deadline_ms = f->size > 0 ? began_ms + MIN(f->size, INT32_MAX) : 0;
 	p->live_only_ms = 0;
+	p->spans.trusts = f->mode && p->order != PACK_LIVE;
+	p->spans.stirred &= p->order != PACK_LIVE;
 	rc = walk_until_sure(p, e);
 	p->deadline_ms = 0;
 	if (rc && e->code != ETIME)
@@ -542,9 +579,13 @@ static int obey(struct packer *p, struct err *e)
 
 	if (previous_receive(p, &f, e) || previous_load(p, e))
 		return -1;
-	for (; f.count != PACK_FINISH || !is_confirmed(p); p->passes++)
-		if (answer(p, &f, e) || copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
+	for (; f.count != PACK_FINISH || !is_confirmed(p); p->passes++) {
+		if (answer(p, &f, e) || copy_stream_send(s, &f, e))
 			return -1;
+		spans_check(p);
+		if (copy_stream_get(s, &f, e))
+			return -1;
+	}
 	p->order = PACK_FINISH;
 	return finish(p, e);
 }
@@ -587,6 +628,7 @@ int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e)
 	buf_release(&p.blocks);
 	map_release(&p.packs);
 	map_release(&p.slots);
+	spans_release(&p.spans);
 	shelf_reader_release(&p.shelved);
 	arena_release(&p.shelf.arena);
 	arena_release(&p.scratch);

@@ -9,14 +9,17 @@
  *                  is of another chain, whose mark at the tracker it must leave alone
  *   COPY_BLOCKS    optionally again, with mode: 1, for packs that the caller lends, and keeps
  * anyway COPY_DATA      the previous manifest, in pieces; it is ignored if it is not whole
- *   COPY_PASS      count: enum pack_order; size: the ms after which it is given up, or 0
+ *   COPY_PASS      count: enum pack_order; size: the ms after which it is given up, or 0;
+ *                  mode: 1 if a frozen pass may look at files that have long been unchanged only
+ *                  after its answer (volume/copy/spans.h). If one has changed, it is not confirmed
  *
  * It receives:
  *   COPY_BUSY      size, offset: bytes of files, in all and so far
  *   COPY_PACK      rdev: its id; size. So many bytes follow as COPY_DATA
  *   COPY_BORROW    in a live pass, for `size` bytes at `offset` of the lent pack `rdev`. The answer
  *                  is a COPY_DATA, which is empty if they cannot be read
- *   COPY_VERIFIED  ends a pass. data: the digest; count: 0 if nothing can have changed since the
+ *   COPY_VERIFIED  ends a pass. data: the digest, which is void except after PACK_FROZEN_READ;
+ *                  count: 0 if nothing can have changed since the
  *                  pass before, so that the manifest is of one instant without any freeze; size: of
  *                  a live pass, the ms spent on what a frozen one would do too; offset: 1 if it
  *                  was given up, which leaves the manifest of the pass before; mode: enum tracking;
@@ -24,7 +27,7 @@
  *
  * PACK_FINISH is answered with the last packs, COPY_BLOCKS with the packs in use, COPY_END (size:
  * of the archive; count: 0 if the manifest is the previous one), and the manifest as pack 0. If
- * the tracked writes cannot be confirmed, it fails. With `patched`, it is then answered with a
+ * the last pass cannot be confirmed, it fails. With `patched`, it is then answered with a
  * COPY_VERIFIED instead, and the caller must make its passes and its freeze again. */
 #ifndef VOLUME_COPY_PACK_H
 #define VOLUME_COPY_PACK_H
@@ -37,8 +40,7 @@
 enum pack_order {
 	PACK_LIVE = 1,
 	/* These two send no pack, so they never wait for the network. The first clones the files
-	 * that have changed, where it can, and leaves them for PACK_FINISH to read. Its digest is
-	 * void. */
+	 * that have changed, where it can, and leaves them for PACK_FINISH to read. */
 	PACK_FROZEN,
 	PACK_FROZEN_READ,
 	PACK_FINISH,

@@ -388,6 +388,12 @@ static int put_inode(struct packer *p, struct copy_frame f, int dir, struct stat
 	int rc = is_dir || (is_file && !known) ? copy_reopen(dir, name, st, &fd, e) : 0;
 
 	p->changes += !known;
+	if (had && !known)
+		span_note_change(p);
+	if (is_file && known && !f.run && !f.version && !f.patched && f.size <= WAIT_BYTES
+	            ? span_extend(p, dir, f.path, st, e)
+	            : span_close(p, e))
+		return -1;
 	if (!rc && !known && !is_file)
 		rc = describe(p, &f, dir, fd, st, e);
 	if (rc || (had && !alike && manifest_skip(&p->old, e)))
@@ -419,7 +425,11 @@ static int put_name(struct packer *p, struct copy_frame f, int dir, struct err *
 	if (first) {
 		f.data = str_of(first);
 		p->changes += !had || p->old.frame.mode || !str_eq(p->old.frame.data, f.data);
-		return had && manifest_skip(&p->old, e) ? -1 : packer_put_entry(p, &f, e);
+		if (had)
+			span_note_change(p);
+		if (span_close(p, e) || (had && manifest_skip(&p->old, e)))
+			return -1;
+		return packer_put_entry(p, &f, e);
 	}
 	rc = put_inode(p, f, dir, &st, had, e);
 	if (!rc && linked)
@@ -432,9 +442,11 @@ static int put_name(struct packer *p, struct copy_frame f, int dir, struct err *
 static int skip_removed(struct packer *p, int64_t depth, const struct str *name, struct err *e)
 {
 	for (; manifest_is_at(&p->old, depth) && (!name || str_cmp(p->old.frame.path, *name) < 0);
-	     p->changes++)
+	     p->changes++) {
+		span_note_change(p);
 		if (manifest_skip(&p->old, e))
 			return -1;
+	}
 	return 0;
 }
 
@@ -447,25 +459,34 @@ static int put_children(struct packer *p, int fd, int64_t depth, struct err *e)
 
 	if (path_list(&a, fd, ".", &names, e) && e->code != ENOENT)
 		return -1;
-	for (const struct str *name = names.v; name < names.v + names.n; name++) {
+	for (struct str *name = names.v, *end = name + names.n; name < end; name++) {
 		const struct copy_frame f = { .type = COPY_ENTRY, .count = depth, .path = *name };
 		int rc;
 
 		if (depth == 1 && strs_has(&p->copy->trees->skip, *name))
 			continue;
+		rc = skip_removed(p, depth, name, e);
+		if (!rc && manifest_is_at(&p->old, depth) && str_eq(p->old.frame.path, *name))
+			rc = span_copy(p, fd, (struct strs){ name, (size_t)(end - name) }, e);
+		if (rc < 0 || (rc && packer_report(p, e)))
+			return -1;
+		if (rc) {
+			name += rc - 1;
+			continue;
+		}
 		arena_reset(&p->scratch, COPY_BLOCK);
 		buf_char(&p->path, '/');
 		buf_str(&p->path, *name);
 		if (!buf_ok(&p->path))
 			return err_set(e, ENAMETOOLONG, "a path is longer than %d bytes",
 			               COPY_PATH_MAX);
-		rc = skip_removed(p, depth, name, e) ?: put_name(p, f, fd, e);
+		rc = put_name(p, f, fd, e);
 		if (rc < 0 || packer_report(p, e))
 			return -1;
 		p->changes += rc == VANISHED;
 		p->path.n = parent;
 	}
-	return skip_removed(p, depth, NULL, e);
+	return span_close(p, e) ?: skip_removed(p, depth, NULL, e);
 }
 
 int packer_walk(struct packer *p, struct err *e)

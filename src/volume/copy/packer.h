@@ -6,6 +6,7 @@
 #include "volume/copy/pack.h"
 #include "volume/copy/parts.h"
 #include "volume/copy/shelf.h"
+#include "volume/copy/spans.h"
 
 #include <sys/statfs.h>
 
@@ -36,6 +37,8 @@ struct packer {
 	uint64_t slots_end;
 	int64_t cloned_bytes; /* of the files that have been cloned under a quota */
 
+	struct spans spans;
+
 	struct shelf shelf;
 	struct shelf_reader shelved; /* the blocks of the old entry, if it has a run */
 	struct shelf_run *shelving;  /* gets the blocks of the last entry; may be NULL */
@@ -60,6 +63,11 @@ struct packer {
 
 int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct err *e);
 int packer_put_block(struct packer *p, const struct manifest_stack *s, struct err *e);
+/* Between entries: the offset in the next manifest, or -1. */
+int64_t packer_position(struct packer *p, struct err *e);
+void packer_seek_old(struct packer *p, int64_t offset); /* then p->old.stream reads from there */
+/* Puts these entries of the old manifest as they are, and takes p->old to the one behind. */
+int packer_put_old(struct packer *p, int64_t from, int64_t to, struct err *e);
 /* Whether the next manifest may refer to that block's place. */
 bool packer_can_keep(const struct packer *p, const struct manifest_block *b);
 /* Loads a block of full length into p->block. 0: its pack is not lent, or has other bytes. */

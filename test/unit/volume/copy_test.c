@@ -336,13 +336,14 @@ TEST(a_session_without_trees_succeeds_and_takes_no_files)
 struct snapshot {
 	struct str manifest, packs; /* the latter as struct pack */
 	int64_t size, stored, read, passes;
-	bool unchanged, given_up;
+	bool unchanged, given_up, repeated;
 };
 
 static struct map packs;             /* id -> struct buf */
 static void (*between_passes)(void); /* may be NULL */
 static int more_live_passes;
 static int frozen_limit_ms;
+static bool trusts; /* the first frozen pass */
 
 static int scratch_file(void)
 {
@@ -364,7 +365,8 @@ static int64_t order(struct copy_stream *s, enum pack_order what, struct snapsho
 {
 	struct copy_frame f = { .type = COPY_PASS,
 		                .count = what,
-		                .size = what == PACK_FROZEN ? frozen_limit_ms : 0 };
+		                .size = what == PACK_FROZEN ? frozen_limit_ms : 0,
+		                .mode = trusts && !out->repeated };
 
 	REQUIRE_OK(copy_stream_send(s, &f, &e), e);
 	for (;;) {
@@ -429,6 +431,8 @@ static struct snapshot snapshot_after(struct snapshot previous)
 			between_passes();
 		order(&stream, PACK_FROZEN, &s);
 		s.passes++;
+		if (trusts && (s.repeated = order(&stream, PACK_CONFIRM, &s)))
+			order(&stream, PACK_FROZEN, &s);
 	}
 	s.read = bytes_read_by(pid);
 	order(&stream, PACK_FINISH, &s);
@@ -551,6 +555,70 @@ TEST_LIMIT(snapshots_and_their_patches_follow_random_changes, 120)
 			continue;
 		unpack(&s, round % 6 ? &held : NULL);
 		held = s;
+	}
+}
+
+static void add_among_old(void)
+{
+	fill("d/0100-new", 0, 10);
+}
+
+static void overwrite_old(void)
+{
+	fill("d/0300", 0, 10);
+}
+
+static void replace_old(void)
+{
+	fill("d/new", 0, 10);
+	REQUIRE(renameat(from, "d/new", from, "d/0400") == 0);
+}
+
+static void link_old(void)
+{
+	REQUIRE(linkat(from, "d/0500", from, "link", 0) == 0);
+}
+
+static void remove_old(void)
+{
+	REQUIRE(unlinkat(from, "d/0600", 0) == 0);
+}
+
+static void exchange_directories(void)
+{
+	REQUIRE(!renameat(from, "e", from, "g") && !renameat(from, "f", from, "e") &&
+	        !renameat(from, "g", from, "f"));
+}
+
+TEST_LIMIT(old_files_are_looked_at_after_the_pause_unless_one_changes, 120)
+{
+	static const struct {
+		void (*change)(void);
+		bool repeats;
+	} cases[] = {
+		{ add_among_old, false }, { overwrite_old, true }, { replace_old, true },
+		{ link_old, true },       { remove_old, false },   { exchange_directories, false },
+	};
+	struct snapshot s = { 0 };
+
+	from = directory("from");
+	REQUIRE(!mkdirat(from, "d", 0700) && !mkdirat(from, "e", 0700) &&
+	        !mkdirat(from, "f", 0700));
+	for (int i = 0; i < 1020; i++)
+		fill(arena_printf(&arena, "%c/%04d", i < 1000 ? 'd' : 'e' + i % 2,
+		                  i < 1000 ? i : i / 2)
+		             .p,
+		     0, 1 + i % 7 * 1000);
+	clock_sleep_ms(6100);
+	s = snapshot_after(s);
+	trusts = true;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		fill("busy", 0, 10);
+		between_passes = cases[i].change;
+		more_live_passes = i % 2;
+		s = snapshot_after(s);
+		CHECK_INT(s.repeated, cases[i].repeats);
+		unpack(&s, NULL);
 	}
 }
 
