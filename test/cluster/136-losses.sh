@@ -42,7 +42,7 @@ shop_opens() {
 	backups_set_up
 	cp "$(jq -r .backup_key <<<"$result")" "$C/backup.key"
 	t node drain n3
-	t datacenter set default-snapshot 1h
+	t datacenter set default-snapshot 24h
 	dns_points_at 1
 	cp -r "$ROOT/docs/examples/shop" "$LAPTOP"
 	echo DB_PASSWORD=secret >"$LAPTOP/shop/.env"

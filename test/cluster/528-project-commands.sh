@@ -110,7 +110,7 @@ test_default_snapshots_and_backups_are_of_one_instant() {
 	pair_deploy twin
 	operator datacenter set default-snapshot 2s
 	until_ok 30 says default- by owner volume snapshots twin_rows
-	operator datacenter set default-snapshot 5m
+	operator datacenter set default-snapshot 24h
 	label=$(by owner volume snapshots twin_rows --json | jq -r 'map(select(.default))[-1].name')
 	until_ok 10 says "$label" by owner volume snapshots twin_uploads
 	is_of_one_instant twin "$label"

@@ -70,7 +70,7 @@ take_by_default() { # VOLUME, whose files are in $dir
 	operator datacenter set default-snapshot 1s >&2
 	until_is 30 true eval "laptop volume snapshots $1 --json | jq '.[-1].default'" >&2
 	until_is 30 "$sum" sum_of "$1@latest" >&2
-	operator datacenter set default-snapshot 5m >&2
+	operator datacenter set default-snapshot 24h >&2
 	names "$1" | tail -n 1
 }
 
@@ -94,7 +94,7 @@ test_all_kinds_form_one_chain_and_go_in_any_order() {
 	left=$(names chain)
 	operator datacenter set default-snapshot 1s
 	sleep 2.5
-	operator datacenter set default-snapshot 5m
+	operator datacenter set default-snapshot 24h
 	is "$(names chain)" "$left" "the snapshots of a volume that has not changed"
 	sums[equal]=$(md5sum <"$dir/big")
 

@@ -70,7 +70,7 @@ alerted_command() { # [RECEIVER]
 test_a_site_returns_with_the_command_of_the_alert() {
 	local node said
 	[ -x "$PG/bin/postgres" ] || skip "PostgreSQL is missing; run packaging/deps"
-	safety_begin 3
+	DEFAULT_SNAPSHOT=5m safety_begin 3
 	operator_profile_add
 	place_create 9
 	mkdir "$C/hooks"
@@ -86,9 +86,10 @@ test_a_site_returns_with_the_command_of_the_alert() {
 	for node in n1 n2; do operator node activate $node; done
 	until_ok 60 visit
 	is "$(visit 1)" "rows: 1 uploads: 1 sessions: 1"
-	is "$(listed blog_db .at_risk)" everything
+	until_is 20 "snapshot snapshot snapshot" copies # the first come at once
+	said=$(date -u +%FT%T.%NZ)
 	operator datacenter set default-snapshot 1s # five minutes pass
-	until_is 60 "snapshot snapshot snapshot" copies
+	until_is 60 true eval "laptop volume list --json | jq 'all(.newest_copy_time > \"$said\")'"
 	operator datacenter set default-snapshot 5m
 	says "blog_db +n3 +ready +[0-9]+ (second|minute)" laptop volume list
 	barrier

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #define PAUSE_PART     1000 /* of the time, a volume's containers may be paused */
+#define FIRST_PART     30   /* of the interval passes before the first turn */
 #define FAILURE_PART   10   /* of the time may go into turns that fail */
 #define REST_MAX_NS    (10 * NS_PER_MINUTE)
 #define FAILURE_MAX_NS NS_PER_HOUR
@@ -56,7 +57,9 @@ int64_t default_turn_due(const struct default_turn *last, const struct volume *v
 		return now_ns;
 	if (last->outdated.ns && last->outdated.ns <= now_ns)
 		return last->outdated.ns;
-	if (last->error.n)
+	if (!last->ended.ns)
+		interval_ns /= FIRST_PART;
+	else if (last->error.n)
 		interval_ns = MIN(interval_ns, RETRY_NS);
 	else if (last->current.ns && last->current.ns < since_ns) /* count from its beginning */
 		interval_ns -= MIN(since_ns - last->current.ns, interval_ns / 2);

@@ -33,7 +33,7 @@ bool volume_has_opted_out(const struct volume *v);
 struct str default_snapshot_path(struct arena *a, struct str account, struct str volume,
                                  struct str name);
 
-/* When the next turn is due. The first waits for an interval, so a short-lived volume gets none. */
+/* When the next turn is due. The first waits only for a program to set its files up: 10 s of 5m. */
 int64_t default_turn_due(const struct default_turn *last, const struct volume *v,
                          int64_t interval_ns, int64_t now_ns);
 /* The least rest after a failure, which doubles up to the interval. */

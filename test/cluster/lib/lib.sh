@@ -147,6 +147,8 @@ cluster_create() {
 	serve_start 1 || return 1
 	# Tests forge and count packets on the wire, and are to see the same on every kernel. An older release has no such setting.
 	[ ! -d /sys/module/wireguard ] || "$TRITON" datacenter set encryption "${ENCRYPTION:-off}" --run-dir "$RUN/1" >/dev/null 2>&1 || true
+	# A volume's first default snapshot would come in the middle of a test. One that wants them sets an interval.
+	"$TRITON" datacenter set default-snapshot "${DEFAULT_SNAPSHOT:-24h}" --run-dir "$RUN/1" >/dev/null 2>&1 || true
 	for i in $(seq 2 $NODES); do join "$i" || return 1; done
 	until_ok 30 sh -c "[ \"\$('$TRITON' status --json --run-dir '$RUN/1' | jq -r .state.voters)\" = $((NODES < 3 ? 1 : NODES < 5 ? 3 : 5)) ]" || return 1
 	busybox_image

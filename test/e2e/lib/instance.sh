@@ -199,6 +199,7 @@ instance_create() { # [FILE...]: the registry and Debian only if these test file
 	cp "$BINARY" "$TRITON" &&                         # an inode of its own: its processes can be told from others'
 	networks_create && serve_start &&
 	account_create me ed25519 && account_create other ecdsa && account_create boss rsa --operator || return 1
+	"$TRITON" datacenter set default-snapshot 24h --run-dir "$RUN" >/dev/null 2>&1 || : # no first one in the middle of a test
 	for login in me other; do                         # the tests' registries are on the node's loopback; not every release has this grant
 		"$TRITON" account allow $login unfiltered --run-dir "$RUN" >/dev/null 2>&1 || :
 	done

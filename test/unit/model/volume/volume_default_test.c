@@ -92,7 +92,8 @@ TEST(default_snapshots_stretch_their_interval_by_their_pause)
 	const int64_t now_ns = 2 * NS_PER_DAY;
 	struct default_turn last = { 0 };
 
-	CHECK_INT(default_turn_due(&last, &v, TURN_NS, NS_PER_DAY), NS_PER_DAY + TURN_NS);
+	CHECK_INT(default_turn_due(&last, &v, TURN_NS, NS_PER_DAY),
+	          NS_PER_DAY + 10 * NS_PER_SECOND);
 	last.ended.ns = now_ns;
 	last.rest_ns = default_turn_rest(60000, 100, false);
 	CHECK_INT(default_turn_due(&last, &v, TURN_NS, now_ns), now_ns + TURN_NS);
