@@ -12,6 +12,7 @@ const struct field problem_fields[] = {
 	FIELD(7, problem, level, "level", FIELD_NO_JSON),
 	FIELD(8, problem, wait, "wait", FIELD_NO_JSON),
 	FIELD(9, problem, since_ns, "since", FIELD_NO_JSON),
+	FIELD(10, problem, project, "project", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

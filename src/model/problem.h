@@ -30,7 +30,8 @@ struct problem {
 	struct str text;       /* the cause and the remedy */
 	struct str type, severity;
 	int64_t level, wait;
-	int64_t since_ns; /* of a project that is down; 0: unknown */
+	int64_t since_ns;   /* of a project that is down; 0: unknown */
+	struct str project; /* of a service none of whose tasks runs */
 };
 DEFINE_LIST(problems, struct problem);
 extern const struct field problem_fields[];

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "ipc/rundir.h"
+#include "model/account/account.h"
 #include "model/admin.h"
 #include "model/barrier.h"
 #include "model/remedy.h"
@@ -113,15 +114,47 @@ static void raid_print(const struct node_statuses *nodes)
 		printf("Disks        RAID complete on %zu of %zu nodes\n", well, nodes->n);
 }
 
+static bool is_same_incident(const struct problem *a, const struct problem *b)
+{
+	return a->project.n && str_eq(a->project, b->project) && str_eq(a->account, b->account);
+}
+
+/* The services of a project that are down share one line, with the first cause that names a command. It is empty for the others. */
+static struct str problem_line(struct arena *a, const struct problems *all, const struct problem *p, struct str reader)
+{
+	const struct problem project = { p->account, STR("project"), .name = p->project };
+	struct str owner = str_eq(p->account, reader) ? STR("") : arena_printf(a, " --act-as %.*s", STR_ARG(p->account));
+	const struct problem *cause = p;
+	size_t count = 0;
+
+	for (const struct problem *it = all->v; it < all->v + all->n; it++) {
+		if (!is_same_incident(it, p))
+			continue;
+		if (it < p)
+			return STR_NONE;
+		if (str_find(cause->text, '`') < 0)
+			cause = it;
+		count++;
+	}
+	if (count < 2)
+		return arena_printf(a, "%s: %.*s", problem_subject(a, p).p, STR_ARG(p->text));
+	return arena_printf(a, "%s: %zu services are down, see `triton project show %.*s%s`. Of %.*s, %.*s", problem_subject(a, &project).p, count,
+			    STR_ARG(p->project), owner.p, STR_ARG(cause->name), STR_ARG(cause->text));
+}
+
 /* With several profiles, a remedy must say whose it is. */
-static void problems_print(struct admin *c, const struct problems *all)
+static void problems_print(struct admin *c, const struct problems *all, struct str reader)
 {
 	struct arena *a = &c->arena;
 	struct str as = str_of(c->act_as || (c->as && profile_list(a).n > 1) ? admin_account(c) : NULL);
 
-	for (const struct problem *p = all->v; p < all->v + all->n; p++)
-		admin_puts(table_clean(a, arena_printf(a, "%-12.*s %s: %.*s", STR_ARG(p->severity), problem_subject(a, p).p,
-						       STR_ARG(remedy_add_flag(a, p->text, "triton ", c->act_as ? "--act-as" : "--as", as)))));
+	for (const struct problem *p = all->v; p < all->v + all->n; p++) {
+		struct str line = problem_line(a, all, p, reader);
+
+		if (line.n)
+			admin_puts(table_clean(a, arena_printf(a, "%-12.*s %.*s", STR_ARG(p->severity),
+							       STR_ARG(remedy_add_flag(a, line, "triton ", c->act_as ? "--act-as" : "--as", as)))));
+	}
 }
 
 static void losses_print(struct admin *c, const struct losses *all)
@@ -197,7 +230,7 @@ static void status_print(struct admin *c, const struct status *s)
 		       s->backup.restoring.n ? "`triton restore --data` brings back what the backup has" : "their files were not in the backup, or went with a removed node");
 	if (s->problems.n)
 		putchar('\n');
-	problems_print(c, &s->problems);
+	problems_print(c, &s->problems, str_of(c->as ?: OPERATOR_ACCOUNT));
 	losses_print(c, &s->losses);
 	putchar('\n');
 	nodes_print(c, s);
@@ -237,7 +270,7 @@ static bool account_show(struct admin *c, const struct problems *busy, struct er
 		return true;
 	}
 	printf("Data center  %.*s\nAccount      %.*s\n\n", STR_ARG(table_clean(&c->arena, own.datacenter)), STR_ARG(table_clean(&c->arena, own.account)));
-	problems_print(c, &own.problems);
+	problems_print(c, &own.problems, own.account);
 	if (!own.problems.n)
 		puts("No problems.");
 	losses_print(c, &own.losses);

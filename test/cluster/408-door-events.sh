@@ -77,6 +77,20 @@ test_a_service_without_a_ready_task_keeps_its_name() {
 	is "$(operator state dump backend/)" ""
 }
 
+test_the_status_names_a_door_that_keeps_crashing() {
+	local id='' round
+	door_on_1() { docker_at 1 ps -q -f label=com.triton.node=n1 -f name=^triton-door -f status=running | grep -vx "$id"; }
+	door_open
+	for round in 1 2 3; do
+		until_ok 30 door_on_1
+		id=$(door_on_1)
+		kill -KILL "$(docker_at 1 inspect -f '{{.State.Pid}}' "$id")"
+	done
+	until_ok 30 door_on_1
+	has "$(operator door status | grep ^n1)" "it is in a crash loop: task: non-zero exit (137)"
+	is "$(operator door status --json | jq -r '.nodes[] | select(.name == "n2").problem // ""')" "" "after $round crashes"
+}
+
 test_no_request_fails_while_the_roles_restart() {
 	door_open
 	site steady --constraint node.hostname==n1

@@ -2,6 +2,7 @@
  * them and the nodes. */
 #include "admin/door/routes.h"
 
+#include "api/problem/problems.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "model/door/door_dns.h"
@@ -127,6 +128,8 @@ static int nodes_describe(struct req *r, struct view_txn *t, struct door_status 
 
 		if (task->goal != GOAL_RUN || is_replaced(&tasks, task))
 			continue;
+		if (!one.problem.n)
+			one.problem = task_crash_loop(t, a, s, &tasks, task);
 		if (!task->serving)
 			view_get_raw(t, a, key_make(a, KEY_DOOR_PROBLEM, task->node), &one.problem,
 			             NULL);

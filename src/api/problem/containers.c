@@ -5,6 +5,7 @@
 #include "api/object/blobs.h"
 #include "base/find.h"
 #include "codec/rec.h"
+#include "model/container/instance.h"
 #include "store/view_records.h"
 #include "store/volume/places.h"
 
@@ -122,6 +123,21 @@ static int lost_nodes_read(struct problem_search *s, struct nodes *out, struct e
 	return 0;
 }
 
+/* That command would be refused. */
+static void protection_mention(struct problem_search *s, const struct container *c,
+                               struct problem *p)
+{
+	struct instance i = { 0 };
+
+	view_get(s->t, s->a, key_make(s->a, KEY_INSTANCE, c->account, c->id), instance_fields, &i,
+	         NULL);
+	if (i.protected && str_contains(p->text, "`docker rm -f"))
+		p->text = arena_printf(s->lasting,
+		                       "%.*s. It is protected, so before that run `triton instance "
+		                       "disable-deletion-protection %.*s`",
+		                       STR_ARG(p->text), STR_ARG(c->name));
+}
+
 int find_container_problems(struct problem_search *s, struct err *e)
 {
 	auto_records all = view_records(s->t, problem_prefix(s, KEY_CONTAINER), state_fields, e);
@@ -131,6 +147,8 @@ int find_container_problems(struct problem_search *s, struct err *e)
 
 	s->a = &all.a;
 	while (!rc && RECORDS_NEXT(&all, &c)) {
+		size_t before = s->found.n;
+
 		s->work++;
 		if (!may_be_unwell(&c, &lost))
 			continue;
@@ -138,6 +156,8 @@ int find_container_problems(struct problem_search *s, struct err *e)
 		rc = rec_decode(s->a, all.val, container_fields, &c, e);
 		if (!rc && !c.task.id.n)
 			rc = container_check(s, &c, &lost, e);
+		if (s->found.n > before)
+			protection_mention(s, &c, &s->found.v[before]);
 	}
 	s->a = NULL;
 	return all.failed ? -1 : rc;

@@ -11,6 +11,7 @@
 #include "model/backup/backup.h"
 #include "model/door/door.h"
 #include "model/node/failover.h"
+#include "model/project/project.h"
 #include "model/volume/migration.h"
 #include "model/volume/share.h"
 #include "model/volume/volume_restore.h"
@@ -212,6 +213,21 @@ static bool is_crash_loop(const struct problem_search *q, const struct service *
 		            t->slot == failed->slot && (t->slot || str_eq(t->node, failed->node)) &&
 		            str_eq(t->template, s->spec.template) && !ended_with_its_machine(q, t);
 	return failures >= LOOP_FAILURES;
+}
+
+struct str task_crash_loop(struct view_txn *t, struct arena *a, const struct service *s,
+                           const struct tasks *all, const struct task *task)
+{
+	const struct problem_search q = { .t = t, .a = a, .now_ns = agreed_now_ns() };
+	const struct task *last = NULL;
+
+	for (const struct task *it = all->v; it < all->v + all->n; it++)
+		if (it->state == TASK_FAILED && str_eq(it->node, task->node) &&
+		    (!last || it->serial > last->serial))
+			last = it;
+	if (!last || !is_crash_loop(&q, s, all, last))
+		return STR_NONE;
+	return arena_printf(a, "it is in a crash loop: %.*s", STR_ARG(last->error));
 }
 
 /* The cause for a service that is short of tasks, although none of them has an error. */
@@ -439,6 +455,7 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	if (!cause.n)
 		return 0;
 	p.level = is_short && !n.running ? PROBLEM_CRITICAL : PROBLEM_WARNING;
+	p.project = p.level == PROBLEM_CRITICAL ? service_project(&s->spec) : STR_NONE;
 	p.wait = paused ? WAIT_NONE : WAIT_USUAL;
 	if (is_job && !n.desired)
 		problem_reportf(q, p, "no task runs: %.*s", STR_ARG(cause));

@@ -11,6 +11,10 @@
  * what its node reported last. */
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e);
 
+/* Of a global service: "" unless its tasks on the node of `task` keep failing. */
+struct str task_crash_loop(struct view_txn *t, struct arena *a, const struct service *s,
+                           const struct tasks *all, const struct task *task);
+
 /* If the task listens, but not where it is expected to, sets `cause` to that and its remedy
  * (api/service/listening.c). */
 int task_port_diagnose(struct view_txn *t, struct arena *a, const struct task *task,

@@ -107,6 +107,20 @@ static void parts_print(struct arena *a, const struct json *p)
 	section_print(&volumes);
 }
 
+/* Its health has only that of one service. */
+static void causes_print(struct deploy *d, const struct json *p)
+{
+	const char *gap = "\n";
+
+	JSON_EACH (s, json_is(p, "health", "down") ? json_at(p, "services") : NULL) {
+		if (!json_is(s, "running", "0") || json_is(s, "desired", "0"))
+			continue;
+		fputs(gap, stdout);
+		gap = "";
+		deploy_say(d, "%s: %s", json_text(s, "name"), json_text(s, "message"));
+	}
+}
+
 static void history_print(struct arena *a, const struct json *p)
 {
 	struct table snapshots = table_make(a, "SNAPSHOT|TAKEN|BY|>RELEASE");
@@ -187,6 +201,7 @@ int project_show(struct project_call *c, struct err *e)
 		           list_of(d->a, p, "shared_paths").p);
 	operation_print(d, json_at(p, "operation"));
 	parts_print(d->a, p);
+	causes_print(d, p);
 	history_print(d->a, p);
 	return 0;
 }
