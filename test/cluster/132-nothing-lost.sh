@@ -94,8 +94,8 @@ a_node_is_drained_and_rebooted() { # NODE
 	is "$(losses owner)$(losses bob)" ""
 }
 
-# An order that is missing was acknowledged after the time that its volume's loss names.
-missing_orders_are_recorded() { # VOLUME PRESENT
+# An order that is missing was acknowledged after the time that the loss names.
+missing_orders_are_recorded() { # PROJECT PRESENT
 	local name time since
 	since=$(loss_of owner "$1" .since)
 	while read -r name time; do
@@ -113,12 +113,15 @@ a_node_dies_and_is_removed() { # NODE
 	power_off "${1#n}"
 	until_ok 30 has_left second "$1"
 	until_is 20 "1 1" diary_of second
+	is "$(by owner status | grep -c '^critical.*shop')" 1 "lines about the shop"
+	has "$(by owner status)" "Project shop of account ann: " " services are down, see \`triton project show shop\`. Of shop_w"
+	has "$(by owner project show shop)" $'\nshop_web: ' $'\nshop_worker: '
 	operator node remove "$1"
 	until_ok 60 shop_answers
 	is "$(home_of shop_storage)" "$(home_of triton-binds.shop)"
 	until_ok 20 inside shop_worker true
-	missing_orders_are_recorded shop_storage "$(rows)"
-	missing_orders_are_recorded triton-binds.shop "$(uploads)"
+	missing_orders_are_recorded shop "$(rows)"
+	missing_orders_are_recorded shop "$(uploads)"
 	order 4
 }
 
@@ -136,7 +139,7 @@ test_every_write_is_there_or_in_a_loss_record() {
 	home=$(home_of shop_storage)
 	[ "$(node_of diary)" != "$home" ] || expected=diary
 	a_node_dies_and_is_removed "$home"
-	is "$(losses owner)" "volume shop_storage rolled-back,volume triton-binds.shop rolled-back"
+	is "$(losses owner)" "project shop rolled-back"
 	is "$(losses bob)" "${expected:+container diary emptied,}container plain deleted,container second emptied"
 	has "$(by bob status)" "Losses of the last week:" "Container plain of account bob: it was deleted with its files and its log when node $home was removed"
 	until_is 20 "${expected:+loss:diary }loss:plain loss:second" alerted

@@ -37,6 +37,21 @@ another_leads() {                                        # NODE
 
 transfers_freeze() { kill -STOP "$(role_pid "$1" api)"; } # NODE: until it is powered off
 
+failover_target() { # of one that has begun since $began
+	"$TRITON" state dump --json restore/ann/ --run-dir "$RUN/1" |
+		jq -er --arg since "$began" 'first(.value | select(.failover and .created > $since)).target_name[1:]' | head -n 1 | grep .
+}
+failover_disturb() { # ROLE SECONDS: kills it on the target, so long after the next failover has begun
+	local began node
+	began=$(date -u +%FT%T)
+	until node=$(failover_target); do
+		(($(date +%s) < $(date -d "${began}Z" +%s) + 60 * PATIENCE)) || fail "no failover has begun"
+		sleep 0.1
+	done
+	sleep "$2"
+	kill -KILL "$(role_pid "$node" "$1")"
+}
+
 none_has_variable() { ! processes_of "$1" 2>/dev/null | sed 's|.*|/proc/&/environ|' | xargs -r grep -aslF "$2" | grep .; } # NODE NAME=VALUE
 
 orders_follow() { # prints the status of each command on the standard input

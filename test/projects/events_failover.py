@@ -1,4 +1,6 @@
 """The failover switch, and servers that die or are cut off while it is on."""
+import random
+
 import operations
 from actions import (deploy, deploy_held, deployed, own_volume, restore_words,
                      snapshot_and_move_on)
@@ -8,6 +10,8 @@ from findings import check, check_has, check_is, eventually, log, part
 from invariants import await_end, await_site, check_whole
 from people import ci, owner
 from world import SEED, shown
+
+draw = random.Random(SEED)
 
 
 def switch(project, word):
@@ -34,9 +38,12 @@ def failover_is_turned_on(project):
 
 
 def node_goes(project, goes, returns, meanwhile):
-    """The old copy must have no writer by the time that the new one has."""
+    """A role of the standby's node dies in the failover. The old copy must have no writer by the
+    time that the new one has."""
     harness(goes, 3)
     try:
+        harness("failover_disturb", draw.choice(("node", "state", "blob", "peer")),
+                f"{draw.random() / 2:.2f}")
         eventually(lambda: owner.attempt("volume", "list").status or project.volume()["node"],
                    "a failover", lambda node: node in ("n1", "n2"))
         harness("none_has_variable", 3, f"SECRET={project.secret}")

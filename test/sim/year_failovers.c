@@ -170,6 +170,11 @@ static bool is_restoring(void)
 	return str_is(restore_of(volumes[0]).state, "running");
 }
 
+static bool is_failing_over(void)
+{
+	return is_restoring() && restore_of(volumes[0]).failover;
+}
+
 static bool is_staged(void)
 {
 	return restore_of(volumes[0]).staged && restore_of(volumes[1]).staged;
@@ -215,7 +220,8 @@ static void restore_plan_read(const struct project_record *p, struct project_res
 		strs_add(&year.lasting, &q->volumes, arena_str(&year.lasting, *volume));
 }
 
-/* The home dies at any step. What the restore takes back is no loss. */
+/* The home dies at any step, and the failover may meet a second failure. What the restore takes
+ * back is no loss. */
 static void restore_and_fail_over(void)
 {
 	struct deployed *s = &mart.project;
@@ -224,6 +230,7 @@ static void restore_and_fail_over(void)
 	struct project_record p;
 	int losses = losses_count();
 	bool was_untouched;
+	struct host *home;
 
 	if (!told(AS_OWNER(
 		    NULL, CMD_VOLUME_SNAPSHOT, snapshot_plan,
@@ -248,7 +255,14 @@ static void restore_and_fail_over(void)
 	operation_end(s, PHASE_FAILED);
 	ticks_pass(year_chance(2 * LAG_TICKS));
 	was_untouched = volume_named(volumes[0]).hold.n && volume_named(volumes[1]).hold.n;
-	home_of(volumes[0])->off = true;
+	home = home_of(volumes[0]);
+	home->off = true;
+	if (year_chance(2) && comes_to(is_failing_over, REPEAT_TICKS)) {
+		ticks_pass(year_chance(3 * LAG_TICKS));
+		was_untouched &= is_failing_over() && !restore_of(volumes[0]).installed &&
+		                 !restore_of(volumes[1]).installed;
+		second_failure(home);
+	}
 	ticks_pass(REPEAT_TICKS);
 	if (was_untouched && losses_count() > losses)
 		year_fail("a restore that a failover has completed is a loss");

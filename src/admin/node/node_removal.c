@@ -10,7 +10,9 @@
 #include "api/volume/migrations.h"
 #include "api/volume/restores.h"
 #include "base/clock.h"
+#include "base/version.h"
 #include "codec/json.h"
+#include "model/project/project.h"
 #include "store/node/node_rescue.h"
 #include "store/volume/snapshot_list.h"
 #include "store/volume/volume_copy.h"
@@ -72,6 +74,41 @@ static void mark_unsaved(struct removal_plan *p, struct resident *it, struct str
 	it->error = arena_str(&p->r->arena, why);
 }
 
+static bool all_know_sets(struct req *r)
+{
+	struct nodes all = { 0 };
+	bool known = api_nodes(r, &all, &(struct err){ 0 }) == 0;
+
+	for (size_t i = 0; i < all.n; i++)
+		known &= !all.v[i].server || all.v[i].records >= RECORDS_0_9;
+	return known;
+}
+
+static bool goes_with(const struct resident *a, const struct resident *b)
+{
+	return b->to_save && !b->error.n && !b->restore.n && !b->waits &&
+	       str_eq(a->volume.account, b->volume.account) && volume_project(&b->volume).n &&
+	       str_eq(volume_project(&a->volume), volume_project(&b->volume));
+}
+
+/* The volumes of its project begin with it, and switch with it. One that has failed before is tried
+ * alone, lest it keep the others back again. */
+static int restore_start(struct removal_plan *p, struct req *r, struct resident *it,
+                         struct volume_restore *out, struct err *e)
+{
+	struct volume_restore q = { .volume = it->volume.name };
+
+	for (struct resident *o = p->residents.v; o < p->residents.v + p->residents.n; o++)
+		if (goes_with(it, it) && goes_with(it, o) &&
+		    (api_restore_find(r, o->volume.name, out, e) || !restore_is_running(out) ||
+		     str_eq(out->target, p->node.id)))
+			strs_add(&r->arena, &q.with, o->volume.name);
+	if (q.with.n < 2 || q.with.n > PROJECT_VOLUMES_MAX || !all_know_sets(r))
+		return api_restore_copy(r, &it->volume, &it->copy, out, e);
+	return api_command(r, CMD_RESTORE_BEGIN, volume_restore_fields, &q, volume_restore_fields,
+	                   out, e);
+}
+
 /* It does not wait for the scheduler, which leaves a volume alone if no container wants it or its
  * node is drained. The restore itself waits for the lease of a container that must not run twice.
  */
@@ -98,7 +135,7 @@ static int restore_tend(struct removal_plan *p, struct req *r, struct resident *
 		mark_unsaved(p, it, last.error.n ? last.error : STR("its restore was given up"));
 	} else if (!volume_copy_is_restorable(&it->copy)) {
 		mark_unsaved(p, it, STR("it has no snapshot or backup that can be read"));
-	} else if (api_restore_copy(r, &it->volume, &it->copy, &last, &why) == 0) {
+	} else if (restore_start(p, r, it, &last, &why) == 0) {
 		it->restore = arena_str(&p->r->arena, last.id);
 	} else if (why.code == EAGAIN) {
 		return err_set(e, why.code, "%s", why.msg);

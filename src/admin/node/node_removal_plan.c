@@ -85,7 +85,7 @@ static void restore_foresee(struct view_txn *t, struct trial *trial, struct aren
 		it->promised = promised_copy(t, a, it);
 		it->to_save = true;
 		if (!last.installed && last.source_lost && str_eq(last.source, v->node) &&
-		    (last.snapshot.n || last.removed.n))
+		    (last.snapshot.n || last.removed.n) && !(last.set.n && last.interrupted))
 			it->error = last.error;
 	}
 }

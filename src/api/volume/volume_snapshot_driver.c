@@ -15,6 +15,7 @@
 #include "model/account/rbac.h"
 #include "model/backup/backup.h"
 #include "model/node/shutdown.h"
+#include "model/project/project.h"
 #include "model/volume/write_tracking.h"
 #include "os/fd.h"
 #include "store/state_walk.h"
@@ -433,7 +434,7 @@ static int takers_make(struct req *r, struct str volume, struct takers *set, str
 		ARENA_APPEND(&r->arena, set, k);
 		strs_add(&r->arena, &names, it->name);
 	}
-	set->is_bound = first.pending || volume_follows_project(&v.options);
+	set->is_bound = first.pending || volume_fails_over_with_project(&v);
 	if (set->is_bound && !first.pending && names.n > 1)
 		set->with = strs_join(&r->arena, &names, ',');
 	if (set->with.n > WITH_MAX)

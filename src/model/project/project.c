@@ -2,6 +2,7 @@
 
 #include "model/image/image.h"
 #include "model/keys.h"
+#include "model/node/failover.h"
 #include "model/project/deploy.h"
 #include "model/volume/binds.h"
 #include "model/volume/node_volume.h"
@@ -269,6 +270,11 @@ struct str volume_project(const struct volume *v)
 	struct str named = volume_name_project(v->name);
 
 	return named.n ? named : labels_project(&v->labels);
+}
+
+bool volume_fails_over_with_project(const struct volume *v)
+{
+	return volume_fails_over(&v->options) && volume_project(v).n;
 }
 
 /* An undelete under another name takes the project's labels away, which makes it ordinary data.

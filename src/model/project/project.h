@@ -195,6 +195,7 @@ struct str service_project(const struct service_spec *spec);
 struct str labels_project(const struct pairs *labels);
 struct volume;
 struct str volume_project(const struct volume *v);
+bool volume_fails_over_with_project(const struct volume *v); /* by its switch, or by an option */
 bool volume_is_of_copy(const struct volume *v);
 
 bool release_is_kept(const struct project_record *p, int64_t number);

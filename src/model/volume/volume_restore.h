@@ -41,7 +41,8 @@ struct volume_restore {
 	/* In the restore of a project, it is `staged` and then waits for that to switch it, for as
 	 * long as `holder` has the project's lock. */
 	struct str project, holder;
-	struct str set; /* of a project's failover: the same for all that switch together */
+	struct str set;   /* the same for all that leave a lost node together */
+	struct strs with; /* only in a request for that: all of them, each from its newest copy */
 	bool staged;
 	bool untouched;   /* the one before had switched to `origin`, and got no further */
 	struct str actor; /* the operator who has begun it for the account, if any */

@@ -111,13 +111,13 @@ static void join_projects(struct arena *a, const struct map *candidates)
 	struct usage *u;
 
 	for (size_t at = 0; (u = map_next_value(candidates, &at));)
-		if (u->alive && volume_follows_project(&u->volume.options))
+		if (u->alive && volume_fails_over_with_project(&u->volume))
 			map_put(&alive, name_of(a, u->volume.account, volume_project(&u->volume)),
 			        u);
 	for (size_t at = 0; (u = map_next_value(candidates, &at));) {
-		if (!volume_follows_project(&u->volume.options))
+		if (!volume_fails_over_with_project(&u->volume))
 			continue;
-		u->wanted = true;
+		u->wanted |= volume_follows_project(&u->volume.options);
 		u->alive =
 			map_get(&alive, name_of(a, u->volume.account, volume_project(&u->volume)));
 	}

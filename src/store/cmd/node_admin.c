@@ -152,6 +152,8 @@ COMMAND(cmd_node_state)
 		return -1;
 	if (node_save(c, &n, arena_cstr(c->a, q->state), e))
 		return -1;
+	if (str_is(n.state, "up") && restores_node_back(c, n.id, e))
+		return -1;
 	if (str_is(n.state, "lost") && q->unheard && ledger_node_unheard(c, n.id, e))
 		return -1;
 	return encryption_advance(c, e);

@@ -182,14 +182,19 @@ COMMAND(cmd_restore_begin)
 {
 	struct volume_restore *r = in;
 	struct volume v = { 0 };
+	int rc;
 
 	r->removed = r->project = r->set = STR_NONE;
 	r->switched = r->from_tree = false;
 	if (volume_load(c, r->volume, &v, e))
 		return -1;
-	if (r->failover && volume_follows_project(&v.options) && records_known(c, RECORDS_0_9)
-	            ? failover_set_begin(c, &v, r, e)
-	            : restore_begin(c, r, e))
+	if (r->with.n)
+		rc = rescue_set_begin(c, r, e);
+	else if (r->failover && volume_fails_over_with_project(&v) && records_known(c, RECORDS_0_9))
+		rc = failover_set_begin(c, &v, r, e);
+	else
+		rc = restore_begin(c, r, e);
+	if (rc)
 		return -1;
 	*result = rec_encode_arena(c->a, volume_restore_fields, r);
 	return 0;
@@ -368,6 +373,49 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e)
 		                         "node %.*s is lost; repeat the restore to use another",
 		                         STR_ARG(r.target_name)));
 		if (restore_put(c, &r, e))
+			return -1;
+	}
+	return s.rc;
+}
+
+static int resume(struct command_env *c, struct volume_restore *r, struct err *e)
+{
+	struct volume_restore q = { .volume = r->volume, .snapshot = r->origin };
+	struct volume v = { 0 };
+
+	if (volume_load(c, r->volume, &v, e))
+		return -1;
+	if (!str_is(v.hold, HOLD_REPLACE) || !str_eq(v.node, r->source))
+		return 0;
+	q.taken = r->taken;
+	if (restore_is_running(r)) {
+		r->interrupted = true;
+		restore_end(c, r, arena_printf(c->a, "node %.*s is back", STR_ARG(r->source_name)));
+		if (restore_put(c, r, e) || (r->set.n && failover_set_end(c, r, e)))
+			return -1;
+	}
+	return restore_begin(c, &q, e);
+}
+
+/* One that cannot begin keeps no node out; the status names its volume. */
+int restores_node_back(struct command_env *c, struct str node, struct err *e)
+{
+	auto_scan s = scan_copies(c, STR(KEY_RESTORE "/"), volume_restore_fields, e);
+	struct volume_restores found = { 0 };
+	struct volume_restore it;
+
+	while (SCAN_NEXT(&s, &it))
+		if (it.failover && !it.switched && str_eq(it.source, node) && it.origin.n &&
+		    (it.untouched || str_eq(it.snapshot, it.origin)))
+			ARENA_APPEND(c->a, &found, it);
+	for (struct volume_restore *r = found.v; r < found.v + found.n; r++) {
+		struct txn_mark mark = txn_mark(c->t);
+		struct command_env owner = *c;
+		struct err why;
+
+		owner.account = r->account;
+		if ((restore_load(&owner, r->volume, r, &why) < 0 || resume(&owner, r, &why)) &&
+		    txn_undo(c->t, mark, e))
 			return -1;
 	}
 	return s.rc;

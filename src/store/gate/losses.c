@@ -397,7 +397,7 @@ static int restore_review(struct review *r, const struct change *change, struct 
 	l = volume_loss(r, &v, EFFECT_ROLLED_BACK);
 	l.since.ns = after.source_lost ? lost_since_ns(&after) : after.taken.ns;
 	l.cause = after.source_lost ? STR(CAUSE_NODE_LOST) : STR(CAUSE_OPERATOR);
-	if (after.set.n)
+	if (after.set.n && (!after.failover || volume_follows_project(&v.options)))
 		project_rollback_add(r, &v, l, &after);
 	else if (after.source_lost)
 		add(r, l, "node %.*s was lost, so it went back to %s", STR_ARG(home.name),

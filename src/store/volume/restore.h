@@ -19,12 +19,16 @@ int restore_forget(struct command_env *c, const struct volume *v, struct err *e)
 /* Gives up those that have not switched to this node, lest they surprise anybody when it is back.
  */
 int restores_node_lost(struct command_env *c, struct str node, struct err *e);
+/* Resumes those that had switched there, and that a failover was to complete elsewhere. */
+int restores_node_back(struct command_env *c, struct str node, struct err *e);
 
-/* --- the failover of a whole project (failover_set.c) --- */
+/* --- a whole project leaves a lost node (failover_set.c) --- */
 
 /* As restore_begin() for `v`, and for the others of its project. */
 int failover_set_begin(struct command_env *c, const struct volume *v, struct volume_restore *r,
                        struct err *e);
+/* The same for all of r->with, in the removal of their lost node. */
+int rescue_set_begin(struct command_env *c, struct volume_restore *r, struct err *e);
 /* These concern the others of r->set. ETIME: one is still being unpacked. */
 int failover_set_check_staged(struct command_env *c, const struct volume_restore *r, struct err *e);
 int failover_set_switch(struct command_env *c, struct volume_restore *r, struct err *e); /* r too */

@@ -265,7 +265,7 @@ static int check_benefit(const struct users *all, struct err *e)
 	for (const struct user *u = all->v; u < all->v + all->n; u++)
 		is_wanted |= container_is_wanted(&u->ct);
 	if (!is_wanted && volume_load(all->c, all->r->volume, &v, e) == 0 &&
-	    volume_follows_project(&v.options))
+	    (all->r->set.n || volume_follows_project(&v.options)))
 		return 0;
 	err_set(e, EBUSY, RESTORE_UNWANTED);
 	for (const struct user *u = all->v; u < all->v + all->n; u++) {

@@ -215,7 +215,7 @@ static int sibling_has(const struct search *s, struct str volume, struct str nam
 	    snapshots_list_own(s->state, s->v->account, volume, &all, e))
 		return -1;
 	it = FIND_BY(&all, name, name);
-	if (!volume_follows_project(&v.options))
+	if (!volume_fails_over_with_project(&v))
 		return 1;
 	return it && !it->suspect ? snapshot_is_readable(s->state, it, s->q, e) : 0;
 }
@@ -379,7 +379,7 @@ static int search_run(struct search *s, struct err *e)
 		return -1;
 	restore_settle_origin(&s->last);
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
-	s->whole_only = s->q.unattended && volume_follows_project(&s->v->options);
+	s->whole_only = s->q.unattended && volume_fails_over_with_project(s->v);
 	if (snapshot_find(s, e))
 		return -1;
 	if (s->whole_only && s->best.kind == VOLUME_COPY_NONE) {

@@ -2,11 +2,13 @@
 #include "store/node/node_rescue.h"
 
 #include "base/clock.h"
+#include "model/account/loss.h"
 #include "model/backup/backup.h"
 #include "model/backup/backup_schedule.h"
 #include "model/container/instance.h"
 #include "model/node/failover.h"
 #include "model/node/node_removal.h"
+#include "model/service/service.h"
 #include "model/volume/removed_volume.h"
 #include "model/volume/volume_default.h"
 #include "model/volume/volume_restore.h"
@@ -16,6 +18,8 @@
 #include "store/volume/volume_copy.h"
 #include "unit/api/problem/reader.h"
 #include "unit/store/fixture.h"
+
+#include <errno.h>
 
 static struct fixture f;
 static struct view *view;
@@ -106,10 +110,13 @@ TEST(an_instance_with_deletion_protection_goes_only_by_force)
 	                       container_fields, &box),
 	           f.e);
 	REQUIRE(str_is(box.node, "node3"));
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { box.id }), f.e);
 	put(key_make(&f.a, KEY_INSTANCE, box.account, box.id), instance_fields,
 	    &(struct instance){ .protected = true });
 	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = box.node, .state = STR("lost") }),
 	           f.e);
+	CHECK(is_listed("`docker rm -f box`. It is protected, so before that run `triton instance "
+	                "disable-deletion-protection box`"));
 	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = box.node }), f.e,
 	          "instance box of account alice has deletion protection");
 	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = box.node, .step = REMOVAL_FINISH }),
@@ -118,6 +125,52 @@ TEST(an_instance_with_deletion_protection_goes_only_by_force)
 	               { .id = box.node, .force = true, .step = REMOVAL_FINISH }),
 	           f.e);
 	CHECK_INT(fixture_count(&f, KEY_CONTAINER "/"), 0);
+	close_datacenter();
+}
+
+static struct volume_restore restore_of(const char *volume)
+{
+	struct volume_restore r = { 0 };
+
+	fixture_get(&f, key_make(&f.a, KEY_RESTORE, f.account, str_of(volume)),
+	            volume_restore_fields, &r);
+	return r;
+}
+
+/* 0 or the error's code. */
+static int restore_step(const char *volume, const char *action)
+{
+	const struct volume_restore r = restore_of(volume);
+
+	f.node = r.target;
+	return RUN(&f, CMD_RESTORE_STEP, restore_step,
+	           { .volume = r.volume, .id = r.id, .action = str_of(action) })
+	               ? f.e.code
+	               : 0;
+}
+
+TEST(a_removal_switches_all_volumes_of_a_project_or_none)
+{
+	struct str names[] = { STR("rows"), STR("uploads") };
+	const struct volume_restore q = { .volume = names[0], .with = { names, 2 } };
+
+	open_datacenter();
+	pairs_add(&f.a, &data.labels, STR(LABEL_STACK), STR("shop"));
+	for (size_t i = 0; i < 2; i++) {
+		data.name = names[i];
+		put(key_make(&f.a, KEY_VOLUME, f.account, data.name), volume_fields, &data);
+		leave_files("node3", i ? "aaaaaaaaaaaa" : "bbbbbbbbbbbb", REASON_MOVED);
+	}
+	lose_home();
+	REQUIRE_OK(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e);
+	CHECK(restore_step("rows", "stage") == 0 && restore_step("rows", "switch") == ETIME);
+	CHECK(restore_step("uploads", "end") == 0 && str_is(restore_of("rows").state, "failed"));
+	CHECK(!restore_of("rows").switched);
+
+	REQUIRE_OK(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e);
+	CHECK(restore_step("rows", "stage") == 0 && restore_step("uploads", "switch") == 0);
+	CHECK(restore_of("rows").switched && restore_of("uploads").switched);
+	CHECK_INT(fixture_count(&f, KEY_LOSS "/alice/"), 1);
 	close_datacenter();
 }
 
@@ -624,7 +677,7 @@ TEST(a_default_snapshot_that_is_late_or_has_failed_is_a_problem_at_once)
 	REQUIRE_OK(
 		RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .default_snapshot = STR("5m") }),
 		f.e);
-	CHECK(is_listed("its default snapshot is 115 minutes late"));
+	CHECK(is_listed("its default snapshot is 119 minutes late"));
 	f.node = data.node;
 	report.turn.current.ns = f.now_ns;
 	REQUIRE_OK(fixture_run(&f, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &report, NULL,

@@ -32,7 +32,8 @@ static void set_node(struct str id, const char *state, const char *availability)
 	           f.e);
 }
 
-/* It runs on node1, with a volume for each letter of `volumes`. */
+/* It runs on node1, with a volume for each letter of `volumes`. From x on, they are of a project.
+ */
 static void run(const char *volumes, const char *constraint)
 {
 	struct container_create q = { .c.image_id = f.image_id };
@@ -45,6 +46,8 @@ static void run(const char *volumes, const char *constraint)
 
 		pairs_set(&f.a, &m.options, STR("snapshot"), STR("1h"));
 		pairs_set(&f.a, &m.options, STR("failover"), STR("snapshot"));
+		if (*v >= 'x')
+			pairs_set(&f.a, &m.labels, STR("com.docker.compose.project"), STR("shop"));
 		ARENA_APPEND(&f.a, &q.c.mounts, m);
 	}
 	pairs_set(&f.a, &q.c.config.labels, STR(LABEL_CONSTRAINTS),
@@ -195,5 +198,34 @@ TEST(a_failover_goes_to_the_standby_and_the_new_home_gets_another)
 		           f.e);
 	}
 	CHECK(standby("aa").node.n && !str_eq(standby("aa").node, s.node));
+	fixture_close(&f);
+}
+
+TEST(volumes_of_a_project_with_the_option_fail_over_in_one_command)
+{
+	struct volume_restore q = { .volume = STR("xx"), .source = STR("node1"), .failover = true },
+			      x = { 0 }, y = { 0 };
+
+	open_datacenter(8);
+	run("x", "none");
+	run("y", "none");
+	set_node(STR("node1"), "lost", NULL);
+	REQUIRE_OK(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q,
+	                       volume_restore_fields, &x),
+	           f.e);
+	fixture_get(&f, STR(KEY_RESTORE "/alice/yy"), volume_restore_fields, &y);
+	REQUIRE(restore_is_running(&y) && str_eq(x.target, y.target));
+	f.node = x.target;
+	CHECK_ERR(RUN(&f, CMD_RESTORE_STEP, restore_step,
+	              { .volume = x.volume, .id = x.id, .action = STR("switch") }),
+	          f.e, "waits for the rest of its project");
+	for (int i = 0; i < 2; i++)
+		REQUIRE_OK(RUN(&f, CMD_RESTORE_STEP, restore_step,
+		               { .volume = i ? x.volume : y.volume,
+		                 .id = i ? x.id : y.id,
+		                 .action = str_of(i ? "switch" : "stage") }),
+		           f.e);
+	fixture_get(&f, STR(KEY_RESTORE "/alice/yy"), volume_restore_fields, &y);
+	CHECK(y.switched);
 	fixture_close(&f);
 }
