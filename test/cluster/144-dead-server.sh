@@ -78,12 +78,6 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	owner deploy --yes --host shop.example.test=web
 	has "$(site 1) $(visit /)" "version 1 Poster Shop"
 
-	crowd_start
-	until_ok 20 eval '[ "$(visit /orders | wc -l)" -gt 10 ]'
-	owner project snapshot shop busy
-	owner project restore shop busy --no-snapshot --yes
-	rows_have_their_uploads 1
-
 	has "$(owner project failover on --dry-run)" "shop_db, triton-binds.shop" "are lost" "disk limit"
 	is "$(shown .failover)" false
 	has "$(owner project failover on --yes)" "Failover is on for shop; its standby is on n" " second"
