@@ -115,7 +115,7 @@ a_node_dies_and_is_removed() { # NODE
 	until_is 20 "1 1" diary_of second
 	is "$(by owner status | grep -c '^critical.*shop')" 1 "lines about the shop"
 	has "$(by owner status)" "Project shop of account ann: " " services are down, see \`triton project show shop\`. Of shop_w"
-	has "$(by owner project show shop)" $'\nshop_web: ' $'\nshop_worker: '
+	has "$(by owner project show shop)" $'\nweb: 0 of 1' $'\nworker: 0 of 1'
 	operator node remove "$1"
 	until_ok 60 shop_answers
 	is "$(home_of shop_storage)" "$(home_of triton-binds.shop)"
