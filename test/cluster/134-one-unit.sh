@@ -9,7 +9,8 @@
 
 docker() { ann "$@"; }
 visit() { on 9 curl -ksSf -m 10 --resolve shop.example.test:443:10.77.0.1,10.77.0.2,10.77.0.3 "https://shop.example.test/$1"; } # PATH
-messages() { jq -r '.body.message | split("\n")[0]' "$C/hooks/requests"; }
+# With ACME off, the missing certificate is a problem of its own.
+messages() { jq -r '.body | select(any(.problems[]; .type != "certificate")).message | split("\n")[0]' "$C/hooks/requests"; }
 rows() { inside shop_web '/app/sql -c "SELECT name FROM uploads"' | sort; }
 has_rows() { (($(rows | wc -l) >= $1)); } # COUNT
 
