@@ -158,6 +158,7 @@ TEST(a_removal_switches_all_volumes_of_a_project_or_none)
 	pairs_add(&f.a, &data.labels, STR(LABEL_STACK), STR("shop"));
 	for (size_t i = 0; i < 2; i++) {
 		data.name = names[i];
+		data.created.ns++;
 		put(key_make(&f.a, KEY_VOLUME, f.account, data.name), volume_fields, &data);
 		leave_files("node3", i ? "aaaaaaaaaaaa" : "bbbbbbbbbbbb", REASON_MOVED);
 	}
