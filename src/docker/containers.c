@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "docker/builder/holds.h"
 
 #include <errno.h>
 
@@ -224,6 +225,7 @@ int container_prune(struct req *r, struct err *e)
 	struct filters f;
 	struct containers all = { 0 };
 	struct pruned out = { 0 };
+	auto_holds holds = { 0 };
 	const struct strs *until;
 	int64_t before = 0;
 
@@ -235,11 +237,13 @@ int container_prune(struct req *r, struct err *e)
 		return err_set(e, EINVAL, "invalid filter 'until=%.*s'", STR_ARG(str_head(until->v[0], 40)));
 	for (size_t i = 0; i < all.n; i++) {
 		const struct container *c = &all.v[i];
+		struct str build = pairs_value(&c->config.labels, LABEL_BUILD);
 		struct err ignored;
 		int64_t bytes = 0;
 
 		if (c->is_system || container_is_running(c) || c->status == STATUS_RESTARTING || (before && c->created.ns >= before) ||
-		    !filters_match_labels(&f, &c->config.labels) || !resource_allows(r, "deletemachine", "machines", c->id))
+		    !filters_match_labels(&f, &c->config.labels) || !resource_allows(r, "deletemachine", "machines", c->id) ||
+		    (build.n && holds_have(r, &holds, build)))
 			continue;
 		api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &bytes, &ignored);
 		if (remove_and_wait(r, c, false, false, &ignored))

@@ -129,11 +129,11 @@ const struct endpoint docker_endpoints[] = {
 
 	/* triton's own, which share handlers with Docker's; the others are in admin/endpoints.c */
 	{ GET,  "/triton/v1/backup/images/{name}", backup_image_save, ADMIN, "account omit" },
-	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet partial" },
+	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet" },
 	{ POST, "/triton/v1/vmm", vmm_load, ADMIN, "" },
 	{ POST, "/triton/binds/sync", binds_sync, 0, "create lazy", EACH("syncfiles") },
 	{ GET,  "/triton/binds/folders", binds_folders, 0, "", EACH("syncfiles") },
-	{ POST, "/triton/binds/images", image_load, 0, "quiet partial", "createimage" },
+	{ POST, "/triton/binds/images", image_load, 0, "quiet", "createimage" },
 	{ GET,  "/triton/deploy/images/{name...}", image_inspect, 0, "project", "getimage" },
 	{ POST, "/triton/v1/forward", forward_port, 0, "name port kind", EACH("execmachine") },
 	{ 0 }

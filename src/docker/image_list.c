@@ -5,6 +5,8 @@
 #include "base/map.h"
 #include "base/pattern.h"
 #include "api/auth/users.h"
+#include "docker/builder/holds.h"
+#include "model/image/build.h"
 #include "store/service/images.h"
 
 #include <errno.h>
@@ -224,7 +226,7 @@ static struct image_view *select_images(struct req *r, const struct image_listin
 
 	qsort(all->images.v, all->images.n, sizeof(*all->images.v), newest_first);
 	for (size_t i = 0; i < all->images.n; i++)
-		if (all->images.v[i].parent.n)
+		if (all->images.v[i].parent.n && !all->images.v[i].is_cache)
 			map_put(&parents, all->images.v[i].parent, all);
 	for (size_t i = 0; i < all->images.n; i++)
 		for (size_t k = 0; k < all->images.v[i].alternates.n; k++)
@@ -233,7 +235,7 @@ static struct image_view *select_images(struct req *r, const struct image_listin
 	for (size_t i = 0; i < all->images.n; i++) {
 		struct image_view v = image_view_of(r, all, &all->images.v[i]);
 
-		if (listed(l, &v) && (everything || v.tags.n || !map_get(&parents, v.image->id)))
+		if (listed(l, &v) && (v.tags.n || (!v.image->is_cache && (everything || !map_get(&parents, v.image->id)))))
 			out[(*n)++] = v;
 	}
 	map_release(&parents);
@@ -314,7 +316,7 @@ int images_usage(struct req *r, struct view_txn *t, struct buf *b, int64_t *byte
 	return 0;
 }
 
-/* What only the removed images had: layers that others still have stay. */
+/* What only the removed images had: layers that others or the build cache still have stay. */
 static int64_t reclaimed(struct arena *a, const struct image_lists *all, const struct image_removed *out)
 {
 	struct map shares = { 0 }, gone = { 0 };
@@ -325,7 +327,7 @@ static int64_t reclaimed(struct arena *a, const struct image_lists *all, const s
 			map_put(&gone, out->items.v[i].deleted, &gone);
 	for (int removed = 0; removed < 2; removed++)
 		for (size_t i = 0; i < all->images.n; i++)
-			if (!!map_get(&gone, all->images.v[i].id) == removed)
+			if ((map_get(&gone, all->images.v[i].id) && !is_modern_step(all->images.v[i].step, all->images.v[i].comment)) == removed)
 				n += removed * shares_add(a, &shares, &all->images.v[i]);
 	map_release(&gone);
 	map_release(&shares);
@@ -351,6 +353,7 @@ int image_prune(struct req *r, struct err *e)
 	struct image_removed out = { 0 };
 	struct image_listing l = { 0 };
 	auto_lists all = { 0 };
+	auto_holds holds = { 0 };
 
 	if (api_view(r, &t, e) || listing_of(r, &t, &l, e) || lists_read(r, &t, &all, e))
 		return -1;
@@ -361,7 +364,7 @@ int image_prune(struct req *r, struct err *e)
 	for (size_t i = 0; i < all.images.n; i++) {
 		struct image_view v = image_view_of(r, &all, &all.images.v[i]);
 
-		if (v.containers == 0 && (in.all || v.tags.n == 0) && listed(&l, &v))
+		if (v.containers == 0 && (v.tags.n ? in.all : !v.image->is_cache) && listed(&l, &v) && !holds_have(r, &holds, v.image->id))
 			in.image_ids.v[in.image_ids.n++] = v.image->id;
 	}
 	if (prune_all(r, in, &out, e))

@@ -288,7 +288,7 @@ int image_create(struct req *r, struct err *e)
 
 int image_load(struct req *r, struct err *e)
 {
-	struct pull_call in = { .account = who(r)->login, .quiet = req_query_bool(r, "quiet"), .partial = req_query_bool(r, "partial") };
+	struct pull_call in = { .account = who(r)->login, .quiet = req_query_bool(r, "quiet") };
 
 	return platform_one(r, &in.platform, e) ? -1 : upload(r, OP_LOAD, &in, e);
 }

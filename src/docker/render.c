@@ -7,6 +7,8 @@
 #include "codec/json.h"
 #include "api/container/create.h"
 #include "docker/docker.h"
+#include "image/change.h"
+#include "model/billing/package.h"
 #include "model/volume/binds.h"
 #include "model/node/node_ssh.h"
 #include "model/volume/node_volume.h"
@@ -268,7 +270,7 @@ static struct port_items ports_of(struct render_env *env, const struct container
 
 struct str volume_mountpoint(struct render_env *env, struct str account, struct str name)
 {
-	return arena_printf(env->a, "%.*s/fs/volumes/%.*s/%.*s/_data", STR_ARG(env->data_dir), STR_ARG(account), STR_ARG(name));
+	return arena_printf(env->a, "%.*s" VOLUMES_PATH "/%.*s/%.*s/_data", STR_ARG(env->data_dir), STR_ARG(account), STR_ARG(name));
 }
 
 static struct mount_points mounts_of(struct render_env *env, const struct container *c)
@@ -527,6 +529,36 @@ static struct str file_of(struct render_env *env, const char *part, const struct
 	return arena_printf(env->a, "%.*s/%scontainers/%.*s/%s", STR_ARG(env->data_dir), part, STR_ARG(c->id), name);
 }
 
+/* Programs compare this with their declaration, and make containers anew from it. */
+static void as_asked(struct arena *a, const struct container *c, struct host_config *h, struct container_config *config)
+{
+	const struct asked *asked = &c->asked;
+	struct pair chosen = { STR(CHOSEN_PACKAGE_LABEL), c->resources.package };
+
+	h->privileged |= c->asked_privileged;
+	if (c->asked_unconfined)
+		h->security_opt = asked->security_opt;
+	if (c->asked_unconfined && !asked->security_opt.n) { /* a task, or a container of 0.8.0 */
+		strs_add(a, &h->security_opt, STR("seccomp=unconfined"));
+		for (size_t i = 0; i < c->host.security_opt.n; i++)
+			strs_add(a, &h->security_opt, c->host.security_opt.v[i]);
+	}
+	if (asked->ipc_mode.n)
+		h->ipc_mode = asked->ipc_mode;
+	if (asked->cgroupns_mode.n)
+		h->cgroupns_mode = asked->cgroupns_mode;
+	if (asked->userns_mode.n)
+		h->userns_mode = asked->userns_mode;
+	if (asked->log_options.n)
+		h->log_config.config = asked->log_options;
+	if ((uint64_t)asked->bound_devices <= h->devices.n)
+		h->devices.n -= (size_t)asked->bound_devices;
+	if (asked->no_package || h->memory != c->resources.memory) /* a label sets the memory too, which tells in a record of 0.8.0 */
+		config->labels = pairs_merge(a, &config->labels, &(struct pairs){ &chosen, 1 });
+	if (asked->no_memory)
+		h->memory = 0;
+}
+
 void render_container(struct render_env *env, struct buf *b, const struct container *c)
 {
 	struct inspect_json j = {
@@ -546,13 +578,7 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 		.net = { .ports = ports_json(env, c), .networks = networks_of(env, c) }, .node = node_of(env->a, env->node),
 	};
 
-	j.host.privileged |= c->nesting && c->asked_privileged;
-	if (c->nesting && c->asked_unconfined) {
-		j.host.security_opt = (struct strs){ 0 };
-		strs_add(env->a, &j.host.security_opt, STR("seccomp=unconfined"));
-		for (size_t i = 0; i < c->host.security_opt.n; i++)
-			strs_add(env->a, &j.host.security_opt, c->host.security_opt.v[i]);
-	}
+	as_asked(env->a, c, &j.host, &j.config);
 	if (container_is_running(c)) {
 		j.net.sandbox_id = c->id;
 		for (size_t i = 0; i < c->endpoints.n; i++) { /* old top-level copies */

@@ -12,6 +12,7 @@
 #include "api/container/sizes.h"
 #include "api/auth/users.h"
 #include "model/node/shutdown.h"
+#include "model/image/build.h"
 
 #include <errno.h>
 #include <sys/utsname.h>
@@ -204,6 +205,7 @@ static int info_counts(struct req *r, struct view_txn *t, struct info *i, struct
 	struct str key, val;
 	struct node node = { 0 };
 	struct { struct node *v; size_t n; } nodes = { 0 };
+	LIST_OF(struct image_step) images = { 0 };
 
 	if (view_scan(t, &s, key_prefix(a, "c", who(r)->login, STR_NONE), e))
 		return -1;
@@ -220,7 +222,10 @@ static int info_counts(struct req *r, struct view_txn *t, struct info *i, struct
 		i->stopped += !container_is_running(&c) && c.status != STATUS_RESTARTING;
 	}
 	view_scan_end(&s);
-	i->images = (int64_t)view_count(t, key_prefix(a, "i", who(r)->login, STR_NONE));
+	if (view_list(t, a, key_prefix(a, "i", who(r)->login, STR_NONE), image_step_fields, sizeof(*images.v), &images, e))
+		return -1;
+	for (size_t k = 0; k < images.n; k++)
+		i->images += !images.v[k].is_cache;
 	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e))
 		return -1;
 	for (size_t k = 0; k < nodes.n; k++) {        /* the data center is one host: all its nodes together */
@@ -479,10 +484,15 @@ static int usage_read(struct req *r, struct view_txn *t, struct disk_usage *u, s
 {
 	struct arena *a = &r->arena;
 	struct str login = who(r)->login;
+	size_t kept = 0;
 
 	if (view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_listed_fields, sizeof(*u->containers.v), &u->containers, e) ||
 	    view_list(t, a, key_prefix(a, "v", login, STR_NONE), volume_fields, sizeof(*u->volumes.v), &u->volumes, e))
 		return -1;
+	for (size_t i = 0; i < u->volumes.n; i++)
+		if (!is_cache_mount(u->volumes.v[i].name, &u->volumes.v[i].labels))
+			u->volumes.v[kept++] = u->volumes.v[i];
+	u->volumes.n = kept;
 	u->visible = arena_new_n(a, bool, u->containers.n);
 	for (size_t i = 0; i < u->containers.n; i++)
 		u->visible[i] = project_is_visible(r, t, labels_project(&u->containers.v[i].config.labels));

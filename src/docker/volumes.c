@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "api/auth/users.h"
 #include "api/service/services.h"
+#include "model/image/build.h"
 #include "model/volume/binds.h"
 #include "model/volume/node_volume.h"
 #include "model/volume/share.h"
@@ -43,6 +44,8 @@ int volume_list(struct req *r, struct err *e)
 		const struct volume *v = &all.v[i];
 
 		if (volume_is_node_volume(&v->options)) /* Docker's clients know one name for all of them */
+			continue;
+		if (is_cache_mount(v->name, &v->labels))
 			continue;
 		if (!patterns_match(&names, v->name) || !filters_match(&f, "driver", v->driver) || !filters_match_labels(&f, &v->labels) ||
 		    (given && dangling == (users_of_volume(&users, v->name) > 0)))
@@ -157,6 +160,8 @@ int volume_prune(struct req *r, struct err *e)
 
 		if ((!named && !v->anonymous) || users_of_volume(&users, v->name) || !filters_match_labels(&f, &v->labels) ||
 		    !resource_allows(r, "deletevolume", "volumes", v->name))
+			continue;
+		if (is_cache_mount(v->name, &v->labels))
 			continue;
 		if (volume_holds_binds(v->name))      /* no prune of Docker deletes the source of a bind */
 			continue;

@@ -344,14 +344,14 @@ int image_host_has_room(const struct image_host *h, struct err *e)
 		return err_sys(e, "look at the disk");
 	least = disk.f_files / 20 < INODES_MOST ? disk.f_files / 20 : INODES_MOST;
 	if (disk.f_ffree < least)
-		return err_set(e, ENOSPC, "No space left on device: images leave the last %llu inodes of a node's disk to what runs there; remove some (docker image prune)",
+		return err_set(e, ENOSPC, "No space left on device: images leave the last %llu inodes of a node's disk to what runs there; remove some (docker image prune, docker builder prune)",
 		               (unsigned long long)least);
 	least = (uint64_t)disk.f_blocks * disk.f_frsize / 20;
 	if (least > ROOM_MOST)
 		least = ROOM_MOST;
 	if ((uint64_t)disk.f_bavail * disk.f_frsize >= least)
 		return 0;
-	return err_set(e, ENOSPC, "No space left on device: images leave the last %llu MiB of a node's disk to what runs there; remove some (docker image prune)",
+	return err_set(e, ENOSPC, "No space left on device: images leave the last %llu MiB of a node's disk to what runs there; remove some (docker image prune, docker builder prune)",
 	               (unsigned long long)(least >> 20));
 }
 
@@ -394,6 +394,7 @@ struct image_op *image_host_start(struct image_host *h, const struct image_job *
 	op->is_private_ok = job->is_private_ok;
 	rec_copy(&op->arena, localhost_fields, &op->localhost, &job->localhost);
 	op->done = job->done;
+	op->bring = job->bring;
 	op->ctx = job->ctx;
 	op->dir = op->blobs = op->layers = op->pull.pidfd = -1;
 	op->progress = job->progress < 0 ? -1 : fcntl(job->progress, F_DUPFD_CLOEXEC, 3);
@@ -550,6 +551,7 @@ void image_host_free(struct image_host *h)
 		struct image_op *op = list_entry(pos, struct image_op, link);
 
 		op->done = nobody;
+		op->bring = NULL;
 		op->is_answered |= op->is_done;
 		image_op_cancel(op);
 	}

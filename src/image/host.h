@@ -66,6 +66,8 @@ struct image_job {
 	struct strs  known_configs;                   /* pull: the ids of these images. Neither is fetched again; copied */
 	bool   is_private_ok;                         /* registries at private and loopback addresses are allowed */
 	struct localhost localhost;                   /* copied */
+	/* Load: the archive lacks this layer, and so does the node. 1 it is on its way from another, 0 or -1. May be NULL. */
+	int  (*bring)(void *ctx, struct str diff_id, struct err *e);
 	/* Once, from image_host_run(). The result lives until image_op_answer(). */
 	void (*done)(void *ctx, struct image_op *op, const struct image_result *result);
 	void  *ctx;

@@ -126,6 +126,16 @@ static int on_start(struct ipc_req *r, void *in, struct err *e)
 	return ipc_reply(r, pull_start_fields, &s, NULL, 0);
 }
 
+static int layer_bring(struct image_op *op, struct str diff_id, struct err *e)
+{
+	int rc;
+
+	map_del(&op->fetching, diff_id);              /* or what brings it would wait for this operation */
+	waiters_wake(op->host);
+	rc = op->bring ? op->bring(op->ctx, diff_id, e) : 0;
+	return rc > 0 ? err_set(e, EINPROGRESS, "the layer is still on its way from another node") : rc;
+}
+
 static int on_layer(struct ipc_req *r, void *in, struct err *e)
 {
 	struct image_op *op = r->ctx;
@@ -140,6 +150,8 @@ static int on_layer(struct ipc_req *r, void *in, struct err *e)
 		return err_set(e, ECANCELED, "canceled");
 	if (!is_fetched_by_other(op, call->diff_id)) {
 		if (have_layer(op, call->diff_id, &note, &out, e) < 0 || (!out.have && image_host_has_room(op->host, e)))
+			return -1;
+		if (!out.have && call->left_out && layer_bring(op, call->diff_id, e))
 			return -1;
 		return ipc_reply(r, layer_reply_fields, &out, NULL, 0);
 	}

@@ -36,6 +36,7 @@ struct image_op {
 	struct push_items push;
 	struct map  lent;                             /* digests of the blobs that a push or pull may read */
 	void      (*done)(void *ctx, struct image_op *op, const struct image_result *result);
+	int       (*bring)(void *ctx, struct str diff_id, struct err *e);
 	void       *ctx;
 	int         progress;
 	char        name[32];                         /* of its directory in staging */

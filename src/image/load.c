@@ -13,10 +13,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #define BLOBS       "blobs/sha256/"                   /* where an image's files lie, by digest */
 #define UNPACK_FROM (1 << 20)                         /* bytes; smaller ones are quickly read again */
+#define LEFT_OUT_MS 600000
+#define LEFT_OUT_STEP_MS 100
 #define TAR_MAGIC   257                               /* where a header says that it is one (ustar) */
 
 struct spooled {                                      /* one member of the archive */
@@ -188,6 +191,24 @@ static int member_text(const struct load *l, struct str name, const struct spool
 
 /* ---- one image ---- */
 
+/* The account may have it on another node. */
+static int ask_left_out(struct pull *p, struct arena *a, struct str diff_id, struct layer_reply *out, struct err *e)
+{
+	const struct layer_call call = { .diff_id = diff_id, .left_out = true };
+
+	for (int waited_ms = 0;; waited_ms += LEFT_OUT_STEP_MS) {
+		struct ipc_call c = { .op = PULL_LAYER, .in_fields = layer_call_fields, .in = &call, .out_fields = layer_reply_fields, .out = out,
+			.timeout_ms = -1 };
+
+		if (ipc_call(p->node, a, &c, e) == 0)
+			return 0;
+		if (e->code != EINPROGRESS || waited_ms >= LEFT_OUT_MS)
+			return err_wrap(e, "layer %.*s", STR_ARG(digest_short(diff_id)));
+		poll(NULL, 0, LEFT_OUT_STEP_MS);
+	}
+}
+
+/* As in Docker, a layer that the account has need not be in the archive. */
 static int load_layer(struct load *l, struct str name, struct str diff_id, struct layer_reply *out, struct err *e)
 {
 	struct pull *p = l->p;
@@ -196,16 +217,14 @@ static int load_layer(struct load *l, struct str name, struct str diff_id, struc
 	struct str id = digest_short(diff_id);
 	const struct spooled *s = member(l, name, e);
 
-	if (!s && !p->start.call.partial)
-		return -1;
 	if (done) {
 		*out = *done;
 		return 0;
 	}
-	if (pull_ask_layer(p, &a, diff_id, &reply, e))
+	if (pull_ask_layer(p, &a, diff_id, &reply, e) || (!s && !reply.have && ask_left_out(p, &a, diff_id, &reply, e)))
 		return -1;
 	if (!s && !reply.have)
-		return err_set(e, ENOENT, "layer %.*s is neither in the archive nor on this node", STR_ARG(id));
+		return err_set(e, ENOENT, "invalid archive: layer %.*s is not in it, nor in any of your images; load or pull the base image first", STR_ARG(id));
 	if (s && (!reply.have || s->unpacked)) {
 		char *hex = arena_cstr(&a, digest_hex(s->digest));
 
@@ -349,7 +368,7 @@ static int load_manifest(struct load *l, const struct descriptor *d, const struc
 	if (check_blob(l, m.config.digest, e))
 		return -1;
 	for (i = 0; i < m.layers.n; i++) {
-		if (!map_get(&l->layers, m.layers.v[i].digest) && check_blob(l, m.layers.v[i].digest, e))
+		if (!map_get(&l->layers, m.layers.v[i].digest) && check_blob(l, m.layers.v[i].digest, e) && e->code != ENOENT)
 			return -1;
 		strs_add(l->p->arena, &layers, blob_name(l, m.layers.v[i].digest));
 	}

@@ -24,6 +24,7 @@ const struct field layer_call_fields[] = {
 	FIELD(1, layer_call, diff_id, "diff_id", 0),
 	FIELD(2, layer_call, blob,    "blob",    0),
 	FIELD(3, layer_call, plain,   "plain",   0),
+	FIELD(4, layer_call, left_out, "left_out", 0),
 	FIELD_END
 };
 

@@ -36,6 +36,7 @@ extern const struct field pull_start_fields[];
 struct layer_call {
 	struct str diff_id, blob;                     /* of a file in `blobs`; both "": a pipe from which a layer comes, one at a time */
 	bool       plain;                             /* what comes is not compressed */
+	bool       left_out;                          /* PULL_LAYER: this process cannot bring it. EINPROGRESS: another node does; ask again */
 };
 extern const struct field layer_call_fields[];
 

@@ -164,6 +164,7 @@ const struct field image_remove_fields[] = {
 	FIELD(3, image_remove, ref,      "ref",      0),
 	FIELD(4, image_remove, force,    "force",    0),
 	FIELD(5, image_remove, no_prune, "no_prune", 0),
+	FIELD(6, image_remove, of_cache, "of_cache", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 

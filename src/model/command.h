@@ -83,7 +83,7 @@ extern const struct field node_report_fields[];
 
 struct image_put { struct image image; struct strs refs; struct str action, container, confined_to; }; /* container: commit of one, for its event */
 extern const struct field image_put_fields[];
-struct image_remove { struct str given, image_id, ref; bool force, no_prune; };
+struct image_remove { struct str given, image_id, ref; bool force, no_prune, of_cache; }; /* of_cache: for `builder prune` */
 extern const struct field image_remove_fields[];
 struct image_prune { bool all; struct strs image_ids; };  /* candidates chosen by the caller's filters; checked again here */
 extern const struct field image_prune_fields[];

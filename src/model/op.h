@@ -98,6 +98,8 @@ enum op {
 	OP_BUILD_OPEN   = 60,  /* build_file with the account (fds: tar, guard) -> by_id: a scratch root of the archive's files, there until the guard hangs up.
 	                          With only a guard: an empty one. With an id and only a tar: unpacks over that root */
 	OP_BUILD_FILE   = 61,  /* build_file -> (fd: a regular file of the scratch root) */
+	OP_BUILD_HOLD   = 142, /* build_file: the build of that root needs `path` (docker/builder/holds.h), until the root goes */
+	OP_BUILD_HOLDS  = 143, /* build_file with the account -> text_reply: those of all its builds, a line each */
 	OP_BUILD_HASH   = 62,  /* build_copy -> text_reply: a digest of what would be copied */
 	OP_BUILD_COPY   = 63,  /* build_copy (fd: progress, as OP_COMMIT) -> answer when the files are copied; the layer is being made */
 	OP_BUILD_INPUTS = 140, /* step_inputs (fd: guard) -> (fds: its sockets). The container has them until the guard hangs up */
@@ -188,7 +190,6 @@ struct pull_call {
 	struct str message; struct strs changes;      /* import; message: commit as well */
 	struct str url;                               /* import: download the archive from there */
 	bool       quiet;                             /* load: only the end is told; commit: no event */
-	bool       partial;                           /* load: the archive may leave out layers that the account has on this node */
 	int64_t    limit;                             /* search: results at most */
 	struct str container, created_by;             /* commit: whose changes become a layer ("": none do); for the history */
 	struct image base;                            /* commit: the image below with the new config and author; id "" is scratch */

@@ -154,6 +154,8 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_BUILD_FETCH,  CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_build_fetch },
 	{ OP_BUILD_OPEN,   CLIENTS, build_file_fields,   sizeof(struct build_file),   op_build_open },
 	{ OP_BUILD_FILE,   CLIENTS, build_file_fields,   sizeof(struct build_file),   op_build_file },
+	{ OP_BUILD_HOLD,   ROLE_API, build_file_fields,  sizeof(struct build_file),   op_build_hold },
+	{ OP_BUILD_HOLDS,  CLIENTS, build_file_fields,   sizeof(struct build_file),   op_build_holds },
 	{ OP_BUILD_HASH,   CLIENTS, build_copy_fields,   sizeof(struct build_copy),   op_build_hash },
 	{ OP_BUILD_COPY,   CLIENTS, build_copy_fields,   sizeof(struct build_copy),   op_build_copy },
 	{ OP_BUILD_INPUTS, ROLE_API, step_inputs_fields, sizeof(struct step_inputs),  op_build_inputs },

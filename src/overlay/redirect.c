@@ -1,5 +1,6 @@
 /* Two addresses that Docker promises inside a container, both done with DNAT: the name server at
- * 127.0.0.11, and the host's published ports at the gateway (host-gateway). */
+ * 127.0.0.11, and the host's published ports at the gateway (host-gateway), which from every
+ * network is also that of the default one. */
 #include "overlay/state.h"
 
 #include <netinet/in.h>
@@ -42,7 +43,9 @@ int overlay_redirect_resolver(const struct overlay_endpoint *ep, int netns, stru
 	return nft_commit(&t, e);
 }
 
-static int gateway_table(struct nft *t, struct ip gateway, struct ip node, struct err *e)
+/* `also`: a further address that leads to the node; family 0: none. */
+static int gateway_table(struct nft *t, struct ip gateway, struct ip also, struct ip node,
+                         struct err *e)
 {
 	if (nft_table_renew(t, gateway.family == 6 ? NFT_IPV6 : NFT_IPV4, GATEWAY_TABLE, e))
 		return -1;
@@ -51,9 +54,11 @@ static int gateway_table(struct nft *t, struct ip gateway, struct ip node, struc
 		rule_for(t, "prerouting", gateway, protocols[i]);
 		nft_dport(t, DNS_PORT);
 		nft_verdict(t, NFT_ACCEPT);
-		rule_for(t, "prerouting", gateway, protocols[i]);
-		nft_iif(t, NFT_IS, OVERLAY_BRIDGE);
-		nft_dnat(t, node);
+		for (int k = 0; k < (also.family ? 2 : 1); k++) {
+			rule_for(t, "prerouting", k ? also : gateway, protocols[i]);
+			nft_iif(t, NFT_IS, OVERLAY_BRIDGE);
+			nft_dnat(t, node);
+		}
 	}
 	return nft_commit(t, e);
 }
@@ -62,12 +67,14 @@ static int gateway_table(struct nft *t, struct ip gateway, struct ip node, struc
  * of its own because the network's firewall is in place before the uplink has an address. */
 int net_redirect_gateway(struct net *n, struct err *e)
 {
+	const struct ip none = { 0 }, docker0 = ip_of_v4(OVERLAY_DOCKER0);
+
 	if (n->want.internal || ip_eq(n->gateway_target, n->uplink_node))
 		return 0;
 	if (nft_again(&n->nft, n->netns, e) ||
-	    gateway_table(&n->nft, n->want.gateway, n->uplink_node, e))
+	    gateway_table(&n->nft, n->want.gateway, cidr_has(n->want.subnet, docker0) ? none : docker0, n->uplink_node, e))
 		return -1;
-	if (n->v6 && gateway_table(&n->nft, n->want.gateway6, plan_uplink6(n->uplink_node), e))
+	if (n->v6 && gateway_table(&n->nft, n->want.gateway6, none, plan_uplink6(n->uplink_node), e))
 		return -1;
 	n->gateway_target = n->uplink_node;
 	return 0;

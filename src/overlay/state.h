@@ -135,6 +135,7 @@ int net_build6(struct overlay *o, struct net *n, struct err *e);
 
 /* Make what is missing of a network whose namespace exists: links, addresses, sysctls, tables. */
 int net_build(struct overlay *o, struct net *n, struct err *e);
+#define OVERLAY_DOCKER0 0xac110001u                   /* 172.17.0.1, the gateway of the default network */
 int net_redirect_gateway(struct net *n, struct err *e); /* its last step. redirect.c */
 
 int overlay_bridge_filter_load(struct overlay *o, struct err *e); /* firewall.c */

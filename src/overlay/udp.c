@@ -36,7 +36,7 @@ static bool stale_in_network(void *ctx, const struct conntrack_flow *f)
 		return true;
 	if (of_service >= 0)
 		return of_service;
-	if (ip_eq(f->dst, n->want.gateway) || ip_eq(f->dst, n->want.gateway6)) /* host-gateway: the node's table decides */
+	if (ip_eq(f->dst, n->want.gateway) || ip_eq(f->dst, n->want.gateway6) || ip_eq(f->dst, ip_of_v4(OVERLAY_DOCKER0))) /* host-gateway: the node's table decides */
 		return false;
 	return f->udp && f->redirected && goes_astray(&n->published, f);
 }

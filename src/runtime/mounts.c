@@ -26,7 +26,7 @@ static int subpath_open(int data, struct arena *a, const struct runtime_mount *m
 	const char *path = arena_cstr(a, m->subpath);
 	int fd = path_root_open(data, path, O_PATH, 0, e);
 
-	if (fd >= 0 || e->code != ENOENT || !volume_path_holds_binds(m->source))
+	if (fd >= 0 || e->code != ENOENT || !(m->create_source || volume_path_holds_binds(m->source)))
 		return fd;
 	if (m->create_source)
 		return path_root_mkdirs(data, path, 0755, e);

@@ -173,6 +173,7 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 		[PLACE_PORT] = { "has its host port in use by another service", "have its host port in use by another service" },
 		[PLACE_NESTING] = { "cannot nest containers without cgroup v2", "cannot nest containers without cgroup v2" },
 		[PLACE_SHARE] = { "has as many containers of this account as it takes", "have as many containers of this account as they take" },
+		[PLACE_ADDRESS] = { "lacks the address that -p names", "lack the address that -p names" },
 		[PLACE_MEMORY] = { "has too little memory left", "have too little memory left" },
 		[PLACE_CPU] = { "has too little CPU left", "have too little CPU left" },
 	};

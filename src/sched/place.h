@@ -38,7 +38,7 @@ int64_t place_least(const struct place_need *need);
 
 enum place_why {                                      /* why a node does not take a container */
 	PLACE_OK, PLACE_LOST, PLACE_DRAINED, PLACE_PINNED, PLACE_CONSTRAINT, PLACE_AFFINITY, PLACE_MEMORY, PLACE_CPU,
-	PLACE_POOL, PLACE_REPLICAS, PLACE_ARCHITECTURE, PLACE_PORT, PLACE_NESTING, PLACE_SHARE, PLACE_WHYS,
+	PLACE_POOL, PLACE_REPLICAS, PLACE_ARCHITECTURE, PLACE_PORT, PLACE_NESTING, PLACE_SHARE, PLACE_ADDRESS, PLACE_WHYS,
 };
 /* By state and size only; the other reasons are the caller's. */
 enum place_why place_fits(const struct node_room *n, const struct place_need *need);

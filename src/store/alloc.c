@@ -2,6 +2,7 @@
  * holder is impossible. */
 #include "store/service/backend.h"
 #include "store/cmd.h"
+#include "base/ip.h"
 #include "os/ns.h"
 #include "store/volume/drbd_volume.h"
 #include "store/network/pool.h"
@@ -255,6 +256,30 @@ static int take_ports(struct command_env *c, struct container *ct, enum port_cho
 		}
 		if (txn_put_raw(c->t, published_key(c->a, p), ct->id, e))
 			return -1;
+	}
+	return 0;
+}
+
+int ports_bind(struct command_env *c, struct container *ct, struct err *e)
+{
+	const struct endpoint_settings *gateway = container_gateway(ct);
+	struct network net = { 0 };
+	struct str address = STR_NONE;
+	char text[IP_TEXT_MAX];
+	struct ip ip;
+
+	if (!ct->ports.n || !gateway)
+		return 0;
+	if (txn_get(c->t, c->a, key_make(c->a, "N", ct->account, gateway->network_id, STR_NONE), network_fields, &net, e) < 0)
+		return -1;
+	if (ip_parse(network_host_binding(&net), &ip))
+		address = arena_str(c->a, ip_format(ip, text));
+	for (struct published_port *p = ct->ports.v; p < ct->ports.v + ct->ports.n; p++) {
+		if (p->v4_only || (p->host_ip.n && !p->by_network) || (p->own && (!address.n || p->by_network)))
+			continue;
+		p->host_ip = address;
+		p->by_network = address.n;
+		p->own = false;
 	}
 	return 0;
 }

@@ -198,6 +198,8 @@ int alloc_slot(struct command_env *c, struct str node, struct str id, int64_t *s
 int free_slot(struct command_env *c, const struct container *ct, struct err *e);
 /* Take all published ports of a container that is to start; ephemeral ones are chosen. Nothing is taken on failure
  * beyond what the command's undo gives back. */
+/* Gives the ports that name no address that of their network's NETWORK_HOST_BINDING. None of them may be allocated. */
+int ports_bind(struct command_env *c, struct container *ct, struct err *e);
 int alloc_ports(struct command_env *c, struct container *ct, struct err *e);
 int free_ports(struct command_env *c, struct container *ct, struct err *e);
 /* Random ports with this number, which a program on its node has, are chosen anew; they stay when there is no other. */

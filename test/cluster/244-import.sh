@@ -230,7 +230,7 @@ test_the_plan_says_what_would_not_work() {
 	swarm_begin
 	ann run -d -p 8080:80 bb:1 sleep 1000
 	ann create --name twin bb:1 true
-	old network create -o com.docker.network.bridge.enable_ip_masquerade=false lan
+	old network create -o com.docker.network.host_ipv4=10.77.0.5 lan
 	old create --name root --privileged busybox:1 true
 	old create --name spy -v /proc:/host busybox:1 true
 	old create --name twin busybox:1 true
@@ -247,7 +247,7 @@ test_the_plan_says_what_would_not_work() {
 	has "$(problems_of root)" "--privileged"
 	has "$(problems_of spy)" "a part of the host itself"
 	has "$(problems_of twin)" "another container has this name here"
-	has "$(problems_of lan)" enable_ip_masquerade
+	has "$(problems_of lan)" host_ipv4
 	has "$(problems_of brief)" "stopping it would delete it"
 	has "$(problems_of port)" "the port 8080/tcp is taken here"
 	has "$(problems_of pinned)" "no node here has node.hostname==old-host"

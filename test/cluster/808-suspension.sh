@@ -39,7 +39,7 @@ populate() {
 	site wiki --mount dst=/d --constraint node.hostname==n1 -l triton.scale.min=0 -l triton.scale.idle=1s
 	ann service create -d --no-resolve-image --mode replicated-job --name cron -l 'triton.schedule=@every 2s' \
 		--constraint node.hostname==n1 bb:1 true
-	idle db n2 -p 5432 --rm -v /data
+	idle db n2 -p 5432:5432 --rm -v /data
 	ann exec db sh -c 'echo kept >/data/file'
 	idle app n2 --link db
 	idle spam n2

@@ -136,6 +136,11 @@ test_a_node_that_is_short_of_space_promises_to_keep_nothing() {
 	has "$(laptop volume restore diary s1)" "list --removed"
 }
 
+cache_mounts() {
+	curl -sf --unix-socket "$RUN/3/docker.sock" 'http://d/system/df?type=build-cache' |
+		jq -r '.BuildCache[] | select(.Type == "exec.cachemount") | .ID'
+}
+
 test_unused_pulled_images_and_build_cache_go_after_a_minute() {
 	tidy_begin
 	registry_on_node_1
@@ -148,9 +153,9 @@ test_unused_pulled_images_and_build_cache_go_after_a_minute() {
 	operator node drain n2 # so that the copy is no surplus
 	printf 'FROM bb:1\nRUN --mount=type=cache,target=/c echo >/c/file\nRUN echo >/file\n' |
 		docker_at 3 build -q -
-	is "$(docker_at 3 volume ls -qf name=build-cache | wc -l) $(docker_at 3 images -qf dangling=true | wc -l)" "1 1"
+	is "$(cache_mounts | wc -l) $(docker_at 3 images -qf dangling=true | wc -l)" "1 1"
 	fallocate -l 112G "$C/3/data/ballast"
-	until_is 90 "" eval 'docker_at 3 volume ls -qf name=build-cache; docker_at 3 images -qf dangling=true; ann images -q 127.0.0.1:5000/far'
+	until_is 90 "" eval 'cache_mounts; docker_at 3 images -qf dangling=true; ann images -q 127.0.0.1:5000/far'
 	is "$(run_on n1 127.0.0.1:5000/far) $(ann images -q bb:1 | wc -l)" "127.0.0.1:5000/far 1"
 	rm "$C/3/data/ballast"
 	operator node activate n2

@@ -143,7 +143,7 @@ test_a_limited_key_chooses_no_code_for_the_others() {
 	has "$(docker run --rm "$first" cat /seen)" chosen
 	exits 0 docker run --rm "$(owner "$build .")" cat /seen
 	has_not "$out" chosen
-	cache=$(docker volume ls -q | grep -m1 '^build-cache-[^-]*$')
+	cache=$("$TRITON" state dump v/me/ --run-dir "$RUN" | grep -oE 'build-cache-[0-9a-f]{25}' | sed -n 1p)
 	for way in "create -v $cache:/c busybox true" "volume create ${cache}0"; do
 		refused "cache of other projects' builds" typed_by job "docker $way"
 	done

@@ -109,8 +109,8 @@ test_another_accounts_objects_are_404() {
 test_j15_host_powers_are_for_operators() {
 	local flags
 	for flags in "--pid host" "--network host" "-v /:/host:rshared" \
-		"--device /dev/null" "--uts host" "--ipc host" "--userns host" "--cap-add SYS_ADMIN" "--cap-add ALL" \
-		"--oom-score-adj -500" "--security-opt systempaths=unconfined" "--cgroupns host" "--cgroup-parent /x"; do
+		"--device /dev/null" "--uts host" "--userns host" "--cap-add SYS_ADMIN" "--cap-add ALL" \
+		"--oom-score-adj -500" "--security-opt systempaths=unconfined" "--cgroup-parent /x"; do
 		exits 125 docker run --rm $flags busybox true
 		has_not "$out" "500"
 	done

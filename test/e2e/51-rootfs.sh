@@ -174,7 +174,8 @@ test_harmless_options_are_granted_or_clamped() {
 	has "$out" "max-file is set to 5*SYS_RESOURCE has no effect*0000000001804000"
 	[[ $out == *"memlock is limited to"* ]] || has "$out" "locked memory *unlimited"
 	exits 0 docker create --name c2 --log-driver local --log-opt max-size=5g busybox true
-	is "$(inspect c2 '{{.HostConfig.LogConfig.Config}}')" "map[max-file:2 max-size:536870912]"
+	has "$out" "max-size is set to 536870912*max-file is set to 2"
+	is "$(inspect c2 '{{.HostConfig.LogConfig.Config}}')" "map[max-size:5g]"
 	refused "SYS_ADMIN needs a grant" \
 		docker create --cap-add SYS_NICE --cap-add SYS_ADMIN busybox true
 }

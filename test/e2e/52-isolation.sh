@@ -264,7 +264,6 @@ test_ipc_modes() {
 	refused "non-shareable IPC" docker run --rm --ipc container:closed busybox true
 	refused "No such container: nosuch" docker create --ipc container:nosuch busybox
 	refused "IPC mode" docker create --ipc wrong busybox
-	refused "reaches into the machine" docker create --ipc host busybox
 	is "$(as boss docker run --rm --ipc host busybox readlink /proc/self/ns/ipc)" "$(readlink /proc/self/ns/ipc)"
 	is "$(as boss docker run --rm --ipc host busybox stat -f -c %b /dev/shm)" "$(stat -f -c %b /dev/shm)"
 	docker rm -f donor closed joined >/dev/null
@@ -288,7 +287,6 @@ test_pid_modes() {
 
 test_uts_cgroup_and_user_modes() {
 	refused "reaches into the machine" docker create --uts host busybox
-	refused "reaches into the machine" docker create --cgroupns host busybox
 	refused "reaches into the machine" docker create --userns host busybox
 	is "$(as boss docker run --rm --uts host busybox hostname)" "$(hostname)"
 	refused "conflicting options" as boss docker create --uts host -h x busybox

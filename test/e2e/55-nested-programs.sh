@@ -75,7 +75,7 @@ test_buildx_gets_its_builder_container() {
 	within 'docker buildx create --name ci --driver docker-container --driver-opt image=localhost/builder'
 	docker exec -d box docker buildx inspect --bootstrap ci
 	ready $builder
-	is "$(inspect $builder '{{.HostConfig.Privileged}} {{.HostConfig.UsernsMode}}')" "true "
+	is "$(inspect $builder '{{.HostConfig.Privileged}} {{.HostConfig.UsernsMode}}')" "true host"
 	docker rm -f box $builder
 	docker volume rm ${builder}_state
 	docker rmi localhost/builder

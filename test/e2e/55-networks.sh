@@ -56,7 +56,7 @@ test_networks_that_cannot_be() {
 	api_refused 400 "not in the subnet" POST /v1.50/networks/create -d '{"Name":"x","EnableIPv6":true,"IPAM":{"Config":[{"Subnet":"fd00:5::/64","IPRange":"fd00:6::/80"}]}}'
 	api_refused 400 "auxiliary" POST /v1.50/networks/create -d '{"Name":"x","EnableIPv6":true,"IPAM":{"Config":[{"Subnet":"fd00:5::/64","AuxiliaryAddresses":{"a":"fd00:6::1"}}]}}'
 	api_refused 400 "EnableIPv6" POST /v1.50/networks/create -d '{"Name":"x","EnableIPv6":"x"}'
-	refused "not supported" docker network create -o parent=eth0 x
+	refused "not supported" docker network create -o com.docker.network.host_ipv4=192.0.2.1 x
 	refused "not supported" docker network create --ingress x
 	refused "bridge is a pre-defined network and cannot be removed" docker network rm bridge
 	api_refused 403 "pre-defined" DELETE /v1.50/networks/bridge

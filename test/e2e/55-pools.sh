@@ -35,13 +35,13 @@ test_the_operator_learns_who_had_an_address() {
 	local earlier
 	holders() { pool who 192.0.2.50 --json "$@" | jq -r '.[] | "\(.account)/\(.name)"' | xargs; }
 	lan 50 50
-	as other docker create --name spam -p 25 busybox
+	as other docker create --name spam -p 25:25 busybox
 	earlier=$(date -u +%FT%T.%NZ)
 	sleep 1
 	as other docker rm spam
 	docker service create -d --no-resolve-image --name shop --replicas 0 -p 80:80 busybox
 	docker service rm shop
-	site web -p 80
+	site web -p 80:80
 	has "$(holders)" "me/web me/shop other/spam"
 	is "$(holders --at "$earlier"), $(holders --at 2020-01-01)" "other/spam, "
 	has "$(pool who 192.0.2.50)" "me*container web*now*me*service shop"
@@ -54,7 +54,7 @@ test_the_operator_learns_who_had_an_address() {
 test_a_local_pool_is_closed_to_the_lan() {
 	trap pools_clear EXIT
 	pool add here --local --subnet 203.0.113.0/24 --range 203.0.113.9
-	site web -p 80
+	site web -p 80:80
 	is "$(docker exec web timeout 10 wget -qO- 192.0.2.2)" "hello from outside"
 	outside ip route add 203.0.113.9 via 192.0.2.1
 	exits 28 who 203.0.113.9 -m 0.3
@@ -64,7 +64,7 @@ test_published_ports_are_on_the_own_address() {
 	site old -p 80:80
 	refused "already allocated*triton network add" site second -p 80:80
 	lan 100 109
-	site one -p 80
+	site one -p 80:80
 	site two -p 8080:80 -p 127.0.0.1:18081:81
 	site none -p 18082:80 -l triton.network.public=none
 	docker restart -t 0 old one
@@ -128,10 +128,10 @@ test_bad_and_exhausted_pools() {
 	answers 192.0.2.111 "next 192.0.2.2"
 
 	"$TRITON" account limit me --addresses 1 --run-dir "$RUN"
-	refused "limit of 1 own addresses" docker create -p 80 busybox
+	refused "limit of 1 own addresses" docker create -p 80:80 busybox
 	"$TRITON" account limit me --addresses none --run-dir "$RUN"
 	docker create -l triton.network.public=lan busybox
-	refused "lan is exhausted: of 2 addresses" docker create -p 80 busybox
+	refused "lan is exhausted: of 2 addresses" docker create -p 80:80 busybox
 }
 
 test_another_machines_address_is_not_taken() {
@@ -139,7 +139,7 @@ test_another_machines_address_is_not_taken() {
 	lan 120 129 >"$TMP/added" 2>&1
 	has "$(cat "$TMP/added")" "192.0.2.120 is in use by another machine*9 free"
 	outside ip addr add 192.0.2.121/24 dev e2e-up
-	refused "192.0.2.121 is in use by another machine" site web -p 80
+	refused "192.0.2.121 is in use by another machine" site web -p 80:80
 	refused "192.0.2.120 is in use by another machine" site named -p 192.0.2.120:80:80
 	no_proxies
 	outside ip addr del 192.0.2.120/24 dev e2e-up
@@ -173,7 +173,7 @@ second_lan() { # ROUTER'S-LINK FLAG...
 	pool add far --subnet 198.51.100.0/24 --gateway 198.51.100.1 --range 198.51.100.7-198.51.100.20 \
 		--subnet6 2001:db8:5::/64 --gateway6 2001:db8:5::1 --range6 2001:db8:5::a0-2001:db8:5::ff "${@:2}"
 	docker network create --ipv6 six
-	site web --network six -p 80
+	site web --network six -p 80:80
 	docker exec web ping -c 1 -W 5 203.0.113.200
 	answers 198.51.100.7 "web 198.51.100.1"
 	is "$(who 198.51.100.7 --interface 203.0.113.200)" "web 203.0.113.200"
@@ -213,4 +213,22 @@ test_a_vlan() {
 	fi
 	trap 'pools_clear; outside ip link del tagged' EXIT
 	second_lan tagged --interface e2e-up --vlan 5
+}
+
+test_a_port_of_dockers_choice_is_on_the_node() {
+	local name port
+	lan 120 123
+	site chosen -p 80
+	site range -p 18100-18109:80
+	site mixed -p 80 -p 81:81
+	for name in chosen range mixed; do
+		port=$(docker port $name 80 | head -1)
+		answers "192.0.2.1:${port#0.0.0.0:}" "$name 192.0.2.2"
+	done
+	has "$(pool show lan)" "3 of 4 free"
+	answers 192.0.2.120:81 "mixed 192.0.2.2"
+	site all -P --expose 80
+	site labelled -p 80 -l triton.network.public=lan
+	site named -p 192.0.2.123::80
+	is "$(for name in all labelled named; do docker port $name 80; done | xargs)" "192.0.2.121:80 192.0.2.122:80 192.0.2.123:80"
 }

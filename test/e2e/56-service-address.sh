@@ -92,8 +92,8 @@ test_a_pool_gives_a_service_one_address() {
 	as other docker rm -f client
 
 	op account limit me --addresses 1
-	refused "limit of 1 own addresses" site second -p 80
-	refused "limit of 1 own addresses" docker create -p 80 busybox
+	refused "limit of 1 own addresses" site second -p 80:80
+	refused "limit of 1 own addresses" docker create -p 80:80 busybox
 	op account limit me --addresses none
 	docker service update -d --no-resolve-image --label-rm triton.network.address --label-add triton.network.public=none web
 	wait_for 20 who 192.0.2.1

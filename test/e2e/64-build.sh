@@ -421,7 +421,6 @@ test_failures_end_with_dockers_words() {
 	refused "a Dockerfile has 1000 ARGs at most" docker build "$TMP"
 	api_refused 400 "buildargs" POST "/build?buildargs=x"
 	api_refused 400 "Cannot locate specified Dockerfile: Dockerfile" POST /build --data-binary @/dev/null -H 'Content-Type: application/x-tar'
-	api_refused 403 "" POST "/build?networkmode=host"
 }
 
 test_dockerignore_and_dockerfile_by_name() {

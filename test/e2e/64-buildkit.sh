@@ -555,3 +555,91 @@ test_a_reused_login_sees_no_former_context() {
 	account rm leaver
 	has_not "$out" "local source"
 }
+
+prune_all_but_the_cache() {
+	api POST '/containers/prune'
+	api POST '/images/prune'
+	api POST '/volumes/prune?filters=%7B%22all%22:%5B%22true%22%5D%7D'
+}
+cache_records() { api GET '/system/df?type=build-cache' | jq "[.BuildCache[] | select($1)] | length"; }
+
+test_only_builder_prune_takes_the_cache() {
+	local first old before
+	use_buildx
+	before=$(docker images -aq; docker volume ls -q)
+	docker commit "$(docker create busybox true)" bk-base
+	cat >Dockerfile <<-'END'
+		FROM bk-base AS build
+		RUN cat /proc/sys/kernel/random/uuid >/dependencies
+		COPY source /
+		RUN --mount=type=cache,target=/c echo x >>/c/runs; cp /c/runs /
+		FROM bk-base
+		COPY --from=build /dependencies /runs /
+	END
+	echo 1 >source && build .
+	first=$(in_image 'cat /dependencies') old=$(image_id)
+	is "$(docker images -qf dangling=true; docker volume ls -qf name=build-cache)" ""
+	echo 2 >source && build .
+	is "$(docker images -q --no-trunc -f dangling=true)" "$old"
+	api POST /build/prune?filters='%7B%22type%22:%5B%22source.local%22%5D%7D'
+	has "$(prune_all_but_the_cache)" "$old"
+	refused "No such image" docker image inspect "$old"
+	docker rmi bk-app
+	echo 3 >source && build .
+	is "$(in_image 'cat /dependencies /runs')" "$first x x x"
+
+	docker rmi bk-app "$(docker images -q bk-base)"
+	is "$(docker images -aq; docker volume ls -q)" "$before"
+	is "$(cache_records '.Type == "exec.cachemount"') $(cache_records '.Description == "base image"')" "1 1"
+	buildx prune -f
+	is "$(cache_records true)" 0
+
+	old=$(buildx build -q - <<<$'FROM busybox\nRUN echo untagged >/file')
+	buildx prune -f
+	is "$(in_image 'cat /file' "$old")" untagged
+	docker rmi "$old"
+}
+
+test_no_prune_takes_anything_from_a_running_build() {
+	local building step
+	use_buildx
+	docker commit "$(docker create busybox true)" bk-base
+	buildx build -o type=cacheonly - <<<$'FROM busybox\nRUN echo >/unrelated'
+	cat >Dockerfile <<-'END'
+		FROM busybox AS cached
+		RUN echo 1 >/cached
+		FROM busybox AS assets
+		RUN --mount=type=cache,target=/c echo 2 >/c/kept; echo 3 >/assets
+		COPY --from=bk-base /bin/busybox /tool
+		FROM busybox
+		COPY --from=cached /cached /early
+		COPY --from=assets /assets /early
+		RUN echo waiting-$((6 * 7)); until [ -e /go ]; do sleep 0.1; done
+		RUN --mount=type=cache,target=/c cp /c/kept /
+		COPY --from=cached /cached /
+		COPY --from=assets /assets /
+	END
+	buildx build --target cached -o type=cacheonly .
+	buildx build -t bk-app . >"$TMP/out" 2>&1 &
+	building=$!
+	wait_for 20 grep -q waiting-42 "$TMP/out"
+	step=$(docker ps -q)
+	prune_all_but_the_cache
+	buildx prune -af
+	is "$(cache_records '.Description | test("unrelated")') $(cache_records '.InUse and .Type == "exec.cachemount"')" "0 1"
+	docker exec "$step" touch /go
+	wait $building || fail "$(cat "$TMP/out")"
+	is "$(in_image 'cat /cached /kept /assets')" "1 2 3"
+}
+
+test_the_host_network_of_an_ordinary_account_is_the_default_one() {
+	local look='ping -c 1 -W 2 192.0.2.2 && ip -o -4 address show eth0 >/seen'
+	use_buildx
+	echo -e "FROM busybox\nRUN $look" >Dockerfile
+	build --network host .
+	has "$out$(in_image 'cat /seen')" "--network=host gives this step the default network*172.17.0."
+	has "$(DOCKER_BUILDKIT=0 docker build --network host -t bk-classic .)" "--network=host gives this step"
+	echo -e "FROM busybox\nRUN --network=host $look" >Dockerfile
+	build --allow network.host .
+	has "$out$(in_image 'cat /seen')" "--network=host gives this step the default network*172.17.0."
+}

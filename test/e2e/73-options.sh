@@ -175,3 +175,118 @@ test_somaxconn_is_set_or_said_to_stay() {
 		sh -c 'cat /proc/sys/net/core/somaxconn 2>/dev/null || :'
 	[[ $(uname -r) != 6.1.* && $out == *1024* ]] || has "$out" "net.core.somaxconn stays at 4096"
 }
+
+# --- what tools do that drive a Docker host ---------------------------------------------------------------
+
+grant() { "$TRITON" account "$1" me "$2" --run-dir "$RUN" >/dev/null; } # allow|deny GRANT
+
+# limit test_a_container_made_from_inspect_is_the_same 120
+test_a_container_made_from_inspect_is_the_same() {
+	local login
+	recreate() { # LOGIN DRAWS
+		python3 test/e2e/lib/recreate.py "$DOCKER_ADDR" "$HOME/.triton/docker/$1" busybox "$2" \
+			"$TRITON" state dump --json "c/$1/" --run-dir "$RUN"
+	}
+	trap 'for name in overcommit nesting net-admin; do grant deny $name; done' EXIT
+	as boss docker image inspect busybox >/dev/null 2>&1 || docker save busybox | as boss docker load
+	for login in me boss; do
+		as $login docker network create --subnet 10.77.7.0/24 --ipv6 --subnet fd77::/64 made
+		as $login docker run -d --init --name donor -v /given busybox sleep 1000
+	done
+	recreate me "$(size_for_run 20 500)"
+	recreate boss "$(size_for_run 0 200)"
+	for name in overcommit nesting net-admin; do grant allow $name; done
+	recreate me "$(size_for_run 20 500)"
+}
+
+test_copied_labels_choose_no_package() {
+	local copied
+	sized() { inspect "$(docker create "$@" busybox true)" '{{index .Config.Labels "com.joyent.package"}} {{.HostConfig.Memory}}'; }
+	read -ra copied <<<"$(inspect "$(docker create -m 128m busybox true)" '{{range $k, $v := .Config.Labels}}-l {{$k}}={{$v}} {{end}}')"
+	is "$(sized "${copied[@]}")" "t4-standard-1G 0"
+	is "$(sized "${copied[@]}" -m 200m)" "t4-standard-256M $((200 << 20))"
+	is "$(sized "${copied[@]}" -l com.joyent.package=t4-standard-512M)" "t4-standard-512M $((512 << 20))"
+}
+
+test_host_namespaces_of_an_ordinary_account_are_its_own() {
+	exits 0 docker run --rm --ipc host --cgroupns host busybox sh -c \
+		'dd if=/dev/zero of=/dev/shm/f bs=1M count=100 && readlink /proc/self/ns/ipc && readlink /proc/self/ns/cgroup'
+	has "$out" "--ipc=host gives this container a namespace of its own*--cgroupns=host gives*ipc:*cgroup:"
+	has_not "$out" "$(readlink /proc/self/ns/ipc | tr -dc 0-9)"
+	has_not "$out" "$(readlink /proc/self/ns/cgroup | tr -dc 0-9)"
+	docker run -d --init --name browser --ipc host busybox sh -c 'echo mine >/dev/shm/mark; echo ready; sleep 100'
+	ready browser
+	[ ! -e /dev/shm/mark ] || fail "it has written to the node's /dev/shm"
+	is "$(docker run --rm --ipc container:browser busybox cat /dev/shm/mark)" mine
+}
+
+test_a_bind_of_a_mountpoint_is_that_volume() {
+	local path login
+	for login in boss me; do
+		as $login docker image inspect busybox >/dev/null 2>&1 || docker save busybox | as $login docker load
+		as $login docker create --name owner -v orders:/data -v /anonymous busybox true
+		path=$(as $login docker volume inspect -f '{{.Mountpoint}}' orders)
+		as $login docker run --rm -v "$path:/etc" -v "$path/new/:/new" busybox sh -c 'echo tea >/etc/file; echo below >/new/file'
+		is "$(as $login docker run --rm -v orders:/data busybox sh -c 'ls /data; cat /data/new/file' | xargs)" "file new below"
+		is "$(as $login docker run --rm --mount "type=bind,src=$path/file,dst=/f" busybox cat /f)" tea
+		refused "Read-only" as $login docker run --rm -v "$path:/t:ro" busybox touch /t/file
+	done
+	docker volume create -o type=none -o o=bind -o "device=$path/new" alias
+	is "$(docker run --rm -v alias:/a busybox cat /a/file)" below
+	docker volume create -o type=none -o o=bind -o "device=${path/orders/loop}" loop
+	refused "name each other's Mountpoint" docker create -v loop:/a busybox true
+	refused "as in -v orders:/t" docker create -v "${path%/_data}:/t" busybox true
+	refused "not in the Mountpoint of any volume" docker create -v "${path/orders/gone}:/t" busybox true
+	is "$(as other docker run --rm -v "$path:/t" busybox ls /t)" ""
+	path=$(inspect owner '{{range .Mounts}}{{if eq .Destination "/anonymous"}}{{.Source}}{{end}}{{end}}')
+	docker run --rm -v "$path:/t" busybox touch /t/restored
+	is "$(docker run --rm --volumes-from owner busybox ls /anonymous)" restored
+}
+
+test_a_network_says_where_ports_are_published() {
+	local o=com.docker.network.bridge port site=(busybox httpd -f -h /etc)
+	refused "must be an IP address" docker network create -o $o.host_binding_ipv4=localhost bad
+	docker network create -o $o.host_binding_ipv4=127.0.0.1 -o $o.enable_icc=False -o note=mine careful
+	docker run -d --init --name web --network careful -p 80 -p 18090:80 -p 0.0.0.0:18091:80 --expose 81 -P "${site[@]}"
+	has "$(docker port web | sed 's/.* //; s/:[3-6][0-9]\{4\}$/:N/' | sort | xargs)" "0.0.0.0:18091 127.0.0.1:18090 127.0.0.1:N 127.0.0.1:N"
+	wait_for 5 curl -sf -m 2 127.0.0.1:18090/hosts
+	outside curl -sf -m 2 192.0.2.1:18091/hosts
+	exits 7 outside curl -sf -m 2 192.0.2.1:18090/hosts
+	exits 1 docker run --rm --network careful busybox ping -c 1 -W 1 web
+	refused "host_binding_ipv4" docker service create -d --no-resolve-image --network careful -p 18092:80 "${site[@]}"
+
+	docker create --init --name late -p 18093:80 "${site[@]}"
+	docker network disconnect bridge late
+	docker network connect careful late
+	docker start late
+	is "$(docker port late 80)" 127.0.0.1:18093
+
+	docker network create -o $o.enable_ip_masquerade=false closed
+	docker run -d --init --name closed --network closed -p 18094:80 "${site[@]}"
+	wait_for 5 outside curl -sf -m 2 192.0.2.1:18094/hosts
+	docker exec late ping -c 1 -W 2 192.0.2.2
+	exits 1 docker exec closed ping -c 1 -W 1 192.0.2.2
+}
+
+test_the_default_gateway_leads_to_published_ports_from_every_network() {
+	docker run -d --init -p 18095:80 busybox httpd -f -h /etc
+	wait_for 5 curl -sf -m 2 127.0.0.1:18095/hosts
+	docker network create proxy
+	docker network create --internal inner
+	has "$(docker run --rm --network proxy busybox timeout 5 wget -qO- 172.17.0.1:18095/hosts)" localhost
+	refused "refused" docker run --rm --network proxy busybox timeout 5 wget -qO- "172.17.0.1:${DOCKER_ADDR#*:}"
+	exits 1 docker run --rm --network inner busybox timeout 5 wget -qO- 172.17.0.1:18095/hosts
+}
+
+test_an_archive_may_leave_out_layers_that_the_account_has() {
+	local layers
+	layers=$(docker image inspect -f '{{json .RootFS.Layers}}' "$(echo secret | docker run -i --name base busybox sh -c 'cat >/base' && docker commit base)")
+	for form in docker oci; do
+		python3 test/e2e/lib/top-layer.py $form "$layers" "top:$form" >"$TMP/top.tar"
+		has "$(docker load -i "$TMP/top.tar")" "Loaded image: top:$form"
+		is "$(docker run --rm "top:$form" /bin/cat /base /top | xargs)" "secret $form"
+		refused "is not in it, nor in any of your images" as other docker load -i "$TMP/top.tar"
+	done
+	docker rm base
+	docker rmi top:docker top:oci
+}

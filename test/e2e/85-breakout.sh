@@ -320,8 +320,8 @@ test_b31_no_process_is_left() {
 
 test_b32_flags_that_give_the_machine() {
 	local flags
-	for flags in "-v /:/host:rshared" "--mount type=bind,source=/etc/passwd,target=/h" "--pid host" "--network host" "--ipc host" "--uts host" \
-		"--userns host" "--cgroupns host" "--cap-add ALL" "--cap-add SYS_ADMIN" "--cap-add NET_ADMIN" "--security-opt systempaths=unconfined" \
+	for flags in "-v /:/host:rshared" "--mount type=bind,source=/etc/passwd,target=/h" "--pid host" "--network host" "--uts host" \
+		"--userns host" "--cap-add ALL" "--cap-add SYS_ADMIN" "--cap-add NET_ADMIN" "--security-opt systempaths=unconfined" \
 		"--device /dev/null" "--device-cgroup-rule a" "--cgroup-parent /" "--oom-score-adj -1000"; do
 		exits 125 docker run --rm $flags busybox true
 	done

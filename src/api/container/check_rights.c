@@ -317,6 +317,16 @@ bool uses_nesting(const struct create_request *q, const struct container *c)
 	       (privileged || nesting_option(&a, q).n);
 }
 
+/* Programs ask for these to get a large /dev/shm, or their cgroups as systemd expects them. Neither takes the node's. */
+static void namespace_confine(struct arena *a, struct str *mode, struct str *asked, const char *own, const char *option, struct strs *warnings)
+{
+	if (!str_is(*mode, "host"))
+		return;
+	*asked = *mode;
+	*mode = str_of(own);
+	strs_add(a, warnings, arena_printf(a, "%s=host gives this container a namespace of its own, since the node's is for operator accounts only", option));
+}
+
 void privileges_confine(struct arena *a, struct create_request *q, struct container *c)
 {
 	struct host_config *h = &q->host;
@@ -336,6 +346,8 @@ void privileges_confine(struct arena *a, struct create_request *q, struct contai
 	if (h->privileged && str_is(h->userns_mode, "host"))
 		h->userns_mode = STR_NONE;
 	h->privileged = false;
+	namespace_confine(a, &h->ipc_mode, &c->asked.ipc_mode, "shareable", "--ipc", &q->warnings);
+	namespace_confine(a, &h->cgroupns_mode, &c->asked.cgroupns_mode, "private", "--cgroupns", &q->warnings);
 }
 
 static int grants_check(const struct create_request *q, struct err *e)

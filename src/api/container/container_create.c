@@ -11,6 +11,7 @@
 #include "base/size.h"
 #include "image/manifest.h"
 #include "model/account/author.h"
+#include "model/billing/package.h"
 #include "model/network/cns.h"
 #include "model/door/door.h"
 #include "model/network/firewall.h"
@@ -245,10 +246,36 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	return 0;
 }
 
+/* A program that makes a container anew sends the labels that inspect has shown. */
+static void copied_package_drop(struct arena *a, struct pairs *labels)
+{
+	struct pair chosen = { STR(CHOSEN_PACKAGE_LABEL), pairs_value(labels, CHOSEN_PACKAGE_LABEL) };
+
+	if (!chosen.val.n)
+		return;
+	if (str_eq(chosen.val, pairs_value(labels, PACKAGE_LABEL)))
+		*labels = labels_without_package(a, labels);
+	*labels = pairs_except(a, labels, &(struct pairs){ &chosen, 1 });
+}
+
+/* Not part of the plan, since the hashes of services' stored templates include that. */
+static void asked_note(const struct host_config *sent, const struct host_config *checked, struct container *c)
+{
+	if (c->asked_unconfined)
+		c->asked.security_opt = sent->security_opt;
+	if (!c->host.userns_mode.n)
+		c->asked.userns_mode = sent->userns_mode;
+	if (c->host.log_config.config.v != sent->log_config.config.v)
+		c->asked.log_options = sent->log_config.config;
+	c->asked.bound_devices = (int64_t)(c->host.devices.n - checked->devices.n);
+}
+
 int api_container_create(struct req *r, struct str name, struct str platform, struct create_request *q, struct container *out, struct err *e)
 {
+	const struct host_config sent = q->host;
 	struct container_create in;
 
+	copied_package_drop(&r->arena, &q->config.labels);
 	/* No record shows whether this container replaces one with the same labels, so they are not refused. */
 	labels_warn(&r->arena, &q->config.labels, place_of(q), &q->warnings);
 	/* Not for a service, where a user's update would take away what another has given it. */
@@ -256,6 +283,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	                         !resource_allows(r, ACTION_NESTING, "machines", STR_NONE);
 	if (api_container_plan(r, name, platform, q, &in, e))
 		return -1;
+	asked_note(&sent, &q->host, &in.c);
 	if (q->instance) {
 		q->instance->container = in;
 		return api_command(r, CMD_INSTANCE_CREATE, instance_create_fields, q->instance, container_fields, out, e);

@@ -75,8 +75,8 @@ int rights_check(const struct create_request *q, bool operator_, struct err *e);
 int only_operator(bool operator_, const char *option, struct err *e); /* EPERM with the option's name */
 bool uses_net_admin(const struct host_config *h);     /* would an ordinary account need that grant? */
 
-/* For an ordinary account, before create_check(): moves --privileged and seccomp=unconfined out of
- * the request, where they would reach into the machine, and notes in `c` that they were asked for. */
+/* For an ordinary account, before create_check(): moves --privileged, seccomp=unconfined, --ipc=host and --cgroupns=host
+ * out of the request, where they would reach into the machine, and notes in `c` that they were asked for. */
 void privileges_confine(struct arena *a, struct create_request *q, struct container *c);
 /* After that: does the account have the grant nesting, and the container ask for any part of it? */
 bool uses_nesting(const struct create_request *q, const struct container *c);

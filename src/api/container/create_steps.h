@@ -18,7 +18,8 @@ int image_take_alternate(struct req *r, struct view_txn *t, struct str platform,
 /* Replaces every mount of type "bind". Pure. Errors: EINVAL; EPERM for shared propagation. */
 int binds_confine(struct arena *a, struct mount_points *mounts, struct err *e);
 
-/* Replaces every mount of a volume that only names a path in the tree by a bind of that path. */
+/* Replaces every mount of a volume that only names a path in the tree by a bind of that path,
+ * and every bind of a volume's Mountpoint by a mount of that volume. */
 int bind_volumes_resolve(struct req *r, struct view_txn *t, struct mount_points *mounts,
                          struct err *e);
 

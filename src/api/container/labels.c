@@ -135,6 +135,7 @@ const struct label label_table[] = {
 	{ .key = "com.triton.backup.nodes", .places = ANYWHERE },
 	{ .key = "com.triton.build", .places = ANYWHERE },
 	{ .key = "com.triton.build.cache", .places = ANYWHERE },
+	{ .key = "com.triton.chosen-package", .places = ANYWHERE },
 	{ .key = "com.triton.content", .places = ANYWHERE },
 	{ .key = "com.triton.door", .places = ANYWHERE },
 	{ .key = "com.triton.import", .places = ANYWHERE },

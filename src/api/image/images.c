@@ -38,8 +38,14 @@ static int image_by_id(struct req *r, struct view_txn *t, struct str hex, struct
 
 	if (view_scan(t, &s, prefix, e))
 		return -1;
-	for (; n < 2 && view_next(&s, &key, &val); n++)
+	while (n < 2 && view_next(&s, &key, &val)) {
+		struct image_step one = { 0 };
+
+		if (rec_decode(&r->arena, val, image_step_fields, &one, NULL) == 0 && one.is_cache)
+			continue;
 		id = arena_str(&r->arena, str_drop(key, key.n - 71));
+		n++;
+	}
 	view_scan_end(&s);
 	if (n == 2)
 		return err_set(e, EINVAL, "image ID prefix %.*s is ambiguous", STR_ARG(hex));

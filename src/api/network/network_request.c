@@ -2,6 +2,7 @@
 #include "api/network/network_request.h"
 
 #include "api/container/create.h"
+#include "base/ip.h"
 #include "codec/json.h"
 
 #include <errno.h>
@@ -51,7 +52,7 @@ static bool wants_ipv6(const struct network_request *q)
 {
 	const struct str *option = pairs_get(&q->options, STR(OPTION_IPV6));
 
-	return str_is(q->ipv6.json, "true") || (option && (str_eq_nocase(*option, STR("true")) || str_is(*option, "1")));
+	return str_is(q->ipv6.json, "true") || (option && network_option_bool(*option) == 1);
 }
 
 /* Does the option say what holds without it? Compose files write booleans in any case. */
@@ -60,16 +61,19 @@ static bool restates_default(const struct network_request *q, const struct pair 
 	const char *const defaults[][2] = {
 		{ "com.docker.network.enable_ipv4", "true" },
 		{ OPTION_IPV6, wants_ipv6(q) ? "true" : "false" },
-		{ "com.docker.network.bridge.enable_ip_masquerade", "true" },
 		{ "com.docker.network.bridge.default_bridge", "false" },
 		{ "com.docker.network.bridge.inhibit_ipv4", "false" },
-		{ "com.docker.network.bridge.host_binding_ipv4", "0.0.0.0" },
 		{ "com.docker.network.bridge.gateway_mode_ipv4", "nat" },
 		{ "com.docker.network.bridge.gateway_mode_ipv6", "nat" },
 		{ "com.docker.network.bridge.trusted_host_interfaces", "" },
 	};
-	struct str val = str_is(option->val, "1") ? STR("true") : str_is(option->val, "0") ? STR("false") : option->val;
+	int flag = network_option_bool(option->val);
+	struct str val = flag < 0 ? option->val : flag ? STR("true") : STR("false");
 
+	if (str_is(option->key, NETWORK_MTU))
+		return str_is(option->val, "0");
+	if (q->internal && str_is(val, "isolated"))   /* an internal network's gateway leads to no port of the host */
+		val = STR("nat");
 	for (size_t i = 0; i < sizeof defaults / sizeof *defaults; i++)
 		if (str_is(option->key, defaults[i][0]))
 			return str_eq_nocase(val, str_of(defaults[i][1]));
@@ -92,18 +96,21 @@ static int ipam_options_check(struct raw options, struct err *e)
 	return json_finish(&r, e) ? err_wrap(e, "IPAM options") : 0;
 }
 
-/* Honoured, or true of every network here anyway; the rest is refused. */
+/* Honoured, or true of every network here anyway. Outside its own namespace, Docker's bridge driver only stores and shows them. The rest is refused. */
 static int option_check(struct str key, struct str val, struct err *e)
 {
+	struct ip ip;
 	int64_t mtu;
 
-	if (str_is(key, NETWORK_ICC))
-		return is_bool(val) ? 0 : err_set(e, EINVAL, "invalid value for %s: %.*s", NETWORK_ICC, SHOWN(val));
+	if (str_is(key, NETWORK_ICC) || str_is(key, NETWORK_MASQUERADE))
+		return network_option_bool(val) >= 0 ? 0 : err_set(e, EINVAL, "invalid value for %.*s: %.*s: it must be true or false", STR_ARG(key), SHOWN(val));
+	if (str_is(key, NETWORK_HOST_BINDING))
+		return ip_parse(val, &ip) ? 0 : err_set(e, EINVAL, "invalid value for %s: %.*s: it must be an IP address", NETWORK_HOST_BINDING, SHOWN(val));
 	if (str_is(key, NETWORK_MTU))
 		return str_to_i64(val, &mtu) && mtu >= 576 && mtu <= 65535 ? 0 :
 		       err_set(e, EINVAL, "invalid value for %s: %.*s: it must be 576 or more", NETWORK_MTU, SHOWN(val));
 	if (str_is(key, "com.docker.network.bridge.name") || str_is(key, "com.docker.network.container_iface_prefix") ||
-	    str_is(key, NETWORK_ENCRYPTED))
+	    str_is(key, NETWORK_ENCRYPTED) || !str_starts(key, STR("com.docker.network.")))
 		return 0;
 	return err_set(e, ENOTSUP, "the network option %.*s=%.*s is not supported", SHOWN(key), SHOWN(val));
 }

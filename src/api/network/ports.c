@@ -87,7 +87,7 @@ static int binding_plan(struct arena *a, struct str key, struct str json, struct
 		p.host_ip = b->host_ip.n && !p.v4_only ? arena_str(a, ip_format(ip, text)) : STR_NONE;
 		if (host_port(b->host_port, &p, e))
 			return -1;
-		p.ephemeral = p.host_port == 0;
+		p.ephemeral = p.for_docker_host = p.host_port == 0;
 		if (port_add(out, p, e))
 			return -1;
 	}

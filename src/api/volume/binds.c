@@ -16,6 +16,8 @@
 
 #include <errno.h>
 
+#define HOPS_MAX 8 /* from a volume with o=bind to the Mountpoint of the next */
+
 static const struct {
 	const char *path, *type;
 } generated[] = {
@@ -150,29 +152,83 @@ static int volume_to_bind(struct arena *a, struct pairs options, struct mount_po
 	return 0;
 }
 
+/* Turns a bind of a path that inspect has shown into a mount of that volume. The path begins with
+ * the data directory of whichever node has answered. An operator's other paths are the node's. */
+static int mountpoint_resolve(struct req *r, struct view_txn *t, struct mount_point *m,
+                              struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct str top = arena_printf(a, VOLUMES_PATH "/%.*s", STR_ARG(who(r)->login));
+	struct str path = path_clean(a, m->source, &(bool){ false }), name, below;
+	ptrdiff_t at = str_find_str(path, top);
+	struct volume v = { 0 };
+
+	if (at < 0 || !(str_is(m->type, "bind") || mount_in_tree(m)))
+		return 0;
+	name = path_name_after(str_drop(path, (size_t)at), top, &below);
+	if (!name.n)
+		return 0;
+	if (view_get(t, a, key_make(a, KEY_VOLUME, who(r)->login, str_head(name, 255)),
+	             volume_fields, &v, e) < 0)
+		return -1;
+	if (!v.name.n || !str_is(path_name_after(below, STR(""), &below), "_data"))
+		return who(r)->operator_
+		               ? 0
+		               : err_set(e, EINVAL,
+		                         "%s is not in the Mountpoint of any volume; mount the "
+		                         "volume by its name, as in -v %s:%.*s",
+		                         path_printable(a, path).p, path_printable(a, name).p,
+		                         STR_ARG(str_head(m->destination, 100)));
+	*m = (struct mount_point){ .type = STR("volume"),
+		                   .name = v.name,
+		                   .driver = v.driver,
+		                   .subpath = str_drop(below, 1),
+		                   .destination = m->destination,
+		                   .mode = m->mode,
+		                   .rw = m->rw,
+		                   .create_source = m->create_source,
+		                   .no_copy = true };
+	return 0;
+}
+
+/* Returns 1 if the mount was of a volume that only names a path, 0 or -1. */
+static int bind_volume_resolve(struct req *r, struct view_txn *t, struct mount_point *m,
+                               struct err *e)
+{
+	bool describes_bind = !who(r)->operator_ && volume_is_host_path(&m->options) &&
+	                      !volume_is_nfs(&m->options);
+	struct arena *a = &r->arena;
+	struct volume v = { 0 };
+
+	if (!str_is(m->type, "volume") || mount_in_tree(m))
+		return 0;
+	if (m->name.n && view_get(t, a, key_make(a, KEY_VOLUME, who(r)->login, m->name),
+	                          volume_fields, &v, e) < 0)
+		return -1;
+	if (describes_bind && v.name.n && !v.bind.n)
+		return err_set(
+			e, EINVAL,
+			"volume %.*s exists without o=bind; remove it, or choose another name",
+			STR_ARG(v.name));
+	if (!v.bind.n && !describes_bind)
+		return 0;
+	return volume_to_bind(a, v.bind.n ? v.bind : m->options, m, e) ?: 1;
+}
+
 int bind_volumes_resolve(struct req *r, struct view_txn *t, struct mount_points *mounts,
                          struct err *e)
 {
-	struct arena *a = &r->arena;
-
 	for (struct mount_point *m = mounts->v; m < mounts->v + mounts->n; m++) {
-		bool describes_bind = !who(r)->operator_ && volume_is_host_path(&m->options) &&
-		                      !volume_is_nfs(&m->options);
-		struct volume v = { 0 };
+		int rc = 1;
 
-		if (!str_is(m->type, "volume") || mount_in_tree(m))
-			continue;
-		if (m->name.n && view_get(t, a, key_make(a, KEY_VOLUME, who(r)->login, m->name),
-		                          volume_fields, &v, e) < 0)
-			return -1;
-		if (describes_bind && v.name.n && !v.bind.n)
-			return err_set(e, EINVAL,
-			               "volume %.*s exists without o=bind; remove it, or choose "
-			               "another name",
-			               STR_ARG(v.name));
-		if ((v.bind.n || describes_bind) &&
-		    volume_to_bind(a, v.bind.n ? v.bind : m->options, m, e))
-			return -1;
+		for (int hops = 0; rc == 1 && hops < HOPS_MAX; hops++)
+			rc = mountpoint_resolve(r, t, m, e) ?: bind_volume_resolve(r, t, m, e);
+		if (rc)
+			return rc < 0 ? -1
+			              : err_set(e, EINVAL,
+			                        "the volumes for %.*s name each other's Mountpoint "
+			                        "as their device; mount the one that has the files",
+			                        STR_ARG(str_head(m->destination, 100)));
 	}
 	return 0;
 }

@@ -108,13 +108,25 @@ int build_add_tag(struct build *b, struct str name, struct err *e)
 	return 0;
 }
 
+/* Builds ask for the host's network to reach what the host reaches, and the default network does. */
+bool build_network_confine(struct build *b, struct host_config *h)
+{
+	if (who(b->r)->operator_ || !str_is(h->network_mode, "host"))
+		return false;
+	h->network_mode = STR_NONE;
+	return true;
+}
+
 int build_check_host(struct build *b, struct err *e)
 {
 	const struct str *memory = pairs_get(&b->args, STR(ARG_MEMORY));
+	struct host_config host;
 
 	if (memory && memory->n && size_parse(*memory, &b->host.memory, e))
 		return err_wrap(e, "--build-arg " ARG_MEMORY);
-	return create_check(&(struct create_request){ .host = b->host }, who(b->r)->operator_, INT32_MAX, e);
+	host = b->host;
+	build_network_confine(b, &host);
+	return create_check(&(struct create_request){ .host = host }, who(b->r)->operator_, INT32_MAX, e);
 }
 
 static int options_of(struct build *b, struct err *e)

@@ -59,6 +59,7 @@ struct build {
 	struct strs  warnings;
 	struct str   scratch;                         /* id of the scratch root with the context */
 	int          guard;                           /* it is there while this is open */
+	struct str   holder;                          /* a root that lasts until the export, if `scratch` does not (holds.h) */
 	struct dockerfile file;
 
 	/* where we are */
@@ -83,6 +84,7 @@ struct build {
 
 /* --- docker/builder/build.c --- */
 int build_add_tag(struct build *b, struct str name, struct err *e);
+bool build_network_confine(struct build *b, struct host_config *h); /* true: it has changed `h` */
 int build_check_host(struct build *b, struct err *e);
 int build_check_memory(size_t bytes, struct err *e);
 int build_check_plain(struct build *b, const struct instruction *i, struct err *e);

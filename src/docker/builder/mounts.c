@@ -6,6 +6,7 @@
 #include "base/fd.h"
 #include "base/map.h"
 #include "codec/crypto/sha256.h"
+#include "docker/builder/holds.h"
 #include "store/gate/builds.h"
 
 #include <errno.h>
@@ -216,6 +217,9 @@ int run_mounts_acquire(struct build *b, struct run_mounts *m, struct err *e)
 	for (struct run_mount *one = m->v; one < m->v + m->n; one++)
 		if ((one->type == RUN_SECRET && add_secret(b, m, one, e)) ||
 		    (one->type == RUN_SSH && add_agent(b, m, one, e)))
+			return -1;
+	for (size_t i = 0; i < m->recorded.n; i++)
+		if (m->recorded.v[i].name.n && hold_add(b, m->recorded.v[i].name, e))
 			return -1;
 	if (!m->exclusive.n)
 		return 0;

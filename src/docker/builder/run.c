@@ -2,6 +2,7 @@
 
 #include "api/container/create.h"
 #include "base/fd.h"
+#include "docker/builder/holds.h"
 #include "image/manifest.h"
 #include "model/account/author.h"
 #include "model/network/cns.h"
@@ -13,6 +14,18 @@
 
 #define CHUNK        (16 << 10)
 #define GO_MODE_TYPE 0xff000000u /* the bits of os.FileMode that a regular file lacks */
+
+static int warn_of_network(struct build *b, struct err *e)
+{
+	const struct str text = STR("--network=host gives this step the default network, since the "
+	                            "node's is for operator accounts only; published ports are at "
+	                            BRIDGE_GATEWAY);
+
+	if (!b->status)
+		return build_say(b, e, "[Warning] %s\n", text.p);
+	vertex_warn(&b->vertex, text);
+	return 0;
+}
 
 static int create(struct run *run, struct err *e)
 {
@@ -26,6 +39,8 @@ static int create(struct run *run, struct err *e)
 		               "exec: \"%.*s\": executable file not found in $PATH: the image is "
 		               "empty (FROM scratch)",
 		               STR_ARG(str_head(run->cmd.v[0], 100)));
+	if (build_network_confine(b, &q.host) && warn_of_network(b, e))
+		return -1;
 	if (create_check(&q, who(b->r)->operator_, INT32_MAX, e) ||
 	    step_memory_take(b, &q.host, &run->memory, e))
 		return -1;
@@ -46,7 +61,7 @@ static int create(struct run *run, struct err *e)
 	pairs_set(b->a, &q.config.labels, STR(LABEL_CONSTRAINTS),
 	          arena_printf(b->a, "[\"node==%.*s\"]", STR_ARG(api_of(b->r)->node_id)));
 	pairs_set(b->a, &q.config.labels, STR(LABEL_BUILD), b->scratch);
-	if (create_plan(b->a, &q, &image, &in, e))
+	if (hold_add(b, b->scratch, e) || create_plan(b->a, &q, &image, &in, e))
 		return -1;
 	if (b->modern)
 		in.c.mounts = run->mounts->recorded;

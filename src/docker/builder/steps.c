@@ -2,6 +2,7 @@
 #include "api/auth/confinement.h"
 #include "base/budget.h"
 #include "api/container/create_steps.h"
+#include "docker/builder/holds.h"
 #include "docker/builder/run.h"
 
 #include "image/manifest.h"
@@ -75,7 +76,7 @@ int build_next(struct build *b, struct str id, struct err *e)
 	auto_view t = { 0 };
 	struct image next = { 0 };
 
-	if (api_view(b->r, &t, e))
+	if (hold_add(b, id, e) || api_view(b->r, &t, e))
 		return -1;
 	if (view_get(&t, b->a, key_make(b->a, "i", who(b->r)->login, id, STR_NONE), image_fields, &next, e) != 1)
 		return err_set(e, EIO, "image %.*s is gone before the build was done", STR_ARG(str_head(id, 80)));
@@ -169,7 +170,7 @@ int build_image(struct build *b, struct str ref, bool pull, struct image *out, s
 		return -1;
 	view_end(&t);
 	*out = img;
-	return image_here(b->r, img.id, e);
+	return hold_add(b, img.id, e) ?: image_here(b->r, img.id, e);
 }
 
 /* --- FROM --------------------------------------------------------------------------------------------- */

@@ -6,6 +6,8 @@
  *   LLBBridge.Solve   builds the Dockerfile; then LLBBridge.Return hands the result to the first
  *
  * Each call has a thread and is authorized like a request, since the connection may last long. */
+#include "base/fd.h"
+#include "docker/builder/scratch.h"
 #include "docker/buildkit/buildkit.h"
 
 #include "base/budget.h"
@@ -32,11 +34,12 @@ struct control {
 struct job {
 	struct arena arena;
 	struct str id, session, result;
+	struct str holder; /* as in struct build */
 	struct err error; /* that the client returned */
 	struct build_status status;
 	struct source_files files;
 	size_t users;
-	bool inline_cache, offers_policy; /* set before `begun` */
+	bool inline_cache, offers_policy, has_holder; /* set before `begun` */
 	bool begun, returned, ended, watched;
 };
 
@@ -122,6 +125,7 @@ static struct build build_of(struct call *c)
 		               .inline_cache = c->job->inline_cache,
 		               .offers_policy = c->job->offers_policy,
 		               .status = &c->job->status,
+		               .holder = c->job->holder,
 		               .session_id = c->job->session };
 }
 
@@ -240,6 +244,8 @@ static int solve_and_export(struct call *c, struct solve_request *q, struct err 
 {
 	struct pairs response = { 0 };
 	auto_session s = NULL;
+	auto_fd guard = -1;
+	struct str holder;
 	struct build b;
 
 	if (!q->exporters.n && q->exporter.type.n)
@@ -251,6 +257,10 @@ static int solve_and_export(struct call *c, struct solve_request *q, struct err 
 			job_set(c, &c->job->inline_cache, NULL, STR_NONE, NULL);
 	if (q->policy_session.n)
 		job_set(c, &c->job->offers_policy, NULL, STR_NONE, NULL);
+	guard = scratch_new(&c->task.r, &holder, e);
+	if (guard < 0)
+		return -1;
+	job_set(c, &c->job->has_holder, &c->job->holder, holder, NULL);
 	if (!job_set(c, &c->job->begun, &c->job->session, q->session, NULL))
 		return err_set(e, EEXIST, "a build with this id exists");
 	b = build_of(c);

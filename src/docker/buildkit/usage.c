@@ -1,6 +1,6 @@
-/* The build cache as BuildKit lists it: steps, cache mounts and mirrored contexts. A step is an
- * image, and counts only while no tag or container needs it. Classic builds have no part in this.
- */
+/* The build cache as BuildKit lists it: steps, cache mounts and mirrored contexts. A step is the
+ * record of an image, and counts only while no image or container needs it. Classic builds have no
+ * part in this. */
 #include "docker/buildkit/buildkit.h"
 
 #include "api/auth/users.h"
@@ -9,8 +9,8 @@
 #include "base/map_values.h"
 #include "base/scan.h"
 #include "codec/json_format.h"
+#include "docker/builder/holds.h"
 #include "docker/buildkit/context_cache.h"
-#include "model/container/listing.h"
 #include "store/service/images.h"
 
 #include <errno.h>
@@ -103,20 +103,22 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	for (size_t i = 0; i < needed.n; i++)
 		spare(&unused, needed.v[i].key);
 	for (const struct image *i = images.v; i < images.v + images.n; i++)
-		if (!i->step.n || !i->history.n || !str_is(i->comment, MODERN_COMMENT) ||
-		    view_count(t, key_make(all->a, KEY_LISTING, i->account, i->id)))
+		if (!i->is_cache)
 			spare(&unused, i->id);
 	for (const struct image *i = images.v; i < images.v + images.n; i++) {
-		const struct image_history *last;
+		struct record one = { .type = STR(STEP),
+			              .object = i->id,
+			              .description = STR("base image"),
+			              .created = i->created,
+			              .size = i->size };
 
-		if (!map_get(&unused, i->id))
-			continue;
-		last = &i->history.v[i->history.n - 1];
-		add(all, (struct record){ .type = STR(STEP),
-		                          .object = i->id,
-		                          .description = last->created_by,
-		                          .created = i->put,
-		                          .size = last->size });
+		if (is_modern_step(i->step, i->comment) && i->history.n) {
+			one.description = i->history.v[i->history.n - 1].created_by;
+			one.size = i->history.v[i->history.n - 1].size;
+			one.created = i->put;
+		}
+		if (map_get(&unused, i->id))
+			add(all, one);
 	}
 	return 0;
 }
@@ -145,6 +147,7 @@ static int records_read(struct req *r, struct records *all, struct err *e)
 {
 	struct volumes volumes = { 0 };
 	auto_users users = { 0 };
+	auto_holds holds = { 0 };
 	auto_view t = { 0 };
 
 	*all = (struct records){ .a = &r->arena };
@@ -166,6 +169,8 @@ static int records_read(struct req *r, struct records *all, struct err *e)
 			                     .size = size > 0 ? size : 0,
 			                     .in_use = users_of_volume(&users, v->name) });
 	}
+	for (struct record *one = all->v; one < all->v + all->n; one++)
+		one->in_use |= holds_have(r, &holds, one->object);
 	context_caches_visit(r, add_context, all);
 	qsort(all->v, all->n, sizeof(*all->v), newest_first);
 	return 0;
@@ -253,28 +258,18 @@ static bool has_root(void *root, const struct context_cache *m)
 	return str_eq(*(struct str *)root, m->root);
 }
 
-/* Removing an image by id would take a tag with it that it got since the listing. */
-static int remove_step(struct req *r, struct str id, struct err *e)
-{
-	struct image_remove in = { .given = id, .image_id = id, .no_prune = true };
-	struct image_view refs = { 0 };
-	auto_view t = { 0 };
-
-	if (api_view(r, &t, e) || image_refs(r, &t, id, &refs, e))
-		return -1;
-	view_end(&t);
-	if (refs.tags.n)
-		return err_set(e, EBUSY, "the image has a tag");
-	return api_command(r, CMD_IMAGE_REMOVE, image_remove_fields, &in, NULL, NULL, e);
-}
-
 /* 1, 0 if it is in use or gone, or -1. */
-static int record_remove(struct req *r, struct record *one, struct err *e)
+static int record_remove(struct req *r, struct holds *holds, struct record *one, struct err *e)
 {
+	const struct image_remove step = {
+		.given = one->object, .image_id = one->object, .no_prune = true, .of_cache = true
+	};
 	int rc = 0;
 
+	if (one->in_use || holds_have(r, holds, one->object))
+		return 0;
 	if (str_is(one->type, STEP))
-		rc = remove_step(r, one->object, e);
+		rc = api_command(r, CMD_IMAGE_REMOVE, image_remove_fields, &step, NULL, NULL, e);
 	else if (str_is(one->type, MOUNT))
 		rc = api_command(r, CMD_VOLUME_REMOVE, by_name_fields,
 		                 &(struct by_name){ one->object }, NULL, NULL, e);
@@ -289,6 +284,7 @@ static int record_remove(struct req *r, struct record *one, struct err *e)
 static int prune(struct req *r, const struct selection *s, struct records *removed, struct err *e)
 {
 	int64_t room = s->reserved > s->max_used ? s->reserved : s->max_used;
+	auto_holds holds = { 0 };
 	struct records all;
 
 	if (s->min_free)
@@ -300,7 +296,7 @@ static int prune(struct req *r, const struct selection *s, struct records *remov
 	for (struct record *one = all.v; one < all.v + all.n; one++) {
 		int rc = room > 0 && (room -= one->size) >= 0 ? 0 : is_selected(one, s, e);
 
-		if (rc < 0 || (rc && (rc = record_remove(r, one, e)) < 0))
+		if (rc < 0 || (rc && (rc = record_remove(r, &holds, one, e)) < 0))
 			return -1;
 		if (rc)
 			removed->v[removed->n++] = *one;

@@ -23,6 +23,8 @@ struct packages {
 };
 
 #define PACKAGE_LABEL "com.joyent.package"
+/* Inspect repeats a package here that the client has not named. Where a request has both labels alike, they were copied and mean nothing. */
+#define CHOSEN_PACKAGE_LABEL "com.triton.chosen-package"
 #define PACKAGE_CPU_BURST 8                           /* times its CPUs: what a container may use while the node is idle */
 
 #define PACKAGE_DEFAULT "t4-standard-1G"              /* for whoever says neither -m nor the label */

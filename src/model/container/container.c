@@ -236,6 +236,8 @@ const struct field published_port_fields[] = {
 	FIELD(7, published_port, last,           "last",           0),
 	FIELD(8, published_port, v4_only,        "v4_only",        0),
 	FIELD(9, published_port, own,            "own",            0),
+	FIELD(31, published_port, for_docker_host, "for_docker_host", FIELD_OMIT_EMPTY),
+	FIELD(32, published_port, by_network,    "by_network",     FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -297,6 +299,18 @@ const struct field crashes_fields[] = {
 	FIELD(1, crashes, count,     "count",     0),
 	FIELD(2, crashes, ran_ms,    "ran_ms",    0),
 	FIELD(3, crashes, exit_code, "exit_code", 0),
+	FIELD_END
+};
+
+static const struct field asked_fields[] = {
+	FIELD(1, asked, security_opt,  "security_opt",  FIELD_OMIT_EMPTY),
+	FIELD(2, asked, ipc_mode,      "ipc_mode",      FIELD_OMIT_EMPTY),
+	FIELD(3, asked, cgroupns_mode, "cgroupns_mode", FIELD_OMIT_EMPTY),
+	FIELD(4, asked, userns_mode,   "userns_mode",   FIELD_OMIT_EMPTY),
+	FIELD(5, asked, log_options,   "log_options",   FIELD_OMIT_EMPTY),
+	FIELD(6, asked, bound_devices, "bound_devices", FIELD_OMIT_EMPTY),
+	FIELD(7, asked, no_memory,     "no_memory",     FIELD_OMIT_EMPTY),
+	FIELD(8, asked, no_package,    "no_package",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -366,6 +380,7 @@ const struct field container_fields[] = {
 	FIELD(268, container, nesting,        "nesting",         FIELD_OMIT_EMPTY),
 	FIELD(269, container, asked_privileged, "asked_privileged", FIELD_OMIT_EMPTY),
 	FIELD(270, container, asked_unconfined, "asked_unconfined", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(331, container, asked,      "asked",           FIELD_OMIT_EMPTY, asked_fields),
 	FIELD(121, container, author,         "author",          FIELD_OMIT_EMPTY),
 	FIELD_OBJ(240, container, vm,        "vm",        0, vm_settings_fields),
 	FIELD_OBJ(72, container, former,      "former",          0, resources_fields),
@@ -766,6 +781,11 @@ int published_addresses(const struct container *c, const struct published_port *
 	if ((v6 || (!p->host_ip.n && !p->v4_only)) && container_gateway6(c) && (!p->own || c->own.ip6.n))
 		out[n++] = p->own ? c->own.ip6 : v6 ? p->host_ip : STR("::");
 	return n;
+}
+
+bool published_on_one_node(const struct published_port *p)
+{
+	return p->host_ip.n && !str_starts(p->host_ip, STR("127.")) && !str_is(p->host_ip, "::") && !str_is(p->host_ip, "::1");
 }
 
 struct str published_key(struct arena *a, const struct published_port *p)

@@ -173,6 +173,8 @@ struct published_port {
 	bool       ephemeral;                         /* the client left the choice to us: chosen anew at each start */
 	int64_t    first, last;                       /* among these (-p 8000-8010:80); 0: among the ephemeral ones */
 	bool       own;                               /* on the container's own address, not on the nodes */
+	bool       for_docker_host;                   /* -p without a number: its client looks for it where it reaches the API */
+	bool       by_network;                        /* host_ip is its network's NETWORK_HOST_BINDING, as of the last start */
 };
 struct published_ports { struct published_port *v; size_t n; };
 extern const struct field published_port_fields[];
@@ -247,6 +249,15 @@ struct crashes {                                      /* the short runs in a row
 };
 extern const struct field crashes_fields[];
 
+/* What the client asked for where `host` says something else, which is what holds. Inspect shows this; empty members are as in `host`. */
+struct asked {
+	struct strs  security_opt;
+	struct str   ipc_mode, cgroupns_mode, userns_mode;
+	struct pairs log_options;
+	int64_t      bound_devices;                   /* so many of the last devices were given as binds */
+	bool         no_memory, no_package;           /* the leader has put these in */
+};
+
 enum container_want { WANT_STOPPED, WANT_RUNNING, WANT_REMOVED };
 
 enum container_status {
@@ -290,6 +301,7 @@ struct container {
 	bool        is_system;                        /* a system container: it boots an init, and its writable layer is its disk */
 	bool        net_admin, nesting;               /* it relies on that grant of its account (model/account/grant.h); never on both */
 	bool        asked_privileged, asked_unconfined; /* by an ordinary account. In `host` they would mean what an operator's do */
+	struct asked asked;
 	struct str  author;                           /* whose rights it has (model/account/author.h) */
 
 	/* desired: written by commands */
@@ -402,6 +414,7 @@ struct str container_own_ip(const struct container *c, bool v6);
 /* The addresses on which a port is published: "0.0.0.0" and "::" for every one of a family. Returns how many; 0 when the container has no
  * network for it. */
 int published_addresses(const struct container *c, const struct published_port *p, struct str out[2]);
+bool published_on_one_node(const struct published_port *p); /* its address is no wildcard, loopback or pool address */
 struct str published_key(struct arena *a, const struct published_port *p); /* "P/...", whose value is the container that has it */
 const struct endpoint_settings *container_endpoint(const struct container *c, struct str network_id); /* NULL: not on it */
 

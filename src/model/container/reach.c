@@ -86,6 +86,10 @@ static struct reach machine_tie(const struct container *c)
 	for (size_t i = 0; i < c->mounts.n; i++)
 		if (str_is(c->mounts.v[i].type, "bind"))
 			return tie(REACH_NEVER, "it mounts the host path ", c->mounts.v[i].source);
+	for (size_t i = 0; i < c->ports.n; i++)
+		if (published_on_one_node(&c->ports.v[i]))
+			return tie(REACH_NEVER, "it publishes a port on its node's address ",
+			           c->ports.v[i].host_ip);
 	/* The devices of the grants are /dev/net/tun and /dev/fuse, which every node has. */
 	if (c->host.privileged || (c->host.devices.n && !grant_of(c)))
 		return tie(REACH_NEVER, "it has devices of its node (--device or --privileged)",

@@ -20,6 +20,19 @@ enum step_mount_kind {
 #define LABEL_BUILD_CACHE  "com.triton.build.cache" /* of a cache mount's volume: its id */
 #define BUILD_CACHE_PREFIX "build-cache-"           /* of that volume's name */
 
+/* Of an image: whether a modern build has made it as a step. */
+static inline bool is_modern_step(struct str step, struct str comment)
+{
+	return step.n && str_is(comment, MODERN_COMMENT);
+}
+
+/* Of a volume. Docker's lists and prunes leave it out. */
+static inline bool is_cache_mount(struct str name, const struct pairs *labels)
+{
+	return str_starts(name, STR(BUILD_CACHE_PREFIX)) &&
+	       pairs_get(labels, STR(LABEL_BUILD_CACHE));
+}
+
 struct step_mount {
 	uint32_t kind;
 	struct str target, source, path, data;

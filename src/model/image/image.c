@@ -36,6 +36,7 @@ const struct field image_fields[] = {
 	FIELD(19, image, packed,         "packed",         0),
 	FIELD(20, image, made_on,        "made_on",        0),
 	FIELD(31, image, alternates,     "alternates",     FIELD_OMIT_EMPTY),
+	FIELD(41, image, is_cache,       "is_cache",       FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(image, unknown),
 	FIELD_END
 };
@@ -65,6 +66,8 @@ const struct field image_step_fields[] = {
 	FIELD(16, image_step, parent, "parent", 0),
 	FIELD(17, image_step, put,    "put",    0),
 	FIELD(18, image_step, step,   "step",   0),
+	FIELD(8,  image_step, comment, "comment", FIELD_OMIT_EMPTY),
+	FIELD(41, image_step, is_cache, "is_cache", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -335,3 +338,22 @@ const struct field cluster_fields[] = {
 	FIELD_KEEP_UNKNOWN(cluster, unknown),
 	FIELD_END
 };
+
+int network_option_bool(struct str text)
+{
+	if (str_is(text, "1") || str_eq_nocase(text, STR("t")) || str_eq_nocase(text, STR("true")))
+		return 1;
+	return str_is(text, "0") || str_eq_nocase(text, STR("f")) || str_eq_nocase(text, STR("false")) ? 0 : -1;
+}
+
+bool network_option_is_off(const struct network *n, const char *key)
+{
+	return network_option_bool(pairs_value(&n->options, key)) == 0;
+}
+
+struct str network_host_binding(const struct network *n)
+{
+	struct str address = pairs_value(&n->options, NETWORK_HOST_BINDING);
+
+	return str_is(address, "0.0.0.0") ? STR_NONE : address;
+}

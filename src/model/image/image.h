@@ -34,6 +34,7 @@ struct image {
 	struct str  step;                             /* of a build: digest of what made it from its parent, so that the next build finds it */
 	struct str  made_on;                          /* id of the node where it was built, committed, loaded or imported; "" pulled */
 	struct strs alternates;                       /* ids of the images for the other nodes' architectures, pulled from the same index */
+	bool        is_cache;                         /* only the build cache keeps it, so no client sees it: a step, or what steps were made from */
 	struct str  unknown;
 };
 extern const struct field image_fields[];
@@ -42,7 +43,7 @@ extern const struct field image_size_fields[];        /* of the same record: siz
 extern const struct field image_files_fields[];       /* of the same record: its platform and what a node has of it; not config and history, which may be huge */
 
 /* Part of the same record: what a build looks for in its cache. */
-struct image_step { struct str id, parent, step; struct field_time put; };
+struct image_step { struct str id, parent, step, comment; struct field_time put; bool is_cache; };
 extern const struct field image_step_fields[];
 
 /* A reference of an account to an image: "busybox:latest" or "busybox@sha256:...", familiar form. */
@@ -117,6 +118,12 @@ extern const struct field network_brief_fields[];     /* of the same record: id,
 /* Options of networks that mean something here. */
 #define NETWORK_ICC "com.docker.network.bridge.enable_icc"    /* "false": containers do not reach each other */
 #define NETWORK_MTU "com.docker.network.driver.mtu"
+#define NETWORK_MASQUERADE   "com.docker.network.bridge.enable_ip_masquerade" /* "false": no way out, but published ports answer */
+#define NETWORK_HOST_BINDING "com.docker.network.bridge.host_binding_ipv4"    /* the address of a published port that names none */
+#define BRIDGE_GATEWAY       "172.17.0.1"             /* of every account's default network */
+int  network_option_bool(struct str text);            /* 1, 0, or -1 if it is neither; as dockerd reads it */
+bool network_option_is_off(const struct network *n, const char *key);
+struct str network_host_binding(const struct network *n); /* "" for every address */
 
 struct tunnel_report {                                /* how far a node is with encryption (model/network/encryption.h) */
 	struct str key;                               /* WireGuard's public one, in hex; "": it has no link */

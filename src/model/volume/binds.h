@@ -29,6 +29,8 @@
 #define BIND_OPERATOR_SOCKET "/proc/triton/operator.sock"
 #define BIND_PROGRAM         "/proc/triton/program"
 
+#define VOLUMES_PATH "/fs/volumes" /* in a Mountpoint, between the data directory and the account */
+
 #define PROJECTS_PATH         "/deploy"
 #define PROJECT_VOLUME_PREFIX BIND_TREE "."
 /* Below a project's path, a sync can read each image of the account at /images/HEX. */

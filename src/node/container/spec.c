@@ -432,6 +432,8 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 	mounts(a, c, s);
 	secret_mounts_add(a, c, s);
 	spec_limits(a, c, s);
+	if (c->asked.ipc_mode.n)                      /* in place of the node's /dev/shm */
+		s->shm_size = MAX(s->shm_size, s->memory);
 	log_options(c, s);
 	etc_make(a, c, s);
 	console(c, s);

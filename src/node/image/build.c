@@ -3,6 +3,7 @@
 #include "node/image/parts.h"
 
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "codec/crypto/sha256.h"
 #include "image/unpack.h"
@@ -27,10 +28,13 @@
 /* A root that is there until its descriptor hangs up: the guard of a client that builds, or the process that makes a layer. */
 struct build_root {
 	struct node_role *n;
-	struct arena      arena;                      /* id */
-	struct str        id;
+	struct arena      arena;                      /* id, account, holds */
+	struct str        id, account;
+	struct strs       holds;                      /* docker/builder/holds.h */
 	struct loop_watch watch;
 };
+
+static struct map roots;                              /* by id */
 
 /* A child that unpacks a context, copies files or reads them. No quota counts what it writes, and a few bytes may ask for any amount. */
 struct worker {
@@ -125,6 +129,7 @@ static void root_over(struct loop_watch *w, uint32_t events)
 		return;
 	loop_remove(&b->n->loop, w);
 	close(w->fd);
+	map_del(&roots, b->id);
 	end_containers(b->n, b->id);
 	workers_end(b->n, b->id, &(struct err){ .code = ECANCELED, .msg = "the build is over" });
 	if (build_root_remove(&b->n->rt, b->id, &e))
@@ -143,7 +148,35 @@ static int root_guard(struct node_role *n, struct str id, int guard, struct err 
 	b->n = n;
 	b->id = arena_str(&b->arena, id);
 	b->watch = (struct loop_watch){ .fd = guard, .ready = root_over };
+	map_put(&roots, id, b);
 	return loop_add(&n->loop, &b->watch, EPOLLIN, e);
+}
+
+int op_build_hold(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct build_file *q = in;
+	struct build_root *b = map_get(&roots, q->id);
+
+	if (!b)
+		return err_set(e, ECANCELED, "the build is over");
+	if (!b->holds.n)
+		b->account = arena_str(&b->arena, q->account);
+	if (!strs_has(&b->holds, q->path))
+		strs_add(&b->arena, &b->holds, arena_str(&b->arena, q->path));
+	return ipc_reply(r, NULL, NULL, NULL, 0);
+}
+
+int op_build_holds(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct build_file *q = in;
+	const struct build_root *b;
+	struct strs all = { 0 };
+
+	(void)e;
+	for (size_t at = 0; (b = map_next_value(&roots, &at));)
+		for (size_t i = 0; i < b->holds.n && str_eq(b->account, q->account); i++)
+			strs_add(r->arena, &all, b->holds.v[i]);
+	return ipc_reply(r, text_reply_fields, &(struct text_reply){ strs_join(r->arena, &all, '\n') }, NULL, 0);
 }
 
 /* --- the context -------------------------------------------------------------------------------------- */

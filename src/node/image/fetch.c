@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "codec/rec.h"
 #include "node/image/copies.h"
 #include "node/handlers.h"
 #include "store/view_records.h"
@@ -103,7 +104,7 @@ static void loaded(void *ctx, struct image_op *op, const struct image_result *re
 static void sent(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *why)
 {
 	struct fetch *f = ctx;
-	struct pull_call call = { .account = f->account, .quiet = true, .partial = true };
+	struct pull_call call = { .account = f->account, .quiet = true };
 	struct image_job job = { .kind = IMAGE_LOAD, .call = &call, .progress = -1, .owned = &f->present, .done = loaded, .ctx = f };
 	struct err e;
 
@@ -224,6 +225,25 @@ bool fetch_copy(struct node_role *n, struct str account, struct str image)
 	struct err ignored;
 
 	return fetch(n, account, image, false, &f, &ignored) == 1;
+}
+
+int fetch_layer(struct node_role *n, struct str account, struct str diff_id, struct err *e)
+{
+	struct image img, smallest = { 0 };
+	auto_arena a = ARENA_INIT;
+	auto_view t = { 0 };
+	auto_records all = { 0 };
+	struct fetch *f;
+
+	if (view_begin(n->view, &t, e))
+		return -1;
+	all = view_records(&t, key_prefix(&a, KEY_IMAGE, account), image_files_fields, e);
+	while (RECORDS_NEXT(&all, &img))
+		if (strs_has(&img.layers, diff_id) && (!smallest.id.n || img.layers.n < smallest.layers.n))
+			rec_copy(&a, image_files_fields, &smallest, &img);
+	if (!smallest.id.n)
+		return all.failed ? -1 : 0;
+	return fetch(n, account, smallest.id, image_layers_have(n->rt.data, &smallest.layers) && image_blobs_have(n->rt.data, &smallest), &f, e);
 }
 
 int op_image_here(struct ipc_req *r, void *in, struct err *e)

@@ -12,6 +12,7 @@
 #include "model/node/architecture.h"
 #include "model/messages.h"
 #include "node/handlers.h"
+#include "node/image/fetch.h"
 #include "node/image/parts.h"
 #include "node/network/outgoing.h"
 #include "node/report.h"
@@ -186,6 +187,13 @@ static int owned(struct node_role *n, struct arena *a, const struct pull_call *c
 	return 0;
 }
 
+static int job_bring(void *ctx, struct str diff_id, struct err *e)
+{
+	const struct job *j = ctx;
+
+	return fetch_layer(j->n, j->account, diff_id, e);
+}
+
 #define KNOWN_MAX 1000
 
 /* What the account has pulled from the repository before, by its references NAME@DIGEST. It only saves requests, so errors are ignored. */
@@ -251,6 +259,7 @@ static int start_job(struct node_role *n, struct image_job *job, struct err *e)
 	if (job->kind != IMAGE_LOAD && job->kind != IMAGE_COMMIT)
 		job->localhost = outgoing_localhost(n, &a, job->call->account);
 	job->done = job_done;
+	job->bring = job->kind == IMAGE_LOAD ? job_bring : NULL;
 	job->ctx = j;
 	if (image_host_start(n->images, job, e)) {
 		images_watch_room(n);

@@ -8,6 +8,8 @@
 
 /* --- builds by BuildKit's rules (build.c, build_inputs.c) --- */
 
+int op_build_hold(struct ipc_req *r, void *in, struct err *e);
+int op_build_holds(struct ipc_req *r, void *in, struct err *e);
 int op_build_inputs(struct ipc_req *r, void *in, struct err *e);
 int op_build_export(struct ipc_req *r, void *in, struct err *e);
 

@@ -164,11 +164,11 @@ void net_udp_rested(struct loop_timer *t)
 
 static void options(const struct network *net, struct overlay_network *o)
 {
-	const struct str *icc = pairs_get(&net->options, STR(NETWORK_ICC)), *mtu = pairs_get(&net->options, STR(NETWORK_MTU));
+	const struct str *mtu = pairs_get(&net->options, STR(NETWORK_MTU));
 	int64_t n;
 
-	o->isolated = icc && str_is(*icc, "false");
-	o->offline = pairs_get(&net->labels, STR(LABEL_OFFLINE));
+	o->isolated = network_option_is_off(net, NETWORK_ICC);
+	o->offline = pairs_get(&net->labels, STR(LABEL_OFFLINE)) || network_option_is_off(net, NETWORK_MASQUERADE);
 	if (mtu && str_to_i64(*mtu, &n))
 		o->mtu = (int)n;
 }

@@ -1,4 +1,5 @@
 /* Containers: loading, saving, and `create`: everything that is decided about one before it runs. */
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/billing/package.h"
 #include "model/volume/share.h"
@@ -13,6 +14,7 @@
 #include "store/billing/ledger.h"
 #include "store/volume/node_volume.h"
 #include "store/network/pool.h"
+#include "store/record.h"
 #include "store/service/task.h"
 #include "store/account/tenancy.h"
 
@@ -111,8 +113,11 @@ void container_show_package(struct command_env *c, struct container *ct)
 {
 	bool raised = !ct->host.memory && !str_is(ct->resources.package, PACKAGE_DEFAULT);
 
-	if (pairs_get(&ct->config.labels, STR(PACKAGE_LABEL)) || (raised && !ct->booking.overcommits))
+	ct->asked.no_package = !pairs_get(&ct->config.labels, STR(PACKAGE_LABEL));
+	if (!ct->asked.no_package || (raised && !ct->booking.overcommits)) {
+		ct->asked.no_memory = ct->asked.no_package;
 		ct->host.memory = ct->resources.memory;
+	}
 	pairs_set(c->a, &ct->config.labels, STR(PACKAGE_LABEL), ct->resources.package);
 }
 
@@ -274,10 +279,12 @@ COMMAND(cmd_container_create)
 
 	if (failover_check_label(ct, e) || tenancy_admit_vm(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
 		return -1;
+	if (ct->asked.ipc_mode.n && records_require(c, RECORDS_0_9, "--ipc=host for an ordinary account", e))
+		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);
 	if (decide_name(c, q->name, ct, e) || check_image(c, ct, e) || container_resources(c, ct, &ct->resources, e) ||
-	    check_modes(c, ct, e) || decide_network(c, ct, e) || own_address_assign(c, ct, e) ||
+	    check_modes(c, ct, e) || decide_network(c, ct, e) || ports_bind(c, ct, e) || own_address_assign(c, ct, e) ||
 	    booking_place(c, ct, e) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
 		return -1;
 	if (firewall_from_label(c, ct, e) || root_keys_note_new(c, ct, e))

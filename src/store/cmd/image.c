@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "model/container/listing.h"
 #include "model/container/vm.h"
+#include "model/image/build.h"
 #include "store/cmd.h"
 #include "store/service/images.h"
 
@@ -63,6 +64,25 @@ static int image_event(struct command_env *c, const char *action, struct str id,
 	event_labels(c->a, labels, &at);
 	pairs_set(c->a, &at, STR("name"), name);
 	return event_add(c, "image", action, id, STR_NONE, &at, e);
+}
+
+static bool is_an_image(struct command_env *c, struct str id)
+{
+	struct image_step im = { 0 };
+
+	return txn_get(c->t, c->a, image_key(c, id), image_step_fields, &im, NULL) == 1 && !im.is_cache;
+}
+
+static int cache_mark(struct command_env *c, struct str id, bool is_cache, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct image im = { 0 };
+	int found = txn_get(c->t, &a, image_key(c, id), image_fields, &im, e);
+
+	if (found <= 0 || im.is_cache == is_cache)
+		return found < 0 ? -1 : 0;
+	im.is_cache = is_cache;
+	return txn_put(c->t, image_key(c, id), image_fields, &im, e);
 }
 
 static int put_tag(struct command_env *c, struct str ref, struct str image_id, struct str confined_to, struct err *e)
@@ -156,6 +176,7 @@ COMMAND(cmd_image_put)
 		return note_push(c, q, e);
 	im->account = c->account;
 	im->put.ns = c->now_ns;
+	im->is_cache = is_modern_step(im->step, im->comment) && !q->refs.n && !is_an_image(c, im->id);
 	if (strcmp(action, "pull") != 0)              /* a commit starts from the record of its base */
 		im->alternates.n = 0;
 	if (account_there(c, e) || keep_alternates(c, im, e) || txn_put(c->t, image_key(c, im->id), image_fields, im, e))
@@ -178,6 +199,8 @@ COMMAND(cmd_image_event)
 	struct pairs labels;
 
 	(void)result;
+	if (str_is(ev->action, "create") && cache_mark(c, ev->id, false, e)) /* a build's last step becomes its result */
+		return -1;
 	return labels_load(c, ev->id, &labels, e) || image_event(c, arena_cstr(c->a, ev->action), ev->id, ev->id, &labels, e) ? -1 : 0;
 }
 
@@ -191,7 +214,7 @@ COMMAND(cmd_image_tag)
 		return -1;
 	if (by_digest(t->ref))
 		return err_set(e, EINVAL, "refusing to create a tag with a digest reference");
-	return put_tag(c, t->ref, t->image_id, t->confined_to, e) || image_event(c, "tag", t->image_id, t->ref, &labels, e) ? -1 : 0;
+	return cache_mark(c, t->image_id, false, e) || put_tag(c, t->ref, t->image_id, t->confined_to, e) || image_event(c, "tag", t->image_id, t->ref, &labels, e) ? -1 : 0;
 }
 
 COMMAND(cmd_image_parent)
@@ -220,6 +243,7 @@ struct kept {                                         /* an image, and what keep
 	struct ref       *refs, **last;
 	struct str        parent;
 	size_t            children;
+	bool              in_cache, is_cache;         /* it is a step, or steps were made from it; as its record says */
 	struct strs       alternates;
 	size_t            alternate_of;               /* so many images */
 	char              user[13];                   /* the short id of a container that has it, a running one rather than another; or "" */
@@ -232,6 +256,7 @@ struct kept {                                         /* an image, and what keep
 struct family {
 	struct command_env *c;
 	struct map          images;                   /* id -> struct kept */
+	bool                takes_cache;              /* else what is in the cache stays there, and its steps keep no image from going */
 	struct image_removed out;
 	size_t              bytes;                    /* what that weighs */
 	size_t              label_bytes;              /* spent of LABEL_BUDGET */
@@ -282,7 +307,11 @@ static int image_one(void *ctx, struct str key, struct str val)
 	k = kept_of(f, im.id);
 	k->there = true;
 	k->parent = arena_str(f->c->a, im.parent);
-	if (im.parent.n)
+	k->is_cache = im.is_cache;
+	k->in_cache |= is_modern_step(im.step, im.comment);
+	if (im.parent.n && (im.is_cache || is_modern_step(im.step, im.comment)) && !f->takes_cache)
+		kept_of(f, im.parent)->in_cache = true;
+	else if (im.parent.n)
 		kept_of(f, im.parent)->children++;
 	for (size_t i = 0; i < platform.alternates.n; i++) {
 		strs_add(f->c->a, &k->alternates, arena_str(f->c->a, platform.alternates.v[i]));
@@ -413,9 +442,14 @@ static int delete_image(struct family *f, struct str id, bool parents, struct er
 
 	for (;;) {
 		k->there = false;
+		if (k->is_cache && !f->takes_cache)
+			return 0;
 		add_item(f, STR_NONE, id);
-		if (removal_event(f, "delete", id, e) || txn_del(c->t, image_key(c, id), e) ||
-		    txn_del(c->t, key_make(c->a, KEY_LISTING, c->account, id, STR_NONE), e) || delete_alternates(f, k, e))
+		if (removal_event(f, "delete", id, e) || txn_del(c->t, key_make(c->a, KEY_LISTING, c->account, id, STR_NONE), e))
+			return -1;
+		if (k->in_cache && !f->takes_cache)
+			return cache_mark(c, id, true, e);
+		if (txn_del(c->t, image_key(c, id), e) || delete_alternates(f, k, e))
 			return -1;
 		id = k->parent;
 		if (!id.n)
@@ -483,6 +517,8 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 	const struct kept *k = kept_of(f, q->image_id);
 	const char *id = str_drop(q->image_id, 7).p;  /* after "sha256:" */
 
+	if (q->of_cache && !k->is_cache)
+		return err_set(e, EBUSY, "%.12s has become an image", id);
 	if (k->children)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - image has dependent child images", id);
 	if (k->user_runs)
@@ -503,7 +539,7 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 COMMAND(cmd_image_remove)
 {
 	struct image_remove *q = in;
-	struct family f = { .c = c };
+	struct family f = { .c = c, .takes_cache = q->of_cache };
 	struct image_tag t = { 0 };
 	int rc;
 
@@ -544,7 +580,7 @@ static int prune(struct family *f, const struct image_prune *q, struct err *e)
 
 int images_delete_unneeded(struct command_env *c, const struct strs *ids, image_agree_fn *agrees, void *ctx, struct err *e)
 {
-	struct family f = { .c = c };
+	struct family f = { .c = c, .takes_cache = true };
 	int rc = family_load(&f, e);
 
 	for (size_t i = 0; i < ids->n; i++)

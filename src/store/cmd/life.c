@@ -58,7 +58,7 @@ static int begin_start(struct command_env *c, struct container *ct, bool waits, 
 		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
 	if (booking_start(c, ct, e) || addresses_inherit(c, ct, e))
 		return -1;
-	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || alloc_ports(c, ct, e))))
+	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || ports_bind(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;
 	ct->want = WANT_RUNNING;
 	ct->start_gen++;
@@ -409,6 +409,7 @@ COMMAND(cmd_container_update)
 	if (w->cpu_quota)
 		h->nano_cpus = 0;
 	take(&h->memory, w->memory);
+	ct.asked.no_memory &= !w->memory;
 	take(&h->memory_swap, w->memory_swap);
 	take(&h->memory_reservation, w->memory_reservation);
 	take(&h->nano_cpus, w->nano_cpus);

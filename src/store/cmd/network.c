@@ -1,10 +1,12 @@
 /* Networks of an account: names, subnets, VXLAN identifiers. */
 #include "base/ip.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/messages.h"
 #include "store/cmd.h"
 #include "store/network/default_ipv6.h"
 #include "store/project/project.h"
+#include "store/record.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -144,7 +146,7 @@ static int save(struct command_env *c, struct network *n, struct err *e)
 int network_make_bridge(struct command_env *c, struct str account, struct err *e)
 {
 	struct network n = { .id = alloc_id(c), .name = STR("bridge"), .account = account, .driver = STR("bridge"),
-		.subnet = STR("172.17.0.0/16"), .gateway = STR("172.17.0.1"), .builtin = true, .ipv6_by_default = true };
+		.subnet = STR("172.17.0.0/16"), .gateway = STR(BRIDGE_GATEWAY), .builtin = true, .ipv6_by_default = true };
 
 	if (default_ipv6_decide(c, &n, e) || (n.ipv6 && network_plan6(c, &n, NULL, 0, e)))
 		return -1;
@@ -324,6 +326,16 @@ static int network_event(struct command_env *c, const struct network *n, const c
 	return event_add(c, "network", action, n->id, STR_NONE, &at, e);
 }
 
+/* A node of 0.8.0 would leave open what these close. */
+static int options_admit(struct command_env *c, const struct network *net, struct err *e)
+{
+	bool icc_is_new = network_option_is_off(net, NETWORK_ICC) && !str_is(pairs_value(&net->options, NETWORK_ICC), "false");
+
+	if (!icc_is_new && !network_option_is_off(net, NETWORK_MASQUERADE) && !network_host_binding(net).n)
+		return 0;
+	return records_require(c, RECORDS_0_9, "a network with these options", e);
+}
+
 COMMAND(cmd_network_create)
 {
 	struct network *net = in, *v;
@@ -343,7 +355,8 @@ COMMAND(cmd_network_create)
 	if (!net->subnet_given && (net->gateway.n || net->ip_range.n || net->aux.n))
 		return err_set(e, EINVAL, "invalid network config:\na gateway, ip-range or auxiliary address needs a subnet");
 	if (attributes_check("auxiliary addresses", &net->aux, e) || attributes_check("auxiliary addresses", &net->aux6, e) ||
-	    attributes_check("labels of a network", &net->labels, e) || attributes_check("options of a network", &net->options, e))
+	    attributes_check("labels of a network", &net->labels, e) || attributes_check("options of a network", &net->options, e) ||
+	    options_admit(c, net, e))
 		return -1;
 	if ((net->subnet_given ? check_subnet(c, net, v, n, e) : choose_subnet(c, net, v, n, e)) || choose_gateway(c, net, e) ||
 	    fabric_network_check(c, net, e) || default_ipv6_decide(c, net, e))

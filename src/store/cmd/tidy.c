@@ -161,8 +161,8 @@ static bool may_delete(void *ctx, struct str id, const struct strs *refs)
 	if (is_enough(x) || !is_held(x, id) || image_get(x, &a, id, image_fields, &image) != 1 ||
 	    !is_old(x, image.put))
 		return false;
-	is_step = !refs->n && image.step.n && image.history.n &&
-	          str_is(image.comment, MODERN_COMMENT);
+	is_step = !refs->n && image.history.n &&
+	          (image.is_cache || is_modern_step(image.step, image.comment));
 	if (x->wanted->stage == TIDY_CACHE ? !is_step : !is_in_registry(x, &a, &image, refs))
 		return false;
 	x->done.bytes += is_step ? image.history.v[image.history.n - 1].size : image.size;

@@ -156,6 +156,7 @@ static int default_size_fit(struct command_env *c, struct container *ct, struct 
 	if (rooms.rc || !memory || memory >= FIRM_DEFAULT_MAX)
 		return rooms.rc;
 	ct->host.memory = memory;
+	ct->asked.no_memory = true;
 	return container_resources(c, ct, &ct->resources, e);
 }
 

@@ -14,6 +14,7 @@
 #include "store/account/disk_holdings.h"
 #include "store/account/tenancy.h"
 #include "store/container/booking.h"
+#include "store/container/one_host.h"
 #include "store/cmd.h"
 #include "store/image/image_choice.h"
 #include "store/billing/ledger.h"
@@ -288,6 +289,7 @@ struct search {
 	struct project_layout layout;                 /* for one without volumes: what its project's deploy needs for the others */
 	struct strs         full;                     /* nodes with as many of its service's tasks as that allows */
 	struct strs         port_taken;               /* nodes where another service has one of its service's host ports */
+	struct strs         lacks_address;            /* nodes without an address on which it publishes a port, and which another node has */
 	struct strs         put_off;                  /* nodes that would take it, but where it is likely to fail */
 	bool                last_resort;              /* no other has: they are offered now */
 	struct str          closed;                   /* after a refusal: a drained or lost node that would take it otherwise */
@@ -513,6 +515,8 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 		return PLACE_REPLICAS;
 	if (strs_has(&s->port_taken, n->node))
 		return PLACE_PORT;
+	if (strs_has(&s->lacks_address, n->node))
+		return PLACE_ADDRESS;
 	if (has_its_share(s, n->node))
 		return PLACE_SHARE;
 	if (s->pool.id.n && !pool_reaches(s->c, &s->pool, n->node))
@@ -708,6 +712,8 @@ static int offer_data_nodes(struct search *s, const struct container *ct, bool h
 
 	if (!rc)
 		rc = offer_in_order(s, project_first ? &draw.nodes : &s->homes, e) ?: offer_in_order(s, project_first ? &s->homes : &draw.nodes, e);
+	if (!rc && !draw.project.n && s->gives_home && !s->pin.n && !s->choice.found && !has_copies)
+		rc = plain_volume_nodes(s->c, ct, &draw.nodes, e) ?: offer_in_order(s, &draw.nodes, e);
 	if (draw.project.n && !s->choice.found && !has_copies) {
 		s->copies = draw.crowding;
 		s->choice.liking_counts = true;
@@ -788,7 +794,7 @@ static int choose(struct command_env *c, struct container *ct, const struct cont
 		s.need = (struct place_need){ 0 };
 	if ((ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e)) || image_choice_load(c, ct, &s.images, e))
 		return -1;
-	if (pins(&s, ct, e) || constraints_of(c->a, ct, &s.constraints, e) || affinities(&s, ct, e) ||
+	if (pins(&s, ct, e) || nodes_lacking_address(c, ct, &s.lacks_address, e) || constraints_of(c->a, ct, &s.constraints, e) || affinities(&s, ct, e) ||
 	    txn_scan(c->t, key_prefix(c->a, "S", ct->account, STR_NONE), STR_NONE, sibling_one, &s, e) < 0)
 		return -1;
 	for (size_t i = 0; i < s.constraints.n; i++)

@@ -400,8 +400,7 @@ static int container_author_check(struct gate *g, const struct change *change, s
 static bool is_incidental(const struct gate *g, const struct volume *v)
 {
 	return v->anonymous || g->cmd == CMD_PROJECT_VOLUME_ENSURE || str_is(v->name, BIND_TREE) ||
-	       (str_starts(v->name, STR(BUILD_CACHE_PREFIX)) &&
-	        pairs_get(&v->labels, STR(LABEL_BUILD_CACHE)));
+	       is_cache_mount(v->name, &v->labels);
 }
 
 static int volume_check(struct gate *g, const struct change *change, struct err *e)

@@ -14,6 +14,7 @@ static const struct field census_image_fields[] = {
 	FIELD(16, census_image, parent, "parent", 0),
 	FIELD(20, census_image, made_on, "made_on", 0),
 	FIELD(30, census_image, restored_on, "restored_on", 0),
+	FIELD(41, census_image, is_cache, "is_cache", 0),
 	FIELD_END,
 };
 
@@ -119,7 +120,7 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 	for (size_t i = 0; i < out->images.n; i++) {
 		struct census_image *image = &out->images.v[i];
 
-		image->wanted = !image->restored_on.n;
+		image->wanted = !image->restored_on.n && !image->is_cache;
 		map_put(&index, name_of(a, image->account, image->id), image);
 	}
 	rc = find_wanted(t, a, out, &index, e);

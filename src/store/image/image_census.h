@@ -8,6 +8,7 @@
 
 struct census_image {
 	struct str id, account, parent, made_on, restored_on;
+	bool is_cache;
 	bool wanted;       /* false for an intermediate build step that nothing uses */
 	size_t copies;     /* on nodes that are neither lost nor drained */
 	struct str holder; /* one of those nodes */

@@ -241,6 +241,7 @@ static int find_named(struct command_env *c, const struct pool *p, struct contai
 			               STR_ARG(earlier), STR_ARG(port->host_ip));
 		ct->own.pool = p->name;
 		ct->own.named = true;
+		port->for_docker_host = false;
 		port->v4_only = ip.family == 4;
 		port->host_ip = ip.family == 4 ? STR_NONE : STR("::");
 	}
@@ -249,7 +250,8 @@ static int find_named(struct command_env *c, const struct pool *p, struct contai
 
 static bool belongs_on(const struct pool *p, const struct published_port *port)
 {
-	return !port->host_ip.n || (p->range6.n && str_is(port->host_ip, "::"));
+	return !port->for_docker_host &&
+	       (!port->host_ip.n || (p->range6.n && str_is(port->host_ip, "::")));
 }
 
 /* Sets ct->own.pool, unless the container gets no address. */
@@ -269,6 +271,8 @@ static int choose_pool(struct command_env *c, const struct pools *all, struct co
 			               " names",
 			               STR_ARG(ct->own.ip));
 		ct->own.pool = str_is(*label, "none") ? STR_NONE : *label;
+		for (size_t i = 0; i < ct->ports.n; i++) /* the label says where they belong */
+			ct->ports.v[i].for_docker_host = false;
 		return 0;
 	}
 	if (usual && ct->is_system && container_gateway(ct))

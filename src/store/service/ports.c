@@ -17,12 +17,18 @@
 
 /* --- the pool address --- */
 
-static bool had_ingress(const struct service_endpoint *was)
+/* A port whose number is left to us is looked for on the nodes, and is no reason for an address. */
+static bool wants_address(const struct service_port *p)
+{
+	return port_is_ingress(p) && p->published;
+}
+
+static bool has_chosen(const struct service_endpoint *was)
 {
 	for (size_t i = 0; i < was->ports.n; i++)
-		if (port_is_ingress(&was->ports.v[i].asked))
+		if (wants_address(&was->ports.v[i].asked))
 			return true;
-	return false;
+	return was->own.pool.n;
 }
 
 static bool is_in_pool(const struct pool *p, struct str text)
@@ -63,10 +69,12 @@ static int own_wanted(struct command_env *c, const struct service *s,
 		return 0;
 	if (pool)
 		out->pool = str_is(*pool, "none") ? STR_NONE : *pool;
-	else if (had_ingress(was))
+	else if (has_chosen(was))
 		out->pool = was->own.pool;
-	else if (usual)
-		out->pool = usual->name;
+	else
+		for (size_t i = 0; usual && i < s->spec.ports.n; i++)
+			if (wants_address(&s->spec.ports.v[i]))
+				out->pool = usual->name;
 	return 0;
 }
 
@@ -103,19 +111,27 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 	return address_holder_set(c, &p, own->ip, service_holder(c->a, now), e);
 }
 
-/* Its clients would be looked for on that network, not behind the gateway. */
-static int own_check_subnet(struct command_env *c, const struct service_endpoint *now,
-                            struct err *e)
+/* A service's ports answer on every address. Clients of a pool address in the network's subnet
+ * would be looked for there, not behind the gateway. */
+static int entry_check(struct command_env *c, const struct service *s,
+                       const struct service_endpoint *now, struct err *e)
 {
 	struct network net = { 0 };
 	struct cidr subnet;
 	struct ip ip;
 
-	if (!ip_parse(now->own.ip, &ip) || !now->entry.network_id.n) /* a trial has no network */
+	if (!s->spec.ports.n || !now->entry.network_id.n) /* a trial has no network */
 		return 0;
 	if (network_find(c, now->account, now->entry.network_id, &net, e))
 		return -1;
-	if (!cidr_parse(net.subnet, &subnet) || !cidr_has(subnet, ip))
+	if (network_host_binding(&net).n)
+		return err_set(e, EINVAL,
+		               "network %.*s has host_binding_ipv4, but a service's ports answer on "
+		               "every address; publish none and use `triton forward`, or use a "
+		               "network without that option",
+		               STR_ARG(net.name));
+	if (!ip_parse(now->own.ip, &ip) || !cidr_parse(net.subnet, &subnet) ||
+	    !cidr_has(subnet, ip))
 		return 0;
 	return err_set(
 		e, EBUSY,
@@ -432,7 +448,7 @@ int service_ports_claim(struct command_env *c, const struct service *s,
 	struct own_address own = { 0 };
 
 	if (own_wanted(c, s, container_labels, was, &own, e) || own_claim(c, own, now, e) ||
-	    own_check_subnet(c, now, e) || numbers_give(c, s, was, now, e) ||
+	    entry_check(c, s, now, e) || numbers_give(c, s, was, now, e) ||
 	    limit_check(c, was, now, e))
 		return -1;
 	return keys_follow(c, was, now, e);

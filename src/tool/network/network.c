@@ -26,7 +26,7 @@ const char network_usage[] =
 	"       triton network remove NAME\n"
 	"       triton network who ADDRESS [--port PORT] [--at TIME]   the accounts that had it\n"
 	"\n"
-	"With an address pool, each new container that publishes a port gets its own\n"
+	"With an address pool, each new container with -p 80:80 or -P gets its own\n"
 	"address on the LAN.\n"
 	"@add\n"
 	"Choose a range that no DHCP server gives out. The label\n"

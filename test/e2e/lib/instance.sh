@@ -256,6 +256,7 @@ everything_remove() {
 		as $login docker volume prune -af
 		account_api $login DELETE /volumes/triton-binds
 		as $login docker image prune -af
+		account_api $login POST /build/prune
 	done >/dev/null 2>&1
 	removed_purge
 }
