@@ -543,6 +543,8 @@ static void as_asked(struct arena *a, const struct container *c, struct host_con
 		for (size_t i = 0; i < c->host.security_opt.n; i++)
 			strs_add(a, &h->security_opt, c->host.security_opt.v[i]);
 	}
+	if (asked->network_mode.n)
+		h->network_mode = asked->network_mode;
 	if (asked->ipc_mode.n)
 		h->ipc_mode = asked->ipc_mode;
 	if (asked->cgroupns_mode.n)

@@ -305,6 +305,8 @@ void overlay_close(struct overlay *o)
 	nft_close(&o->nft);
 	fast_path_close(o);
 	published_release(&o->published);
+	nft_elems_release(&o->door_source.owners);
+	nft_elems_release(&o->door_source.owned);
 	nft_elems_release(&o->node_ips[0]);
 	nft_elems_release(&o->node_ips[1]);
 	nft_elems_release(&o->peers);

@@ -1,12 +1,63 @@
 #include "overlay/door_source.h"
 
+#include "base/map_values.h"
 #include "model/door/door.h"
 #include "overlay/state.h"
+#include "overlay/transit.h"
+
+#include <netinet/in.h>
+
+#define OWNERS      "owners" /* an uplink -> the slot of its owner's first */
+#define OWNED       "owned"  /* that number and an uplink */
+#define OWNER_CHAIN "private"
+#define PRIORITY    98 /* before the blocks of source ports */
 
 static const struct ip on_uplinks = { 4, { 198, 19, 255, 250 } };
 
-void door_source_node_rules(struct nft *n)
+/* The low source ports keep a connection from the stateless path, which would not translate it. */
+static void owner_rules(struct nft *n, const char *uplinks)
 {
+	nft_set(n, OWNERS, (enum nft_key[]){ NFT_KEY_IFNAME, NFT_KEY_END },
+	        (enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_END });
+	nft_set(n, OWNED, (enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_IFNAME, NFT_KEY_END }, NULL);
+	nft_chain(n, OWNER_CHAIN, NFT_NAT, NFT_POSTROUTING, PRIORITY, NFT_ACCEPT);
+	for (int tcp = 0; tcp < 2; tcp++) {
+		nft_rule(n, OWNER_CHAIN);
+		nft_oif(n, NFT_IS, uplinks); /* which clears the mark again */
+		nft_ct_dnat(n);
+		nft_links_alike(n, OWNERS, OWNED);
+		nft_l4proto(n, tcp ? IPPROTO_TCP : IPPROTO_UDP);
+		nft_snat_to_ports(n, on_uplinks, 1024, TRANSIT_FIRST_PORT - 1);
+	}
+}
+
+void door_source_owners_put(struct overlay *o, bool known)
+{
+	struct nft_elems owners = { 0 }, owned = { 0 };
+	auto_map firsts = { 0 };
+
+	for (struct net *n = o->net; n < o->net + o->nnet; n++) {
+		struct nft_tuple link = { 0 }, owner = { 0 };
+		const struct net *first;
+		char name[16];
+
+		if (!n->ensured || !*n->want.owner)
+			continue;
+		first = map_get(&firsts, str_of(n->want.owner)) ?: n;
+		map_put(&firsts, str_of(n->want.owner), (void *)first);
+		nft_add_number(&owner, (uint32_t)first->slot);
+		nft_add_ifname(&link, plan_uplink_name(o->instance, (uint32_t)n->slot, name));
+		nft_elems_add(&owners, &link, &owner);
+		nft_add_ifname(&owner, name);
+		nft_elems_add(&owned, &owner, NULL);
+	}
+	nft_set_become(&o->nft, OWNERS, &o->door_source.owners, known, &owners);
+	nft_set_become(&o->nft, OWNED, &o->door_source.owned, known, &owned);
+}
+
+void door_source_node_rules(struct nft *n, const char *uplinks)
+{
+	owner_rules(n, uplinks);
 	nft_set(n, DOOR_SOURCE_SET, (enum nft_key[]){ NFT_KEY_IP, NFT_KEY_END }, NULL);
 	nft_rule(n, "postrouting");
 	nft_ct_daddr_in(n, DOOR_SOURCE_SET);

@@ -3,7 +3,8 @@
  *
  * It takes two steps. The node gives them one address of OVERLAY_UPLINKS that nothing else has. The
  * network translates that address after its firewall, whose rules therefore see that range as
- * before. Other containers, which reach a published port through the same uplink, stay in it. */
+ * before. So does what an account's containers send to its own published ports, as in Docker. Those
+ * of other accounts, which come through the same uplink, stay in that range. */
 #ifndef OVERLAY_DOOR_SOURCE_H
 #define OVERLAY_DOOR_SOURCE_H
 
@@ -14,8 +15,12 @@ struct nft;
 #define DOOR_SOURCE_SET "door" /* in the node's table: DOOR_BACKENDS_IP, while this is on */
 
 /* These queue into the IPv4 table in use, ahead of the other rules of its chain "postrouting". */
-void door_source_node_rules(struct nft *n);
+void door_source_node_rules(struct nft *n, const char *uplinks);
 void door_source_network_rules(struct nft *n, const struct overlay_network *net);
+
+/* Queues into the node's IPv4 table in use which uplinks have the same owner. `known`: as for
+ * nft_set_become(). */
+void door_source_owners_put(struct overlay *o, bool known);
 
 /* Queues the set's content, if overlay_door_source_set() has been called. */
 void door_source_put(struct overlay *o);

@@ -1,6 +1,7 @@
 /* Lists that are given whole each time: published ports, the other nodes; and the broom. */
 #include "base/map_values.h"
 #include "os/net/netns.h"
+#include "overlay/door_source.h"
 #include "overlay/fast_path.h"
 #include "overlay/port_list.h"
 #include "overlay/state.h"
@@ -115,6 +116,8 @@ static int node_table_ports(struct overlay *o, const struct plan_ports *all, boo
 		nft_table_use(&o->nft, families[f].nft, o->table);
 		nft_set_become(&o->nft, RULES_PORTS_ANY, &o->published.any[f], known, &any);
 		nft_set_become(&o->nft, RULES_PORTS_IP, &o->published.on_ip[f], known, &on_ip);
+		if (!f)
+			door_source_owners_put(o, known);
 	}
 	return nft_commit(&o->nft, e);
 }
@@ -127,6 +130,8 @@ static int node_ports(struct overlay *o, const struct plan_ports *all, struct er
 		const struct net *n = &o->net[i];
 		struct plan_ports l = ports_into(n, all);
 
+		if (n->ensured && *n->want.owner)
+			h = overlay_digest(overlay_digest(h, n->want.owner, sizeof n->want.owner), &n->slot, sizeof n->slot);
 		if (l.n) {                            /* net_ports() has just made its digest */
 			h = overlay_digest(overlay_digest(h, n->want.id.p, n->want.id.n), &n->published.seen, sizeof n->published.seen);
 			h = overlay_digest(overlay_digest(h, &n->slot, sizeof n->slot), &n->v6, sizeof n->v6);

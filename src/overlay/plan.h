@@ -43,6 +43,7 @@ struct overlay_network {
 	struct cidr subnet6;                          /* family 0: no IPv6 */
 	struct ip   gateway6, self6;
 	struct link_rates rates;
+	char        owner[33];                        /* networks with the same one are private to each other (door_source.h); "": with none */
 };
 
 struct overlay_port {                                 /* one published port */

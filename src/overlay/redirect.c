@@ -72,9 +72,11 @@ int net_redirect_gateway(struct net *n, struct err *e)
 	if (n->want.internal || ip_eq(n->gateway_target, n->uplink_node))
 		return 0;
 	if (nft_again(&n->nft, n->netns, e) ||
-	    gateway_table(&n->nft, n->want.gateway, cidr_has(n->want.subnet, docker0) ? none : docker0, n->uplink_node, e))
+	    gateway_table(&n->nft, n->want.gateway,
+	                  cidr_has(n->want.subnet, docker0) ? none : docker0, n->uplink_node, e))
 		return -1;
-	if (n->v6 && gateway_table(&n->nft, n->want.gateway6, none, plan_uplink6(n->uplink_node), e))
+	if (n->v6 &&
+	    gateway_table(&n->nft, n->want.gateway6, none, plan_uplink6(n->uplink_node), e))
 		return -1;
 	n->gateway_target = n->uplink_node;
 	return 0;

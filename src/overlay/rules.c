@@ -164,7 +164,7 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 {
 	nft_chain(n, "postrouting", NFT_NAT, NFT_POSTROUTING, SRCNAT, NFT_ACCEPT);
 	if (r->family == NFT_IPV4)
-		door_source_node_rules(n);
+		door_source_node_rules(n, r->uplinks);
 	nft_rule(n, "postrouting");
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_saddr(n, NFT_IS, loopback);

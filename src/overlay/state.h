@@ -107,7 +107,7 @@ struct overlay {
 	struct nft_elems node_ips[2], peers;          /* of that, in RULES_NODES of each family and in RULES_PEERS */
 	struct nft_elems stores[2];                   /* and in RULES_STORES */
 	bool        nodes_known;                      /* they hold those and no others */
-	struct { bool known, is_private; } door_source; /* door_source.h */
+	struct { bool known, is_private; struct nft_elems owners, owned; } door_source; /* door_source.h */
 	struct { bool on, known[2]; struct block_maps maps[2]; } blocks; /* port_blocks.c; by families[] */
 	uint64_t    outgoing_seen;                    /* digest of what outgoing.c has applied; 0: not known */
 };

@@ -25,6 +25,8 @@ int container_save(struct command_env *c, struct container *ct, struct err *e);
 /* The package that these wishes get, and what it means in figures. */
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e);
 
+/* At a start: --network container:NAME of one that was created first. ENOSPC: that is on another node. */
+int  container_join_awaited(struct command_env *c, struct container *ct, struct err *e);
 void container_show_package(struct command_env *c, struct container *ct); /* as a label, after container_resources */
 
 /* Before a start: writes the variables and hosts lines of its legacy links into `ct`, so that execs and automatic restarts see the same ones on any

@@ -89,13 +89,21 @@ test_prometheus_finds_nodes_services_and_tasks() {
 		"shop@" + .__meta_dockerswarm_network_name + ":" + (.__address__ | split(":")[1])'
 }
 
+changes() { # VARIABLE=VALUE...: the tasks of the playbook that have changed something
+	client ansible-playbook -i localhost, -c local -e "ansible_python_interpreter=/usr/bin/python3 $*" \
+		-v --diff "$FILES/${PLAYBOOK:-playbook}.yml" >log 2>&1 || { tail -5 log | cut -c1-2000; return; }
+	awk -F'[][]' '/^TASK/ { task = $2 } /^changed/ { print task }' log | xargs
+}
+
+test_ansible_leaves_its_containers_alone() {
+	begin ansible-playbook
+	is "$(PLAYBOOK=containers changes)" "network volume image usual capped"
+	is "$(PLAYBOOK=containers changes)" "" "$(grep '^[-+]' log)"
+	ann rm -f usual capped
+}
+
 test_ansible_makes_each_change_once() {
 	begin ansible-playbook
-	changes() { # VARIABLE=VALUE...: the tasks that have changed something
-		client ansible-playbook -i localhost, -c local -e "ansible_python_interpreter=/usr/bin/python3 $*" \
-			-v "$FILES/playbook.yml" >log 2>&1 || { tail -5 log | cut -c1-2000; return; }
-		awk -F'[][]' '/^TASK/ { task = $2 } /^changed/ { print task }' log | xargs
-	}
 	is "$(changes release=1 state=present)" "network secret config service"
 	is "$(changes release=1 state=present)" "" "$(grep ^changed log | cut -c1-1000)"
 	until_is 30 "1 word" get http://10.77.0.2:8000/

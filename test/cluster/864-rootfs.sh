@@ -97,3 +97,48 @@ test_a_prune_at_another_node_spares_a_running_build() {
 	wait $building || fail "$(cat "$C/build.out")"
 	is "$(docker_at 1 run --rm spared cat /first)" kept
 }
+
+test_a_sidecar_may_be_created_before_the_container_whose_network_it_joins() {
+	accounts_begin
+	account sid
+	as sid create --name first --network container:app -e constraint:node==~n1 -v notes:/notes bb:1 \
+		sh -c 'wget -qO /dev/null 127.0.0.1/sh && hostname'
+	as sid create --name second --network container:app -e constraint:node==~n3 bb:1 hostname
+	as sid create --name pinned --network container:app -e constraint:node==n1 bb:1 true
+	is "$(as sid inspect -f '{{.HostConfig.NetworkMode}}' first)" container:app
+	refused "No such container: app" as sid start first
+	as sid create --init --name app -h main -e constraint:node==n2 bb:1 httpd -f -h /bin
+	refused "non running container: app" as sid start first
+	as sid start app
+	until_ok 10 as sid exec app wget -qO /dev/null 127.0.0.1/sh
+	is "$(as sid start -a first)" main
+	as sid start second
+	until_is 10 main as sid logs second
+	is "$(node_of sid first second)" "n2 n2"
+	refused "cannot move to the node of app" as sid start pinned
+	as sid rm -f app
+}
+
+test_only_an_accounts_own_containers_reach_its_ports_from_a_private_address() {
+	local node port login
+	local who='busybox mkdir /tmp/cgi-bin; echo -e "#!/bin/sh\necho; echo \$REMOTE_ADDR" >/tmp/cgi-bin/who
+		busybox chmod +x /tmp/cgi-bin/who; exec httpd -f -h /tmp'
+	peer() { # LOGIN NETWORK NODE PORT: how the client's address begins
+		as "$1" run --rm --network "$2" -e "constraint:node==$3" bb:1 wget -qO- "172.17.0.1:$4/cgi-bin/who" |
+			grep -oE '[0-9]+[.][0-9]+' | sed -n 1p
+	}
+	accounts_begin
+	for login in pia quin; do account $login; done
+	as pia run -d --init --name site --network net -e constraint:node==n2 -p 18100:80 bb:1 sh -c "$who"
+	as pia service create -d --no-resolve-image --init --name tasks --network net --constraint node.hostname==n2 -p 18101:80 bb:1 sh -c "$who"
+	for port in 18100 18101; do
+		for node in n1 n2; do
+			until_ok 20 on "${node#n}" curl -sf -m 2 "10.77.0.${node#n}:$port/cgi-bin/who"
+			is "$(peer pia bridge $node $port) $(peer pia net $node $port)" "172.18 172.18" "$node:$port"
+			is "$(peer quin net $node $port)" 198.19 "another account"
+		done
+	done
+	is "$(on 1 nft list ruleset 2>&1 >/dev/null)" ""
+	as pia rm -f site
+	as pia service rm tasks
+}

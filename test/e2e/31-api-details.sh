@@ -48,7 +48,7 @@ test_refusals_name_what_works() {
 	refused "inside /proc" docker create --mount type=volume,dst=/proc/sys busybox true
 	refused "inside /proc" docker create --tmpfs /tmp/../proc busybox true
 	docker create -v /processes busybox true
-	refused "create that one first" docker create --network container:later busybox true
+	refused "create that one first" docker create --pid container:later busybox true
 	refused "name the file's directory" docker run --rm -v /etc/passwd busybox true
 }
 

@@ -217,7 +217,7 @@ test_a_vlan() {
 
 test_a_port_of_dockers_choice_is_on_the_node() {
 	local name port
-	lan 120 123
+	lan 170 173
 	site chosen -p 80
 	site range -p 18100-18109:80
 	site mixed -p 80 -p 81:81
@@ -226,9 +226,9 @@ test_a_port_of_dockers_choice_is_on_the_node() {
 		answers "192.0.2.1:${port#0.0.0.0:}" "$name 192.0.2.2"
 	done
 	has "$(pool show lan)" "3 of 4 free"
-	answers 192.0.2.120:81 "mixed 192.0.2.2"
+	answers 192.0.2.170:81 "mixed 192.0.2.2"
 	site all -P --expose 80
 	site labelled -p 80 -l triton.network.public=lan
-	site named -p 192.0.2.123::80
-	is "$(for name in all labelled named; do docker port $name 80; done | xargs)" "192.0.2.121:80 192.0.2.122:80 192.0.2.123:80"
+	site named -p 192.0.2.173::80
+	is "$(for name in all labelled named; do docker port $name 80; done | xargs)" "192.0.2.171:80 192.0.2.172:80 192.0.2.173:80"
 }

@@ -18,6 +18,7 @@ forget_builds() {
 	for tag in $(api GET /images/json | grep -o '[^"]*bk-[a-z]*:latest' || true); do
 		api DELETE "/images/$tag?force=1" >/dev/null
 	done
+	api POST /images/prune >/dev/null
 	api POST /build/prune >/dev/null
 	rm -rf "$TMP"
 }

@@ -226,7 +226,7 @@ test_a_bind_of_a_mountpoint_is_that_volume() {
 		as $login docker image inspect busybox >/dev/null 2>&1 || docker save busybox | as $login docker load
 		as $login docker create --name owner -v orders:/data -v /anonymous busybox true
 		path=$(as $login docker volume inspect -f '{{.Mountpoint}}' orders)
-		as $login docker run --rm -v "$path:/etc" -v "$path/new/:/new" busybox sh -c 'echo tea >/etc/file; echo below >/new/file'
+		as $login docker run --rm -v "$path:/tmp" -v "$path/new/:/new" busybox sh -c 'echo tea >/tmp/file; echo below >/new/file'
 		is "$(as $login docker run --rm -v orders:/data busybox sh -c 'ls /data; cat /data/new/file' | xargs)" "file new below"
 		is "$(as $login docker run --rm --mount "type=bind,src=$path/file,dst=/f" busybox cat /f)" tea
 		refused "Read-only" as $login docker run --rm -v "$path:/t:ro" busybox touch /t/file

@@ -87,13 +87,19 @@ static int mode_resolve(struct req *r, struct view_txn *t, const struct containe
 	return 0;
 }
 
-/* On another's network a container is that host: its name, as Docker has it. */
-static int network_resolve(struct req *r, struct view_txn *t, struct container *c, struct err *e)
+/* On another's network a container is that host: its name, as Docker has it. One that is not there yet is looked for at the start, which somebody
+ * else may ask for, so a user must have the right to any. */
+static int network_resolve(struct req *r, struct view_txn *t, bool may_wait, struct container *c, struct err *e)
 {
 	struct container other = { 0 };
 
-	if (mode_resolve(r, t, c, &c->host.network_mode, e))
-		return -1;
+	if (mode_resolve(r, t, c, &c->host.network_mode, e)) {
+		if (e->code != ENOENT || !may_wait || container_name_check(str_drop(c->host.network_mode, 10), &(struct err){ 0 }))
+			return -1;
+		c->asked.network_mode = c->host.network_mode;
+		c->host.network_mode = STR("none");
+		return 0;
+	}
 	if (!str_starts(c->host.network_mode, STR("container:")))
 		return links_bind(r, t, c, e);
 	if (container_find(r, t, str_drop(c->host.network_mode, 10), &other, e))
@@ -186,6 +192,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	struct image image = { 0 };
 	struct str withheld;
 	bool imported = http_header(&r->head, "Triton-Unprivileged").n;
+	bool may_wait = q->is_from_docker && str_starts(q->host.network_mode, STR("container:")) && resource_allows(r, "execmachine", "machines", STR_NONE);
 
 	if (str_starts(in.name, STR("/")))
 		in.name = str_drop(in.name, 1);
@@ -224,7 +231,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	    (q->is_from_docker && !imported && folder_binds_find(r, &t, &in.c, &in_folders, e)) ||
 	    bind_volumes_resolve(r, &t, &in.c.mounts, e) || compose_run_mounts(r, &t, &in.c, &tool, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, q->never_runs, e) ||
-	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
+	    network_resolve(r, &t, may_wait, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c, &in.c.host.ipc_mode, e))
 		return not_the_image(e);
 	view_end(&t);

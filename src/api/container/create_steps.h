@@ -104,9 +104,9 @@ bool volumes_gather_wait(struct req *r, const struct container *c);
 
 /* --- start_move.c --- */
 
-/* If `c` holds no room and its node has too little for its start, moves it with its files and its
- * idle volumes, and reads it again. Blocks while they are copied. Returns 1 if it has moved, 0 if
- * there was no need, or -1, with ENOSPC if it cannot move. */
+/* If `c` holds no room and its node has too little for its start, or if it awaits the network of a
+ * container on another node, moves it with its files and its idle volumes, and reads it again.
+ * Blocks while they are copied. Returns 1 if it has moved, 0 if there was no need, or -1. */
 int start_move(struct req *r, struct container *c, struct err *e);
 
 /* --- vm.c --- */

@@ -1,4 +1,5 @@
-/* A firm container (store/container/booking.h) whose node has filled up while it was stopped. */
+/* A container that cannot start where it is: a firm one (store/container/booking.h) whose node has
+ * filled up while it was stopped, or one that was created before the one whose network it joins. */
 #include "api/container/create_steps.h"
 
 #include "api/handler.h"
@@ -52,9 +53,11 @@ static int await_switch(struct req *r, struct str id, struct err *e)
 }
 
 /* The start of another user of its volumes may have begun the move. */
-static int move(struct req *r, const struct container *c, struct err *e)
+static int move(struct req *r, const struct container *c, struct str node, struct err *e)
 {
-	const struct migration_begin q = { .container = c->id, .automatic = true, .if_idle = true };
+	const struct migration_begin q = {
+		.container = c->id, .node = node, .automatic = true, .if_idle = true
+	};
 	struct migration m;
 
 	if (api_migration_begin(r, &q, &m, e) &&
@@ -65,12 +68,24 @@ static int move(struct req *r, const struct container *c, struct err *e)
 
 int start_move(struct req *r, struct container *c, struct err *e)
 {
+	struct container other = { 0 };
 	struct place_need need;
 	struct err why;
 
+	if (c->asked.network_mode.n &&
+	    named_container(r, str_drop(c->asked.network_mode, strlen("container:")), &other,
+	                    &why) == 0 &&
+	    container_is_running(&other) && !str_eq(other.node, c->node)) {
+		if (move(r, c, other.node, e))
+			return err_wrap(e,
+			                "container %.*s cannot move to the node of %.*s, whose "
+			                "network it joins",
+			                STR_ARG(c->name), STR_ARG(other.name));
+		return named_container(r, c->id, c, e) ? -1 : 1;
+	}
 	if (!lacks_room(r, c, &need))
 		return 0;
-	if (move(r, c, &why) == 0)
+	if (move(r, c, STR_NONE, &why) == 0)
 		return named_container(r, c->id, c, e) ? -1 : 1;
 	return err_set(e, ENOSPC,
 	               "the node of container %.*s has too little memory left for %lld MiB, and it "

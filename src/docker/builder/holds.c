@@ -11,10 +11,12 @@
 
 int hold_add(struct build *b, struct str name, struct err *e)
 {
-	const struct build_file in = { .account = who(b->r)->login, .id = b->holder.n ? b->holder : b->scratch, .path = name };
+	const struct build_file in = { .account = who(b->r)->login,
+		                       .id = b->holder.n ? b->holder : b->scratch,
+		                       .path = name };
 
-	return api_node(b->r, OP_BUILD_HOLD, build_file_fields, &in, NULL, NULL, NULL, 0, NULL, NULL,
-	                NODE_TIMEOUT_MS, e);
+	return api_node(b->r, OP_BUILD_HOLD, build_file_fields, &in, NULL, NULL, NULL, 0, NULL,
+	                NULL, NODE_TIMEOUT_MS, e);
 }
 
 static void holds_read(struct req *r, struct holds *h)

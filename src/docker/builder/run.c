@@ -17,9 +17,9 @@
 
 static int warn_of_network(struct build *b, struct err *e)
 {
-	const struct str text = STR("--network=host gives this step the default network, since the "
-	                            "node's is for operator accounts only; published ports are at "
-	                            BRIDGE_GATEWAY);
+	const struct str text =
+		STR("--network=host gives this step the default network, since the "
+	            "node's is for operator accounts only; published ports are at " BRIDGE_GATEWAY);
 
 	if (!b->status)
 		return build_say(b, e, "[Warning] %s\n", text.p);

@@ -1,6 +1,8 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
 #include "api/auth/confinement.h"
+#include "api/project/projects.h"
 #include "base/budget.h"
+#include "codec/crypto/sha256.h"
 #include "api/container/create_steps.h"
 #include "docker/builder/holds.h"
 #include "docker/builder/run.h"
@@ -142,6 +144,14 @@ static bool all_digits(struct str s)
 	return s.n > 0;
 }
 
+/* A target of bake gets another's result by its id, though that was never exported and is only in the cache. */
+static int base_find(struct build *b, struct view_txn *t, struct str ref, struct image *img, struct err *e)
+{
+	if (digest_is(ref) && view_get(t, b->a, key_make(b->a, "i", who(b->r)->login, ref, STR_NONE), image_fields, img, e) == 1)
+		return project_image_authorize(b->r, t, img, e);
+	return image_find(b->r, t, ref, img, e);
+}
+
 int build_image(struct build *b, struct str ref, bool pull, struct image *out, struct err *e)
 {
 	auto_view t = { 0 };
@@ -159,7 +169,7 @@ int build_image(struct build *b, struct str ref, bool pull, struct image *out, s
 	}
 	if (api_view(b->r, &t, e))
 		return -1;
-	if (pull || image_find(b->r, &t, ref, &img, e) || image_take_alternate(b->r, &t, b->stage_platform, &img, e) ||
+	if (pull || base_find(b, &t, ref, &img, e) || image_take_alternate(b->r, &t, b->stage_platform, &img, e) ||
 	    restored_image_check(&t, img.account, img.id, ref, e) || image_check_platform(b->a, b->stage_platform, ref, &img, e)) {
 		view_end(&t);
 		if ((!pull && e->code != ENOENT) || build_pull(b, &ref, e) || api_view(b->r, &t, e) || image_find(b->r, &t, ref, &img, e) ||

@@ -35,7 +35,7 @@ struct job {
 	struct arena arena;
 	struct str id, session, result;
 	struct str holder; /* as in struct build */
-	struct err error; /* that the client returned */
+	struct err error;  /* that the client returned */
 	struct build_status status;
 	struct source_files files;
 	size_t users;

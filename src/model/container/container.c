@@ -310,6 +310,7 @@ static const struct field asked_fields[] = {
 	FIELD(5, asked, log_options,   "log_options",   FIELD_OMIT_EMPTY),
 	FIELD(6, asked, bound_devices, "bound_devices", FIELD_OMIT_EMPTY),
 	FIELD(7, asked, no_memory,     "no_memory",     FIELD_OMIT_EMPTY),
+	FIELD(9, asked, network_mode,  "network_mode",  FIELD_OMIT_EMPTY),
 	FIELD(8, asked, no_package,    "no_package",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };

@@ -253,6 +253,7 @@ extern const struct field crashes_fields[];
 struct asked {
 	struct strs  security_opt;
 	struct str   ipc_mode, cgroupns_mode, userns_mode;
+	struct str   network_mode;                    /* container:NAME that was not there yet; "none" holds until the first start */
 	struct pairs log_options;
 	int64_t      bound_devices;                   /* so many of the last devices were given as binds */
 	bool         no_memory, no_package;           /* the leader has put these in */

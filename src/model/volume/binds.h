@@ -29,7 +29,8 @@
 #define BIND_OPERATOR_SOCKET "/proc/triton/operator.sock"
 #define BIND_PROGRAM         "/proc/triton/program"
 
-#define VOLUMES_PATH "/fs/volumes" /* in a Mountpoint, between the data directory and the account */
+/* In a Mountpoint, between the data directory and the account. */
+#define VOLUMES_PATH "/fs/volumes"
 
 #define PROJECTS_PATH         "/deploy"
 #define PROJECT_VOLUME_PREFIX BIND_TREE "."

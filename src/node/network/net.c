@@ -8,6 +8,7 @@
 #include "base/map_values.h"
 #include "codec/rec.h"
 #include "ipc/rundir.h"
+#include "model/door/door.h"
 #include "model/project/project.h"
 #include "node/network/sync.h"
 #include "node/network/door.h"
@@ -200,6 +201,8 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 		return rc;
 	o = (struct overlay_network){ .id = net.id, .vni = (uint32_t)net.vni, .internal = net.internal };
 	options(&net, &o);
+	if (!str_is(account, OPERATOR_ACCOUNT) || !str_is(net.name, DOOR_NAME)) /* the door judges its clients by their addresses */
+		snprintf(o.owner, sizeof o.owner, "%.*s", STR_ARG(account));
 	if (!cidr_parse(net.subnet, &o.subnet) || !ip_parse(net.gateway, &o.gateway))
 		return err_set(e, EINVAL, "network %.*s has no usable subnet", STR_ARG(net.name));
 	if (net.gateway6.n && (!cidr_parse(net.subnet6, &o.subnet6) || !ip_parse(net.gateway6, &o.gateway6)))

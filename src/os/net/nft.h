@@ -164,6 +164,9 @@ void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last); /* to o
 /* By a map to a first and a last port. Its key is the source address and, unless `draws` is 0, a random NUMBER below that. Not in the map: go on. */
 void nft_masquerade_by_source(struct nft *n, const char *map, uint32_t draws);
 void nft_snat(struct nft *n, struct ip to);
+void nft_snat_to_ports(struct nft *n, struct ip to, uint16_t first, uint16_t last);
+/* `map` gives the input link a number, and `set` has that with the output link. The number becomes the packet's mark, without which nft(8) could not list the rule. */
+void nft_links_alike(struct nft *n, const char *map, const char *set);
 void nft_snat_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these, and keeps the address; after nft_l4proto */
 void nft_snat_map(struct nft *n, const char *map);               /* IPv4: from the source's (PROTO, IP, PORT) to (IP, PORT). Not in the map: go on */
 void nft_dnat(struct nft *n, struct ip to);                      /* keeps the port */

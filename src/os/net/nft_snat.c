@@ -29,11 +29,33 @@ void nft_snat_map(struct nft *n, const char *map)
 	expr_end(n);
 }
 
+void nft_links_alike(struct nft *n, const char *map, const char *set)
+{
+	meta(n, NFT_META_IIFNAME, SLOT(0));
+	lookup(n, NFT_IS, map, true);
+	expr(n, "meta");
+	be32(n, NFTA_META_KEY, NFT_META_MARK);
+	be32(n, NFTA_META_SREG, SLOT(0));
+	expr_end(n);
+	meta(n, NFT_META_MARK, SLOT(0));
+	meta(n, NFT_META_OIFNAME, SLOT(1));
+	lookup(n, NFT_IS, set, false);
+}
+
 void nft_snat_ports(struct nft *n, uint16_t first, uint16_t last)
+{
+	nft_snat_to_ports(n, (struct ip){ 0 }, first, last);
+}
+
+void nft_snat_to_ports(struct nft *n, struct ip to, uint16_t first, uint16_t last)
 {
 	immediate(n, SLOT(0), &(uint16_t){ htons(first) }, sizeof first);
 	immediate(n, SLOT(1), &(uint16_t){ htons(last) }, sizeof last);
+	if (to.family)
+		immediate(n, SLOT(2), to.b, 4);
 	snat_begin(n);
+	if (to.family)
+		be32(n, NFTA_NAT_REG_ADDR_MIN, SLOT(2));
 	be32(n, NFTA_NAT_REG_PROTO_MIN, SLOT(0));
 	be32(n, NFTA_NAT_REG_PROTO_MAX, SLOT(1));
 	expr_end(n);

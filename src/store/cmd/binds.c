@@ -9,8 +9,8 @@
 #include "store/project/places.h"
 
 /* A sync comes before any container, so the tree gets the node and disk of a default one, which
- * prefers the projects and volumes that may come to be used with it. The name may be that of a project's volume which
- * has been removed. */
+ * prefers the projects and volumes that may come to be used with it. The name may be that of a
+ * project's volume which has been removed. */
 COMMAND(cmd_bind_tree_ensure)
 {
 	struct str name = ((struct by_name *)in)->name;

@@ -4,6 +4,7 @@
 #include "model/billing/package.h"
 #include "model/volume/share.h"
 #include "model/container/sizing.h"
+#include "model/container/vm.h"
 #include "store/container/booking.h"
 #include "store/project/project.h"
 #include "store/account/root_keys.h"
@@ -169,6 +170,30 @@ static int check_shared(struct command_env *c, const struct container *ct, struc
 	return 0;
 }
 
+/* Only a running one can be joined, so no two containers come to name each other. */
+int container_join_awaited(struct command_env *c, struct container *ct, struct err *e)
+{
+	struct str mode = ct->asked.network_mode;
+	struct container other = { 0 };
+
+	if (!mode.n)
+		return 0;
+	if (check_shared(c, ct, &mode, e) || container_load(c, str_drop(mode, 10), &other, e))
+		return err_wrap(e, "joining network namespace of container");
+	if (!container_is_running(&other))
+		return err_set(e, EBUSY, "cannot join network of a non running container: %.*s", STR_ARG(other.name));
+	if (ct->nesting || other.nesting || container_is_vm(&other))
+		return err_set(e, EINVAL, "cannot join container %.*s, because it is a VM or one of the two uses the grant nesting; connect them by a network instead",
+		               STR_ARG(other.name));
+	if (!str_eq(other.node, ct->node))
+		return err_set(e, ENOSPC, "container %.*s is on another node; create this one again, so that it goes there", STR_ARG(other.name));
+	ct->host.network_mode = mode;
+	ct->asked.network_mode = STR_NONE;
+	ct->config.hostname = other.config.hostname.n ? other.config.hostname : str_head(other.id, 12);
+	ct->config.domainname = other.config.domainname;
+	return 0;
+}
+
 static int check_modes(struct command_env *c, struct container *ct, struct err *e)
 {
 	struct str *modes[] = { &ct->host.network_mode, &ct->host.pid_mode, &ct->host.ipc_mode };
@@ -279,7 +304,8 @@ COMMAND(cmd_container_create)
 
 	if (failover_check_label(ct, e) || tenancy_admit_vm(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
 		return -1;
-	if (ct->asked.ipc_mode.n && records_require(c, RECORDS_0_9, "--ipc=host for an ordinary account", e))
+	if ((ct->asked.ipc_mode.n && records_require(c, RECORDS_0_9, "--ipc=host for an ordinary account", e)) ||
+	    (ct->asked.network_mode.n && records_require(c, RECORDS_0_9, "the network of a container that is not there yet", e)))
 		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);
@@ -289,7 +315,7 @@ COMMAND(cmd_container_create)
 		return -1;
 	if (firewall_from_label(c, ct, e) || root_keys_note_new(c, ct, e))
 		return -1;
-	if (!ct->config.hostname.n && !str_is(ct->host.network_mode, "host") && !str_is(ct->host.uts_mode, "host") &&
+	if (!ct->config.hostname.n && !str_is(ct->host.network_mode, "host") && !str_is(ct->host.uts_mode, "host") && !ct->asked.network_mode.n &&
 	    !str_starts(ct->host.network_mode, STR("container:")))
 		ct->config.hostname = str_head(ct->id, 12);
 	*result = rec_encode_arena(c->a, container_fields, ct);

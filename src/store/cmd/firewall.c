@@ -81,7 +81,7 @@ int firewall_guard(struct command_env *c, const struct container *ct, bool on, s
 	if (str_is(ct->host.network_mode, "host"))
 		return err_set(e, EINVAL,
 		               "the firewall cannot guard --network host; use another network");
-	if (str_starts(ct->host.network_mode, STR("container:")))
+	if (str_starts(ct->host.network_mode, STR("container:")) || ct->asked.network_mode.n)
 		return err_set(e, EINVAL,
 		               "with --network container:NAME the firewall of that "
 		               "container applies; turn it on there");

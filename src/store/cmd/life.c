@@ -56,7 +56,7 @@ static int begin_start(struct command_env *c, struct container *ct, bool waits, 
 		return -1;
 	if (reach.home_is_down && !waits)
 		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
-	if (booking_start(c, ct, e) || addresses_inherit(c, ct, e))
+	if (container_join_awaited(c, ct, e) || booking_start(c, ct, e) || addresses_inherit(c, ct, e))
 		return -1;
 	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || ports_bind(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;

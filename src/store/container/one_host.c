@@ -72,7 +72,7 @@ static bool is_plain(const struct volume *v)
 
 static bool has_room(struct command_env *c, struct str account, struct str node)
 {
-	int64_t siblings = number_get(c, key_make(c->a, "S", account, node), 0);
+	int64_t siblings = number_get(c, key_make(c->a, KEY_SPREAD, account, node), 0);
 	struct node_room room = { 0 };
 
 	txn_get(c->t, c->a, key_make(c->a, KEY_ROOM, node), node_room_fields, &room, NULL);
@@ -82,7 +82,8 @@ static bool has_room(struct command_env *c, struct str account, struct str node)
 int plain_volume_nodes(struct command_env *c, const struct container *ct, struct strs *out,
                        struct err *e)
 {
-	auto_scan all = scan_readable(c, key_prefix(c->a, KEY_VOLUME, ct->account), volume_fields, e);
+	auto_scan all =
+		scan_readable(c, key_prefix(c->a, KEY_VOLUME, ct->account), volume_fields, e);
 	auto_map counts = { 0 };
 	struct volume v;
 

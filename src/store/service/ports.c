@@ -125,11 +125,12 @@ static int entry_check(struct command_env *c, const struct service *s,
 	if (network_find(c, now->account, now->entry.network_id, &net, e))
 		return -1;
 	if (network_host_binding(&net).n)
-		return err_set(e, EINVAL,
-		               "network %.*s has host_binding_ipv4, but a service's ports answer on "
-		               "every address; publish none and use `triton forward`, or use a "
-		               "network without that option",
-		               STR_ARG(net.name));
+		return err_set(
+			e, EINVAL,
+			"network %.*s has host_binding_ipv4, but a service's ports answer on "
+			"every address; publish none and use `triton forward`, or use a "
+			"network without that option",
+			STR_ARG(net.name));
 	if (!ip_parse(now->own.ip, &ip) || !cidr_parse(net.subnet, &subnet) ||
 	    !cidr_has(subnet, ip))
 		return 0;

@@ -107,6 +107,34 @@ resource "docker_container" "one" {
   }
 }
 
+# Options of which triton gives less than was asked for.
+resource "docker_container" "capped" {
+  name               = "tofu-capped"
+  image              = docker_image.bb.image_id
+  command            = ["sleep", "1000"]
+  init               = true
+  privileged         = true
+  userns_mode        = "host"
+  ipc_mode           = "host"
+  cgroupns_mode      = "host"
+  security_opts      = ["seccomp=unconfined"]
+  cpu_shares         = 4000
+  memory_reservation = 1500
+  log_opts           = { max-size = "5g", max-file = "9" }
+
+  ports {
+    internal = 80
+  }
+  volumes {
+    volume_name    = docker_volume.data.name
+    container_path = "/data"
+  }
+  labels {
+    label = "a"
+    value = "b"
+  }
+}
+
 resource "docker_image" "bb" {
   name         = local.image
   keep_locally = true
