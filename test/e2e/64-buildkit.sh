@@ -567,6 +567,7 @@ cache_records() { api GET '/system/df?type=build-cache' | jq "[.BuildCache[] | s
 test_only_builder_prune_takes_the_cache() {
 	local first old before
 	use_buildx
+	prune_all_but_the_cache
 	before=$(docker images -aq; docker volume ls -q)
 	docker commit "$(docker create busybox true)" bk-base
 	cat >Dockerfile <<-'END'

@@ -48,7 +48,8 @@ TEST(what_is_not_there_is_refused_by_name)
 		{ "{\"IPAM\":{\"Config\":[{\"Gateway\":\"10.0.0.1\"}]}}", "needs a subnet", EINVAL },
 		{ "{\"IPAM\":{\"Config\":[{\"Subnet\":\"10.0.0.0/24\"},{\"Subnet\":\"10.0.1.0/24\"}]}}", "multiple subnets", EINVAL },
 		{ "{\"Options\":{\"com.docker.network.driver.mtu\":\"12\"}}", "576", EINVAL },
-		{ "{\"Options\":{\"some.option\":\"1\"}}", "some.option=1", ENOTSUP },
+		{ "{\"Options\":{\"com.docker.network.some\":\"1\"}}", "some=1", ENOTSUP },
+		{ "{\"Options\":{\"" NETWORK_MASQUERADE "\":\"no\"}}", "true or false", EINVAL },
 	};
 
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {

@@ -263,7 +263,9 @@ TEST(volumes_hold_containers)
 	}
 	/* Another volume comes to be elsewhere. Who has both runs beside one; a subpath cannot be served. */
 	m.name = STR("more");
+	pairs_set(&f.a, &c.config.labels, STR(LABEL_CONSTRAINTS), arena_printf(&f.a, "[\"node!=%.*s\"]", STR_ARG(out.node)));
 	REQUIRE_OK(create(c, &other), f.e);
+	c.config.labels.n = 0;
 	CHECK(!str_eq(other.node, out.node));
 	two[0] = two[1] = m;
 	two[1].name = STR("data");
@@ -274,6 +276,32 @@ TEST(volumes_hold_containers)
 	CHECK_ERR(create((struct container){ .mounts = { two, 2 } }, &other), f.e, "volume data is on another node");
 	c.host.memory = 16 * GIB;
 	CHECK_ERR(create(c, &other), f.e, "of 3 nodes 2 are not where its volumes or the container it joins are, 1 has too little memory left");
+	fixture_close(&f);
+}
+
+static struct str home_of_new(const char *volume, int64_t memory)
+{
+	struct mount_point m = { .type = STR("volume"), .name = str_of(volume), .destination = STR("/d") };
+	struct container out;
+
+	REQUIRE_OK(create((struct container){ .mounts = { &m, 1 }, .host.memory = memory }, &out), f.e);
+	return out.node;
+}
+
+TEST(plain_volumes_gather_while_their_node_has_room)
+{
+	struct str first, second;
+
+	open_nodes(3, 8);
+	first = home_of_new("one", 4 * GIB);
+	CHECK(str_eq(home_of_new("two", 2 * GIB), first));
+	second = home_of_new("does-not-fit", 4 * GIB);
+	CHECK(!str_eq(second, first));
+	CHECK(str_eq(home_of_new("small", 0), first));
+	f.node = first;
+	REQUIRE_OK(RUN(&f, CMD_NODE_DISK, disk_report, { .memory_used = 7 * GIB }), f.e);
+	f.node = STR_NONE;
+	CHECK(str_eq(home_of_new("memory-is-used", 0), second));
 	fixture_close(&f);
 }
 
