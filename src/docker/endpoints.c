@@ -63,7 +63,7 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/build",                     image_build,       0, "t dockerfile remote q nocache cachefrom pull rm forcerm memory memswap cpushares cpusetcpus cpusetmems cpuperiod "
 		"cpuquota buildargs shmsize squash labels networkmode platform target outputs version ulimits extrahosts cgroupparent isolation securityopt session buildid", "createimage" },
 	{ POST,   "/build/cancel",              build_cancel,      0, "id", "createimage" },
-	{ POST,   "/build/prune",               build_prune,       0, "filters keep-storage reserved-space max-used-space min-free-space", "deleteimage" },
+	{ POST,   "/build/prune",               build_prune,       0, "all filters keep-storage reserved-space max-used-space min-free-space", "deleteimage" },
 	{ POST,   "/commit",                    image_commit,      0, "container repo tag comment author pause changes", "createimagefrommachine" },
 	{ GET,    "/distribution/{name...}/json", image_distribution, 0, "", "listimages" },
 

@@ -315,7 +315,7 @@ DECLARE(CMD_IMAGE_PRUNE, 43, "image.prune", image_prune, cmd_image_prune, 0)
 /* container_event with an image's id: it was built ("create") or saved */
 DECLARE(CMD_IMAGE_EVENT, 46, "image.event", container_event, cmd_image_event, 0)
 /* image_step: a build found an image that came from elsewhere to be what `step` makes of `parent`. One that has a parent
- * keeps it. No event */
+ * keeps it. Without `parent`, no build finds that step any more. No event */
 DECLARE(CMD_IMAGE_PARENT, 44, "image.parent", image_step, cmd_image_parent, 0)
 /* image_holdings, from a node: its keys H/ */
 DECLARE(CMD_IMAGE_HOLDINGS, 48, "image.holdings", image_holdings, cmd_image_holdings, FROM_NODE | WORKER_MAY)

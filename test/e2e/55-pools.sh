@@ -232,3 +232,12 @@ test_a_port_of_dockers_choice_is_on_the_node() {
 	site named -p 192.0.2.173::80
 	is "$(for name in all labelled named; do docker port $name 80; done | xargs)" "192.0.2.171:80 192.0.2.172:80 192.0.2.173:80"
 }
+
+test_a_container_that_is_made_again_under_its_name_keeps_its_address() {
+	lan 174 176
+	site web -p 80:80
+	docker rm -f web
+	site other -p 80:80
+	site web -p 80:80
+	is "$(docker port web 80) $(docker port other 80)" "192.0.2.174:80 192.0.2.175:80"
+}

@@ -599,6 +599,10 @@ test_only_builder_prune_takes_the_cache() {
 	old=$(buildx build -q - <<<$'FROM busybox\nRUN echo untagged >/file')
 	buildx prune -f
 	is "$(in_image 'cat /file' "$old")" untagged
+	is "$(buildx build -q - <<<$'FROM busybox\nRUN echo untagged >/file')" "$old"
+	buildx prune -af
+	has_not "$(buildx build -q - <<<$'FROM busybox\nRUN echo untagged >/file')" "$old"
+	is "$(in_image 'cat /file' "$old")" untagged
 	docker rmi "$old"
 }
 

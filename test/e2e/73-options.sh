@@ -199,6 +199,14 @@ test_a_container_made_from_inspect_is_the_same() {
 	recreate me "$(size_for_run 20 500)"
 }
 
+test_a_copy_of_a_running_container_gets_a_mac_of_its_own() {
+	docker run -d --init --name original busybox sleep 100
+	api POST /containers/create?name=copy -d "$(api GET /containers/original/json |
+		jq '.Config + {HostConfig, NetworkingConfig: {EndpointsConfig: .NetworkSettings.Networks}}')"
+	docker start copy
+	docker exec copy ping -c 1 -W 2 "$(inspect original '{{.NetworkSettings.IPAddress}}')"
+}
+
 test_copied_labels_choose_no_package() {
 	local copied
 	sized() { inspect "$(docker create "$@" busybox true)" '{{index .Config.Labels "com.joyent.package"}} {{.HostConfig.Memory}}'; }

@@ -11,7 +11,7 @@ struct endpoint_config {                              /* NetworkingConfig.Endpoi
 	struct str  key;                              /* network's name or id */
 	struct endpoint_ipam ipam;
 	struct strs links, aliases;
-	struct str  mac_address;
+	struct str  mac_address, shown_ip;            /* shown_ip: a copy of inspect's, which is no wish */
 	struct pairs driver_opts;
 	int64_t     gw_priority;
 };

@@ -24,6 +24,7 @@ const struct field endpoint_config_fields[] = {
 	FIELD(4, endpoint_config, mac_address,  "MacAddress", 0),
 	FIELD(5, endpoint_config, driver_opts,  "DriverOpts", 0),
 	FIELD(6, endpoint_config, gw_priority,  "GwPriority", 0),
+	FIELD(7, endpoint_config, shown_ip,     "IPAddress",  0),
 	FIELD_END
 };
 
@@ -85,6 +86,8 @@ int endpoint_wish(const struct endpoint_config *q, struct endpoint_settings *out
 	out->want_ip = q->ipam.ipv4;
 	out->want_ip6 = q->ipam.ipv6;
 	out->want_mac = q->mac_address;
+	if (q->mac_address.n && ip_parse(q->shown_ip, &ip) && ip.family == 4 && mac_eq(mac, mac_of_ip(ip)))
+		out->want_mac = STR_NONE;             /* nobody had asked for it, and it belongs to that address */
 	out->aliases = q->aliases;
 	out->links = q->links;
 	out->link_local = q->ipam.link_local;

@@ -74,8 +74,8 @@ static void limit_check(struct problem_search *s, struct arena *a, const struct 
 	problem_reportf(
 		s, p,
 		"it stores %lld MiB, and its files cannot grow beyond its disk limit of %lld "
-		"MiB; delete files, containers or images, or ask the operator for more. `docker "
-		"system df -v` shows what takes the room",
+		"MiB; delete files, containers, images or the build cache, or ask the operator for "
+		"more. `docker system df -v` shows what takes the room",
 		(long long)(bytes >> 20), (long long)(limit >> 20));
 }
 

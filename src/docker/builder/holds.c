@@ -32,15 +32,10 @@ static void holds_read(struct req *r, struct holds *h)
 	view_end(&t);
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
 		struct text_reply held = { 0 };
-		struct ipc_call call = { .op = OP_BUILD_HOLDS,
-			                 .in_fields = build_file_fields,
-			                 .in = &in,
-			                 .out_fields = text_reply_fields,
-			                 .out = &held,
-			                 .timeout_ms = ASK_MS };
 
 		if (node_is_lost(n) || !node_is_manager(n) ||
-		    api_ask(r, &a, n->id, &call, &ignored))
+		    api_on(r, n->id, OP_BUILD_HOLDS, build_file_fields, &in, text_reply_fields,
+		           &held, NULL, 0, NULL, NULL, ASK_MS, &ignored))
 			continue;
 		for (struct str name; str_next(&held.text, '\n', &name);)
 			map_put(&h->names, name, h);

@@ -49,6 +49,7 @@ struct records {
 struct selection {
 	struct strs filters; /* any of them: "type==regular,id~=abc" */
 	int64_t age_ns, reserved, max_used, min_free;
+	bool all;
 };
 static const struct field usage_request_fields[] = {
 	PROTO(1, selection, filters),
@@ -56,8 +57,13 @@ static const struct field usage_request_fields[] = {
 	FIELD_END,
 };
 static const struct field prune_request_fields[] = {
-	PROTO(1, selection, filters),  PROTO(3, selection, age_ns),   PROTO(4, selection, reserved),
-	PROTO(5, selection, max_used), PROTO(6, selection, min_free), FIELD_END,
+	PROTO(1, selection, filters),
+	PROTO(3, selection, age_ns),
+	PROTO(4, selection, reserved),
+	PROTO(5, selection, max_used),
+	PROTO(6, selection, min_free),
+	PROTO(2, selection, all),
+	FIELD_END,
 };
 
 /* --- listing --- */
@@ -280,6 +286,31 @@ static int record_remove(struct req *r, struct holds *holds, struct record *one,
 	return e->code == EBUSY || e->code == ENOENT ? 0 : -1;
 }
 
+/* The steps that images still need stay, but no build finds them any more. */
+static int steps_forget(struct req *r, const struct selection *s, struct holds *holds,
+                        struct err *e)
+{
+	LIST_OF(struct image_step) steps = { 0 };
+	struct records all = { .a = &r->arena };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || view_list(&t, all.a, key_prefix(all.a, KEY_IMAGE, who(r)->login),
+	                                    image_step_fields, sizeof *steps.v, &steps, e))
+		return -1;
+	view_end(&t);
+	for (const struct image_step *i = steps.v; i < steps.v + steps.n; i++)
+		if (is_modern_step(i->step, i->comment) && !str_is(i->step, STEP_FORGOTTEN))
+			add(&all, (struct record){
+					  .type = STR(STEP), .object = i->id, .created = i->put });
+	for (const struct record *one = all.v; one < all.v + all.n; one++)
+		if (is_selected(one, s, e) == 1 && !holds_have(r, holds, one->object) &&
+		    api_command(r, CMD_IMAGE_PARENT, image_step_fields,
+		                &(struct image_step){ .id = one->object }, NULL, NULL, e) &&
+		    e->code != ENOENT)
+			return -1;
+	return 0;
+}
+
 /* The newest records fill the space that may stay. That order also removes children first. */
 static int prune(struct req *r, const struct selection *s, struct records *removed, struct err *e)
 {
@@ -301,7 +332,7 @@ static int prune(struct req *r, const struct selection *s, struct records *remov
 		if (rc)
 			removed->v[removed->n++] = *one;
 	}
-	return 0;
+	return s->all && s->reserved <= 0 && s->max_used <= 0 ? steps_forget(r, s, &holds, e) : 0;
 }
 
 int usage_prune(struct req *r, struct grpc_call *c, struct err *e)
@@ -355,7 +386,7 @@ static int selection_of_query(struct req *r, struct selection *s, struct err *e)
 
 int build_prune(struct req *r, struct err *e)
 {
-	struct selection s = { 0 };
+	struct selection s = { .all = req_query_bool(r, "all") };
 	struct records removed = { 0 };
 	struct buf *b = reply_buf(r, 64 << 20);
 	struct strs ids = { 0 };

@@ -17,6 +17,7 @@ enum step_mount_kind {
 };
 
 #define MODERN_COMMENT     "buildkit.dockerfile.v0" /* in the history, of a modern build's steps */
+#define STEP_FORGOTTEN     "forgotten" /* in place of the digest by which builds found a step */
 #define LABEL_BUILD_CACHE  "com.triton.build.cache" /* of a cache mount's volume: its id */
 #define BUILD_CACHE_PREFIX "build-cache-"           /* of that volume's name */
 

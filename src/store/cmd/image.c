@@ -1,5 +1,6 @@
 /* Images of an account and the references to them. Blobs and layers belong to the nodes; here is who may see what. */
 #include "base/map.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/container/listing.h"
 #include "model/container/vm.h"
@@ -64,6 +65,12 @@ static int image_event(struct command_env *c, const char *action, struct str id,
 	event_labels(c->a, labels, &at);
 	pairs_set(c->a, &at, STR("name"), name);
 	return event_add(c, "image", action, id, STR_NONE, &at, e);
+}
+
+/* A leader of 0.8.0 would leave the mark on a step that becomes a result. */
+static bool has_cache(struct command_env *c)
+{
+	return records_known(c, RECORDS_0_9);
 }
 
 static bool is_an_image(struct command_env *c, struct str id)
@@ -176,7 +183,7 @@ COMMAND(cmd_image_put)
 		return note_push(c, q, e);
 	im->account = c->account;
 	im->put.ns = c->now_ns;
-	im->is_cache = is_modern_step(im->step, im->comment) && !q->refs.n && !is_an_image(c, im->id);
+	im->is_cache = is_modern_step(im->step, im->comment) && !q->refs.n && has_cache(c) && !is_an_image(c, im->id);
 	if (strcmp(action, "pull") != 0)              /* a commit starts from the record of its base */
 		im->alternates.n = 0;
 	if (account_there(c, e) || keep_alternates(c, im, e) || txn_put(c->t, image_key(c, im->id), image_fields, im, e))
@@ -226,6 +233,10 @@ COMMAND(cmd_image_parent)
 	(void)result;
 	if (found < 0)
 		return -1;
+	if (!q->parent.n && is_modern_step(im.step, im.comment)) {
+		im.step = STR(STEP_FORGOTTEN);
+		return txn_put(c->t, image_key(c, q->id), image_fields, &im, e);
+	}
 	if (!found || !txn_has(c->t, image_key(c, q->parent)) || str_eq(q->id, q->parent))
 		return err_set(e, ENOENT, "No such image: %.*s", SHOWN(found ? q->parent : q->id));
 	if (im.parent.n)
@@ -539,7 +550,7 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 COMMAND(cmd_image_remove)
 {
 	struct image_remove *q = in;
-	struct family f = { .c = c, .takes_cache = q->of_cache };
+	struct family f = { .c = c, .takes_cache = q->of_cache || !has_cache(c) };
 	struct image_tag t = { 0 };
 	int rc;
 
@@ -599,7 +610,7 @@ int images_delete_unneeded(struct command_env *c, const struct strs *ids, image_
 
 COMMAND(cmd_image_prune)
 {
-	struct family f = { .c = c };
+	struct family f = { .c = c, .takes_cache = !has_cache(c) };
 	struct pairs at = { 0 };
 	int rc = prune(&f, in, e);
 

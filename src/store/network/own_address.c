@@ -22,7 +22,7 @@ static struct str holder_key(struct command_env *c, const struct pool *p, struct
 	return key_make(c->a, KEY_ADDRESS, p->id, ip);
 }
 
-/* Below it, for each released address: the service_identity() of its last holder. */
+/* Below it, for each released address: the identity_of() its last holder. */
 static struct str last_holders(struct command_env *c, const struct pool *p)
 {
 	return key_prefix(c->a, KEY_ADDRESS_REST, p->id, STR("last"));
@@ -31,6 +31,14 @@ static struct str last_holders(struct command_env *c, const struct pool *p)
 static struct str last_key(struct command_env *c, const struct pool *p, struct str ip)
 {
 	return key_make(c->a, KEY_ADDRESS_REST, p->id, STR("last"), ip);
+}
+
+/* An updater removes a container, and makes it again under its name. */
+static struct str identity_of(struct command_env *c, const struct container *ct)
+{
+	struct str identity = service_identity(c->a, ct);
+
+	return identity.n ? identity : key_make(c->a, KEY_CONTAINER_NAME, ct->account, ct->name);
 }
 
 static int hold(struct command_env *c, const struct pool *p, struct str ip, struct str id,
@@ -114,13 +122,11 @@ int pool_take_next(struct command_env *c, const struct pool *p, struct str holde
 static int find_former(struct command_env *c, const struct pool *p, const struct container *ct,
                        struct str *ip, struct err *e)
 {
-	struct str identity = service_identity(c->a, ct), last;
+	struct str identity = identity_of(c, ct), last;
 	auto_scan released = scan_all(c, last_holders(c, p), NULL, e);
 	struct service_copies copies;
 
 	*ip = STR("");
-	if (!identity.n)
-		return 0;
 	if (service_copies(c, ct, &copies, e))
 		return -1;
 	for (size_t i = 0; i < copies.n; i++)
@@ -154,7 +160,7 @@ static int take_former_or_next(struct command_env *c, const struct pool *p, stru
 	held = own_address_holder(c, p, ip, &holder, e);
 	if (held < 0)
 		return -1;
-	if (held && !str_eq(service_identity(c->a, &holder), service_identity(c->a, ct)))
+	if (held && !str_eq(identity_of(c, &holder), identity_of(c, ct)))
 		return take_next(c, p, ct, e);
 	set_address(c, ct, r, (uint32_t)index);
 	return held ? 0 : hold(c, p, ip, ct->id, e);
@@ -394,7 +400,7 @@ int own_address_start(struct command_env *c, struct container *ct, struct err *e
 int own_address_release(struct command_env *c, const struct container *ct, struct err *e)
 {
 	struct pool p = { 0 };
-	struct str id = STR_NONE, sharer, identity;
+	struct str id = STR_NONE, sharer;
 
 	if (!ct->own.pool.n)
 		return 0;
@@ -407,8 +413,7 @@ int own_address_release(struct command_env *c, const struct container *ct, struc
 		return -1;
 	if (sharer.n)
 		return hold(c, &p, ct->own.ip, sharer, e);
-	identity = service_identity(c->a, ct);
-	if (identity.n && txn_put_raw(c->t, last_key(c, &p, ct->own.ip), identity, e))
+	if (txn_put_raw(c->t, last_key(c, &p, ct->own.ip), identity_of(c, ct), e))
 		return -1;
 	return address_holder_set(c, &p, ct->own.ip, STR_NONE, e);
 }
