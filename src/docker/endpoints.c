@@ -63,7 +63,7 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/build",                     image_build,       0, "t dockerfile remote q nocache cachefrom pull rm forcerm memory memswap cpushares cpusetcpus cpusetmems cpuperiod "
 		"cpuquota buildargs shmsize squash labels networkmode platform target outputs version ulimits extrahosts cgroupparent isolation securityopt session buildid", "createimage" },
 	{ POST,   "/build/cancel",              build_cancel,      0, "id", "createimage" },
-	{ POST,   "/build/prune",               build_prune,       0, "filters keep-storage reserved-space max-used-space min-free-space", "deleteimage" },
+	{ POST,   "/build/prune",               build_prune,       0, "all filters keep-storage reserved-space max-used-space min-free-space", "deleteimage" },
 	{ POST,   "/commit",                    image_commit,      0, "container repo tag comment author pause changes", "createimagefrommachine" },
 	{ GET,    "/distribution/{name...}/json", image_distribution, 0, "", "listimages" },
 
@@ -129,11 +129,11 @@ const struct endpoint docker_endpoints[] = {
 
 	/* triton's own, which share handlers with Docker's; the others are in admin/endpoints.c */
 	{ GET,  "/triton/v1/backup/images/{name}", backup_image_save, ADMIN, "account omit" },
-	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet partial" },
+	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet" },
 	{ POST, "/triton/v1/vmm", vmm_load, ADMIN, "" },
 	{ POST, "/triton/binds/sync", binds_sync, 0, "create lazy", EACH("syncfiles") },
 	{ GET,  "/triton/binds/folders", binds_folders, 0, "", EACH("syncfiles") },
-	{ POST, "/triton/binds/images", image_load, 0, "quiet partial", "createimage" },
+	{ POST, "/triton/binds/images", image_load, 0, "quiet", "createimage" },
 	{ GET,  "/triton/deploy/images/{name...}", image_inspect, 0, "project", "getimage" },
 	{ POST, "/triton/v1/forward", forward_port, 0, "name port kind", EACH("execmachine") },
 	{ 0 }

@@ -110,7 +110,7 @@ struct overlay {
 	struct nft_elems grouped, group_vnis;         /* in RULES_GROUPED and RULES_GROUP_VNIS */
 	struct nft_elems stores[2];                   /* and in RULES_STORES */
 	bool        nodes_known;                      /* they hold those and no others */
-	struct { bool known, is_private; } door_source; /* door_source.h */
+	struct { bool known, is_private; struct nft_elems owners, owned; } door_source; /* door_source.h */
 	struct { bool on, known[2]; struct block_maps maps[2]; } blocks; /* port_blocks.c; by families[] */
 	uint64_t    outgoing_seen;                    /* digest of what outgoing.c has applied; 0: not known */
 };
@@ -138,6 +138,7 @@ int net_build6(struct overlay *o, struct net *n, struct err *e);
 
 /* Make what is missing of a network whose namespace exists: links, addresses, sysctls, tables. */
 int net_build(struct overlay *o, struct net *n, struct err *e);
+#define OVERLAY_DOCKER0 0xac110001u                   /* 172.17.0.1, the gateway of the default network */
 int net_redirect_gateway(struct net *n, struct err *e); /* its last step. redirect.c */
 
 int overlay_bridge_filter_load(struct overlay *o, struct err *e); /* firewall.c */

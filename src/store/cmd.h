@@ -25,6 +25,8 @@ int container_save(struct command_env *c, struct container *ct, struct err *e);
 /* The package that these wishes get, and what it means in figures. */
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e);
 
+/* At a start: --network container:NAME of one that was created first. ENOSPC: that is on another node. */
+int  container_join_awaited(struct command_env *c, struct container *ct, struct err *e);
 void container_show_package(struct command_env *c, struct container *ct); /* as a label, after container_resources */
 
 /* Before a start: writes the variables and hosts lines of its legacy links into `ct`, so that execs and automatic restarts see the same ones on any
@@ -198,6 +200,8 @@ int alloc_slot(struct command_env *c, struct str node, struct str id, int64_t *s
 int free_slot(struct command_env *c, const struct container *ct, struct err *e);
 /* Take all published ports of a container that is to start; ephemeral ones are chosen. Nothing is taken on failure
  * beyond what the command's undo gives back. */
+/* Gives the ports that name no address that of their network's NETWORK_HOST_BINDING. None of them may be allocated. */
+int ports_bind(struct command_env *c, struct container *ct, struct err *e);
 int alloc_ports(struct command_env *c, struct container *ct, struct err *e);
 int free_ports(struct command_env *c, struct container *ct, struct err *e);
 /* Random ports with this number, which a program on its node has, are chosen anew; they stay when there is no other. */

@@ -11,6 +11,7 @@
 #include "base/size.h"
 #include "image/manifest.h"
 #include "model/account/author.h"
+#include "model/billing/package.h"
 #include "model/network/cns.h"
 #include "model/door/door.h"
 #include "model/network/firewall.h"
@@ -86,13 +87,19 @@ static int mode_resolve(struct req *r, struct view_txn *t, const struct containe
 	return 0;
 }
 
-/* On another's network a container is that host: its name, as Docker has it. */
-static int network_resolve(struct req *r, struct view_txn *t, struct container *c, struct err *e)
+/* On another's network a container is that host: its name, as Docker has it. One that is not there yet is looked for at the start, which somebody
+ * else may ask for, so a user must have the right to any. */
+static int network_resolve(struct req *r, struct view_txn *t, bool may_wait, struct container *c, struct err *e)
 {
 	struct container other = { 0 };
 
-	if (mode_resolve(r, t, c, &c->host.network_mode, e))
-		return -1;
+	if (mode_resolve(r, t, c, &c->host.network_mode, e)) {
+		if (e->code != ENOENT || !may_wait || container_name_check(str_drop(c->host.network_mode, 10), &(struct err){ 0 }))
+			return -1;
+		c->asked.network_mode = c->host.network_mode;
+		c->host.network_mode = STR("none");
+		return 0;
+	}
 	if (!str_starts(c->host.network_mode, STR("container:")))
 		return links_bind(r, t, c, e);
 	if (container_find(r, t, str_drop(c->host.network_mode, 10), &other, e))
@@ -185,6 +192,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	struct image image = { 0 };
 	struct str withheld;
 	bool imported = http_header(&r->head, "Triton-Unprivileged").n;
+	bool may_wait = q->is_from_docker && str_starts(q->host.network_mode, STR("container:")) && resource_allows(r, "execmachine", "machines", STR_NONE);
 
 	if (str_starts(in.name, STR("/")))
 		in.name = str_drop(in.name, 1);
@@ -223,7 +231,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	    (q->is_from_docker && !imported && folder_binds_find(r, &t, &in.c, &in_folders, e)) ||
 	    bind_volumes_resolve(r, &t, &in.c.mounts, e) || compose_run_mounts(r, &t, &in.c, &tool, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, q->never_runs, e) ||
-	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
+	    network_resolve(r, &t, may_wait, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c, &in.c.host.ipc_mode, e))
 		return not_the_image(e);
 	view_end(&t);
@@ -245,10 +253,36 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	return 0;
 }
 
+/* A program that makes a container anew sends the labels that inspect has shown. */
+static void copied_package_drop(struct arena *a, struct pairs *labels)
+{
+	struct pair chosen = { STR(CHOSEN_PACKAGE_LABEL), pairs_value(labels, CHOSEN_PACKAGE_LABEL) };
+
+	if (!chosen.val.n)
+		return;
+	if (str_eq(chosen.val, pairs_value(labels, PACKAGE_LABEL)))
+		*labels = labels_without_package(a, labels);
+	*labels = pairs_except(a, labels, &(struct pairs){ &chosen, 1 });
+}
+
+/* Not part of the plan, since the hashes of services' stored templates include that. */
+static void asked_note(const struct host_config *sent, const struct host_config *checked, struct container *c)
+{
+	if (c->asked_unconfined)
+		c->asked.security_opt = sent->security_opt;
+	if (!c->host.userns_mode.n)
+		c->asked.userns_mode = sent->userns_mode;
+	if (c->host.log_config.config.v != sent->log_config.config.v)
+		c->asked.log_options = sent->log_config.config;
+	c->asked.bound_devices = (int64_t)(c->host.devices.n - checked->devices.n);
+}
+
 int api_container_create(struct req *r, struct str name, struct str platform, struct create_request *q, struct container *out, struct err *e)
 {
+	const struct host_config sent = q->host;
 	struct container_create in;
 
+	copied_package_drop(&r->arena, &q->config.labels);
 	/* No record shows whether this container replaces one with the same labels, so they are not refused. */
 	labels_warn(&r->arena, &q->config.labels, place_of(q), &q->warnings);
 	/* Not for a service, where a user's update would take away what another has given it. */
@@ -256,6 +290,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	                         !resource_allows(r, ACTION_NESTING, "machines", STR_NONE);
 	if (api_container_plan(r, name, platform, q, &in, e))
 		return -1;
+	asked_note(&sent, &q->host, &in.c);
 	if (q->instance) {
 		q->instance->container = in;
 		return api_command(r, CMD_INSTANCE_CREATE, instance_create_fields, q->instance, container_fields, out, e);

@@ -18,7 +18,8 @@ int image_take_alternate(struct req *r, struct view_txn *t, struct str platform,
 /* Replaces every mount of type "bind". Pure. Errors: EINVAL; EPERM for shared propagation. */
 int binds_confine(struct arena *a, struct mount_points *mounts, struct err *e);
 
-/* Replaces every mount of a volume that only names a path in the tree by a bind of that path. */
+/* Replaces every mount of a volume that only names a path in the tree by a bind of that path,
+ * and every bind of a volume's Mountpoint by a mount of that volume. */
 int bind_volumes_resolve(struct req *r, struct view_txn *t, struct mount_points *mounts,
                          struct err *e);
 
@@ -103,9 +104,9 @@ bool volumes_gather_wait(struct req *r, const struct container *c);
 
 /* --- start_move.c --- */
 
-/* If `c` holds no room and its node has too little for its start, moves it with its files and its
- * idle volumes, and reads it again. Blocks while they are copied. Returns 1 if it has moved, 0 if
- * there was no need, or -1, with ENOSPC if it cannot move. */
+/* If `c` holds no room and its node has too little for its start, or if it awaits the network of a
+ * container on another node, moves it with its files and its idle volumes, and reads it again.
+ * Blocks while they are copied. Returns 1 if it has moved, 0 if there was no need, or -1. */
 int start_move(struct req *r, struct container *c, struct err *e);
 
 /* --- vm.c --- */

@@ -1,6 +1,6 @@
-/* The build cache as BuildKit lists it: steps, cache mounts and mirrored contexts. A step is an
- * image, and counts only while no tag or container needs it. Classic builds have no part in this.
- */
+/* The build cache as BuildKit lists it: steps, cache mounts and mirrored contexts. A step is the
+ * record of an image, and counts only while no image or container needs it. Classic builds have no
+ * part in this. */
 #include "docker/buildkit/buildkit.h"
 
 #include "api/auth/users.h"
@@ -9,8 +9,8 @@
 #include "base/map_values.h"
 #include "base/scan.h"
 #include "codec/json_format.h"
+#include "docker/builder/holds.h"
 #include "docker/buildkit/context_cache.h"
-#include "model/container/listing.h"
 #include "store/service/images.h"
 
 #include <errno.h>
@@ -49,6 +49,7 @@ struct records {
 struct selection {
 	struct strs filters; /* any of them: "type==regular,id~=abc" */
 	int64_t age_ns, reserved, max_used, min_free;
+	bool all;
 };
 static const struct field usage_request_fields[] = {
 	PROTO(1, selection, filters),
@@ -56,8 +57,13 @@ static const struct field usage_request_fields[] = {
 	FIELD_END,
 };
 static const struct field prune_request_fields[] = {
-	PROTO(1, selection, filters),  PROTO(3, selection, age_ns),   PROTO(4, selection, reserved),
-	PROTO(5, selection, max_used), PROTO(6, selection, min_free), FIELD_END,
+	PROTO(1, selection, filters),
+	PROTO(3, selection, age_ns),
+	PROTO(4, selection, reserved),
+	PROTO(5, selection, max_used),
+	PROTO(6, selection, min_free),
+	PROTO(2, selection, all),
+	FIELD_END,
 };
 
 /* --- listing --- */
@@ -103,20 +109,22 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	for (size_t i = 0; i < needed.n; i++)
 		spare(&unused, needed.v[i].key);
 	for (const struct image *i = images.v; i < images.v + images.n; i++)
-		if (!i->step.n || !i->history.n || !str_is(i->comment, MODERN_COMMENT) ||
-		    view_count(t, key_make(all->a, KEY_LISTING, i->account, i->id)))
+		if (!i->is_cache)
 			spare(&unused, i->id);
 	for (const struct image *i = images.v; i < images.v + images.n; i++) {
-		const struct image_history *last;
+		struct record one = { .type = STR(STEP),
+			              .object = i->id,
+			              .description = STR("base image"),
+			              .created = i->created,
+			              .size = i->size };
 
-		if (!map_get(&unused, i->id))
-			continue;
-		last = &i->history.v[i->history.n - 1];
-		add(all, (struct record){ .type = STR(STEP),
-		                          .object = i->id,
-		                          .description = last->created_by,
-		                          .created = i->put,
-		                          .size = last->size });
+		if (is_modern_step(i->step, i->comment) && i->history.n) {
+			one.description = i->history.v[i->history.n - 1].created_by;
+			one.size = i->history.v[i->history.n - 1].size;
+			one.created = i->put;
+		}
+		if (map_get(&unused, i->id))
+			add(all, one);
 	}
 	return 0;
 }
@@ -145,6 +153,7 @@ static int records_read(struct req *r, struct records *all, struct err *e)
 {
 	struct volumes volumes = { 0 };
 	auto_users users = { 0 };
+	auto_holds holds = { 0 };
 	auto_view t = { 0 };
 
 	*all = (struct records){ .a = &r->arena };
@@ -166,6 +175,8 @@ static int records_read(struct req *r, struct records *all, struct err *e)
 			                     .size = size > 0 ? size : 0,
 			                     .in_use = users_of_volume(&users, v->name) });
 	}
+	for (struct record *one = all->v; one < all->v + all->n; one++)
+		one->in_use |= holds_have(r, &holds, one->object);
 	context_caches_visit(r, add_context, all);
 	qsort(all->v, all->n, sizeof(*all->v), newest_first);
 	return 0;
@@ -253,28 +264,18 @@ static bool has_root(void *root, const struct context_cache *m)
 	return str_eq(*(struct str *)root, m->root);
 }
 
-/* Removing an image by id would take a tag with it that it got since the listing. */
-static int remove_step(struct req *r, struct str id, struct err *e)
-{
-	struct image_remove in = { .given = id, .image_id = id, .no_prune = true };
-	struct image_view refs = { 0 };
-	auto_view t = { 0 };
-
-	if (api_view(r, &t, e) || image_refs(r, &t, id, &refs, e))
-		return -1;
-	view_end(&t);
-	if (refs.tags.n)
-		return err_set(e, EBUSY, "the image has a tag");
-	return api_command(r, CMD_IMAGE_REMOVE, image_remove_fields, &in, NULL, NULL, e);
-}
-
 /* 1, 0 if it is in use or gone, or -1. */
-static int record_remove(struct req *r, struct record *one, struct err *e)
+static int record_remove(struct req *r, struct holds *holds, struct record *one, struct err *e)
 {
+	const struct image_remove step = {
+		.given = one->object, .image_id = one->object, .no_prune = true, .of_cache = true
+	};
 	int rc = 0;
 
+	if (one->in_use || holds_have(r, holds, one->object))
+		return 0;
 	if (str_is(one->type, STEP))
-		rc = remove_step(r, one->object, e);
+		rc = api_command(r, CMD_IMAGE_REMOVE, image_remove_fields, &step, NULL, NULL, e);
 	else if (str_is(one->type, MOUNT))
 		rc = api_command(r, CMD_VOLUME_REMOVE, by_name_fields,
 		                 &(struct by_name){ one->object }, NULL, NULL, e);
@@ -285,10 +286,36 @@ static int record_remove(struct req *r, struct record *one, struct err *e)
 	return e->code == EBUSY || e->code == ENOENT ? 0 : -1;
 }
 
+/* The steps that images still need stay, but no build finds them any more. */
+static int steps_forget(struct req *r, const struct selection *s, struct holds *holds,
+                        struct err *e)
+{
+	LIST_OF(struct image_step) steps = { 0 };
+	struct records all = { .a = &r->arena };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || view_list(&t, all.a, key_prefix(all.a, KEY_IMAGE, who(r)->login),
+	                                    image_step_fields, sizeof *steps.v, &steps, e))
+		return -1;
+	view_end(&t);
+	for (const struct image_step *i = steps.v; i < steps.v + steps.n; i++)
+		if (is_modern_step(i->step, i->comment) && !str_is(i->step, STEP_FORGOTTEN))
+			add(&all, (struct record){
+					  .type = STR(STEP), .object = i->id, .created = i->put });
+	for (const struct record *one = all.v; one < all.v + all.n; one++)
+		if (is_selected(one, s, e) == 1 && !holds_have(r, holds, one->object) &&
+		    api_command(r, CMD_IMAGE_PARENT, image_step_fields,
+		                &(struct image_step){ .id = one->object }, NULL, NULL, e) &&
+		    e->code != ENOENT)
+			return -1;
+	return 0;
+}
+
 /* The newest records fill the space that may stay. That order also removes children first. */
 static int prune(struct req *r, const struct selection *s, struct records *removed, struct err *e)
 {
 	int64_t room = s->reserved > s->max_used ? s->reserved : s->max_used;
+	auto_holds holds = { 0 };
 	struct records all;
 
 	if (s->min_free)
@@ -300,12 +327,12 @@ static int prune(struct req *r, const struct selection *s, struct records *remov
 	for (struct record *one = all.v; one < all.v + all.n; one++) {
 		int rc = room > 0 && (room -= one->size) >= 0 ? 0 : is_selected(one, s, e);
 
-		if (rc < 0 || (rc && (rc = record_remove(r, one, e)) < 0))
+		if (rc < 0 || (rc && (rc = record_remove(r, &holds, one, e)) < 0))
 			return -1;
 		if (rc)
 			removed->v[removed->n++] = *one;
 	}
-	return 0;
+	return s->all && s->reserved <= 0 && s->max_used <= 0 ? steps_forget(r, s, &holds, e) : 0;
 }
 
 int usage_prune(struct req *r, struct grpc_call *c, struct err *e)
@@ -359,7 +386,7 @@ static int selection_of_query(struct req *r, struct selection *s, struct err *e)
 
 int build_prune(struct req *r, struct err *e)
 {
-	struct selection s = { 0 };
+	struct selection s = { .all = req_query_bool(r, "all") };
 	struct records removed = { 0 };
 	struct buf *b = reply_buf(r, 64 << 20);
 	struct strs ids = { 0 };

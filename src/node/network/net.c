@@ -8,6 +8,7 @@
 #include "base/map_values.h"
 #include "codec/rec.h"
 #include "ipc/rundir.h"
+#include "model/door/door.h"
 #include "model/project/project.h"
 #include "node/network/sync.h"
 #include "node/network/door.h"
@@ -164,11 +165,11 @@ void net_udp_rested(struct loop_timer *t)
 
 static void options(const struct network *net, struct overlay_network *o)
 {
-	const struct str *icc = pairs_get(&net->options, STR(NETWORK_ICC)), *mtu = pairs_get(&net->options, STR(NETWORK_MTU));
+	const struct str *mtu = pairs_get(&net->options, STR(NETWORK_MTU));
 	int64_t n;
 
-	o->isolated = icc && str_is(*icc, "false");
-	o->offline = pairs_get(&net->labels, STR(LABEL_OFFLINE));
+	o->isolated = network_option_is_off(net, NETWORK_ICC);
+	o->offline = pairs_get(&net->labels, STR(LABEL_OFFLINE)) || network_option_is_off(net, NETWORK_MASQUERADE);
 	if (mtu && str_to_i64(*mtu, &n))
 		o->mtu = (int)n;
 }
@@ -200,6 +201,8 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 		return rc;
 	o = (struct overlay_network){ .id = net.id, .vni = (uint32_t)net.vni, .internal = net.internal };
 	options(&net, &o);
+	if (!str_is(account, OPERATOR_ACCOUNT) || !str_is(net.name, DOOR_NAME)) /* the door judges its clients by their addresses */
+		snprintf(o.owner, sizeof o.owner, "%.*s", STR_ARG(account));
 	if (!cidr_parse(net.subnet, &o.subnet) || !ip_parse(net.gateway, &o.gateway))
 		return err_set(e, EINVAL, "network %.*s has no usable subnet", STR_ARG(net.name));
 	if (net.gateway6.n && (!cidr_parse(net.subnet6, &o.subnet6) || !ip_parse(net.gateway6, &o.gateway6)))

@@ -1,8 +1,10 @@
 /* Containers: loading, saving, and `create`: everything that is decided about one before it runs. */
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/billing/package.h"
 #include "model/volume/share.h"
 #include "model/container/sizing.h"
+#include "model/container/vm.h"
 #include "store/container/booking.h"
 #include "store/project/project.h"
 #include "store/account/root_keys.h"
@@ -13,6 +15,7 @@
 #include "store/billing/ledger.h"
 #include "store/volume/node_volume.h"
 #include "store/network/pool.h"
+#include "store/record.h"
 #include "store/service/task.h"
 #include "store/account/tenancy.h"
 
@@ -111,8 +114,11 @@ void container_show_package(struct command_env *c, struct container *ct)
 {
 	bool raised = !ct->host.memory && !str_is(ct->resources.package, PACKAGE_DEFAULT);
 
-	if (pairs_get(&ct->config.labels, STR(PACKAGE_LABEL)) || (raised && !ct->booking.overcommits))
+	ct->asked.no_package = !pairs_get(&ct->config.labels, STR(PACKAGE_LABEL));
+	if (!ct->asked.no_package || (raised && !ct->booking.overcommits)) {
+		ct->asked.no_memory = ct->asked.no_package;
 		ct->host.memory = ct->resources.memory;
+	}
 	pairs_set(c->a, &ct->config.labels, STR(PACKAGE_LABEL), ct->resources.package);
 }
 
@@ -161,6 +167,30 @@ static int check_shared(struct command_env *c, const struct container *ct, struc
 	if (!id.n || !txn_has(c->t, key_make(c->a, "c", ct->account, id, STR_NONE)))
 		return err_set(e, ENOENT, "No such container: %.*s", SHOWN(other));
 	*mode = arena_printf(c->a, "container:%.*s", STR_ARG(id));
+	return 0;
+}
+
+/* Only a running one can be joined, so no two containers come to name each other. */
+int container_join_awaited(struct command_env *c, struct container *ct, struct err *e)
+{
+	struct str mode = ct->asked.network_mode;
+	struct container other = { 0 };
+
+	if (!mode.n)
+		return 0;
+	if (check_shared(c, ct, &mode, e) || container_load(c, str_drop(mode, 10), &other, e))
+		return err_wrap(e, "joining network namespace of container");
+	if (!container_is_running(&other))
+		return err_set(e, EBUSY, "cannot join network of a non running container: %.*s", STR_ARG(other.name));
+	if (ct->nesting || other.nesting || container_is_vm(&other))
+		return err_set(e, EINVAL, "cannot join container %.*s, because it is a VM or one of the two uses the grant nesting; connect them by a network instead",
+		               STR_ARG(other.name));
+	if (!str_eq(other.node, ct->node))
+		return err_set(e, ENOSPC, "container %.*s is on another node; create this one again, so that it goes there", STR_ARG(other.name));
+	ct->host.network_mode = mode;
+	ct->asked.network_mode = STR_NONE;
+	ct->config.hostname = other.config.hostname.n ? other.config.hostname : str_head(other.id, 12);
+	ct->config.domainname = other.config.domainname;
 	return 0;
 }
 
@@ -274,15 +304,18 @@ COMMAND(cmd_container_create)
 
 	if (failover_check_label(ct, e) || tenancy_admit_vm(c, ct, e) || deployed_refuse_copy(c, ct, e) || project_binds_route(c, &ct->mounts, e) < 0)
 		return -1;
+	if ((ct->asked.ipc_mode.n && records_require(c, RECORDS_0_9, "--ipc=host for an ordinary account", e)) ||
+	    (ct->asked.network_mode.n && records_require(c, RECORDS_0_9, "the network of a container that is not there yet", e)))
+		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);
 	if (decide_name(c, q->name, ct, e) || check_image(c, ct, e) || container_resources(c, ct, &ct->resources, e) ||
-	    check_modes(c, ct, e) || decide_network(c, ct, e) || own_address_assign(c, ct, e) ||
+	    check_modes(c, ct, e) || decide_network(c, ct, e) || ports_bind(c, ct, e) || own_address_assign(c, ct, e) ||
 	    booking_place(c, ct, e) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
 		return -1;
 	if (firewall_from_label(c, ct, e) || root_keys_note_new(c, ct, e))
 		return -1;
-	if (!ct->config.hostname.n && !str_is(ct->host.network_mode, "host") && !str_is(ct->host.uts_mode, "host") &&
+	if (!ct->config.hostname.n && !str_is(ct->host.network_mode, "host") && !str_is(ct->host.uts_mode, "host") && !ct->asked.network_mode.n &&
 	    !str_starts(ct->host.network_mode, STR("container:")))
 		ct->config.hostname = str_head(ct->id, 12);
 	*result = rec_encode_arena(c->a, container_fields, ct);
