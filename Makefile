@@ -66,7 +66,8 @@ HARDEN := -fPIE -fstack-protector-strong -fstack-clash-protection -ftrivial-auto
 	$(if $(filter x86_64,$(ARCH)),-fcf-protection=full)
 # The kernel's headers come last (-idirafter), so that musl's own always win.
 FLAGS   = -std=gnu17 -D_GNU_SOURCE -include base/banned.h -Isrc -MMD -MP -g -ffile-prefix-map="$(CURDIR)"=.
-CFLAGS  = -O2 -ffunction-sections -fdata-sections $(HARDEN) $(FLAGS) -isystem $B/vendor/include -idirafter $B/uapi
+# Nothing in the program unwinds its stack. Debuggers find the same tables in triton.debug, as .debug_frame.
+CFLAGS  = -O2 -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables $(HARDEN) $(FLAGS) -isystem $B/vendor/include -idirafter $B/uapi
 
 # The link line is our own because `musl-gcc -static-pie` silently makes a dynamic program.
 GCC_LIB = $(shell $(CROSS)gcc -print-file-name=$(1))
