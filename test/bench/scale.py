@@ -141,7 +141,8 @@ def together(work, items):
 
 
 def fill(count):
-    start(where=f"==n{NODES}")
+    if not os.environ.get("NODE_GROUPS"):
+        start(where=f"==n{NODES}")
     left = int(count) - len(containers())
     while left > 0:
         some, began = min(left, 1000), time.monotonic()
