@@ -15,7 +15,7 @@ CLIENT_SRC := triton.c $(filter-out \
 	$(addprefix http/,client conn dial parse resolve_host tls* url) \
 	$(addprefix model/,admin alert audit_syslog barrier op problem remedy) \
 	$(addprefix model/*/,accesskey account address_use architecture authority backup* billing bucket check container \
-		disk_use disks door door_dns encryption failover firewall grant image invitation task_log listing logdest loss managers migration drbd_volume \
+		disk_use disks door door_dns encryption failover firewall grant group image invitation task_log listing logdest loss managers migration drbd_volume \
 		node_address node_kind node_removal node_ssh object operation outgoing package pool private_ports project removed_volume room route_labels service service_progress session shutdown storage_report suspension system usage user volume_* waiting) \
 	audit/line billing/calendar billing/money cluster/crc32c cluster/disk cluster/snapfile image/change \
 	ipc/rundir object/s3_url os/fd os/path os/subprocess os/trust_store store/backup/backup \

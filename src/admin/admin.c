@@ -9,9 +9,9 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/size.h"
+#include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
-#include "model/node/group.h"
 #include "model/admin.h"
 #include "model/account/grant.h"
 #include "model/service/service.h"
@@ -111,9 +111,9 @@ int admin_account_add(struct req *r, struct err *e)
 	struct keys_added keys = { 0 };
 
 	if (req_json(r, account_request_fields, &q, e) || account_login_check(q.login, e) ||
-	    (q.key.n && admin_keys_parse(r, q.login, q.key, &keys, e)))
+	    (q.group.n && records_need(r, RECORDS_0_9, "a group", e)) || (q.key.n && admin_keys_parse(r, q.login, q.key, &keys, e)))
 		return -1;
-	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
+	in.account = (struct account){ .login = q.login, .operator_ = q.operator_, .group = q.group };
 	in.account.limits = LIMITS_UNSTATED; /* the leader fills those in */
 	if (admin_limits_read(&q.limits, &in.account.limits, e) || admin_keys_invite(r, q.login, &keys, e) || admin_keys_lines(r, q.login, &keys, e) ||
 	    api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
@@ -223,13 +223,6 @@ static int account_command(struct req *r, int cmd, struct err *e)
 	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
 		return -1;
 	return reply_empty(r, 204, e);
-}
-
-int admin_account_group(struct req *r, struct err *e)
-{
-	const struct group_change q = { req_var(r, "login"), req_query(r, "group") };
-
-	return api_command(r, CMD_ACCOUNT_GROUP, group_change_fields, &q, NULL, NULL, e) ?: reply_empty(r, 204, e);
 }
 
 int admin_account_disable(struct req *r, struct err *e)

@@ -196,6 +196,7 @@ static const struct setting {
 	{ KEY(authority), 1, arena_lower, digest_is, "sha256: and 64 hexadecimal digits" },
 	{ KEY(pool), 1, NULL, is_range, "a range such as 10.0.0.100-10.0.0.199" },
 	{ KEY(tenants), 1, canonical_switch, is_yes_or_no, "yes or no" },
+	{ KEY(dedicated_managers), 1, canonical_switch, is_yes_or_no, "yes or no" },
 	{ KEY(price), 1, NULL, is_price, "the price of a GiB-hour with a point, such as 0.02" },
 	{ KEY(currency), 1, arena_upper, is_currency, "three letters, such as EUR" },
 	{ KEY(account), 1, arena_lower, is_login,
@@ -296,6 +297,8 @@ static int parse_line(struct arena *a, struct str line, struct strs *seen, struc
 	if (!str_cut(line, '=', &key, &value))
 		return err_set(e, EINVAL, "expected SETTING = VALUE on one line, or [MACHINE]");
 	key = arena_lower(a, str_trim(key));
+	if (str_is(key, "dedicated-managers")) /* as the flag is spelled */
+		key = STR("dedicated_managers");
 	value = text_value(value);
 	if (strs_has(seen, key))
 		return err_set(e, EINVAL, "%.*s is set twice; use one line", STR_ARG(key));
@@ -321,6 +324,8 @@ static int tenants_check(const struct conf *c, struct err *e)
 
 	if (!*c->price != !*c->currency)
 		return err_set(e, EINVAL, "price and currency go together");
+	if (!strcmp(c->dedicated_managers, "yes") && strcmp(c->tenants, "yes") != 0)
+		return err_set(e, EINVAL, "dedicated_managers goes with tenants = yes");
 	if (strcmp(c->tenants, "yes") != 0 || !*c->pool)
 		return 0;
 	if (!pool_range_ends(pool.range, &first, &last))

@@ -11,7 +11,7 @@ struct conf { /* checked values, "" if not set; lists are separated by one space
 	const char *name, *disk, *erase, *encrypt;
 	const char *interface, *bond, *vlan, *mtu, *address, *gateway, *dns, *ntp;
 	const char *datacenter, *join, *token, *authority, *pool;
-	const char *tenants, *price, *currency;
+	const char *tenants, *dedicated_managers, *price, *currency;
 	const char *account, *ssh, *options, *proxy, *no_proxy;
 	struct strs keys; /* OpenSSH lines */
 };

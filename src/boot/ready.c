@@ -10,6 +10,7 @@
 #include "boot/install.h"
 #include "boot/raid.h"
 #include "boot/storage.h"
+#include "model/node/group.h"
 #include "model/node/system.h"
 
 #include <errno.h>
@@ -18,9 +19,14 @@
 
 #define DEFAULT_PORT ":8443"
 
+static const char *first_login(const struct conf *c)
+{
+	return *c->account ? c->account : "me";
+}
+
 static int add_account(struct arena *a, const struct conf *c, struct err *e)
 {
-	const char *login = *c->account ? c->account : "me";
+	const char *login = first_login(c);
 	const char *keys = arena_cstr(a, strs_join(a, &c->keys, '\n'));
 
 	if (!command_check(a, ARGV(TRITON, "account", "add", login, "--operator", "--key", "-"),
@@ -48,9 +54,21 @@ static void add_pool(struct arena *a, const struct conf *c, const struct lease *
 		            e.msg);
 }
 
+/* Managers and operators that come later join that group by themselves. */
+static int dedicate_managers(struct arena *a, const struct conf *c, struct err *e)
+{
+	const char *node = file_value(a, "/proc/sys/kernel/hostname");
+
+	return RUN(a, e, TRITON, "account", "group", OPERATOR_ACCOUNT, GROUP_MANAGERS, "--yes") ?:
+	       RUN(a, e, TRITON, "account", "group", first_login(c), GROUP_MANAGERS, "--yes") ?:
+	       RUN(a, e, TRITON, "node", "group", node, GROUP_MANAGERS, "--yes");
+}
+
 static int add_settings(struct arena *a, const struct conf *c, struct err *e)
 {
 	if (!strcmp(c->tenants, "yes") && RUN(a, e, TRITON, "datacenter", "set", "tenants", "on"))
+		return -1;
+	if (!strcmp(c->dedicated_managers, "yes") && dedicate_managers(a, c, e))
 		return -1;
 	if (*c->price && (RUN(a, e, TRITON, "billing", "currency", c->currency) ||
 	                  RUN(a, e, TRITON, "datacenter", "set", "price", c->price)))
@@ -74,7 +92,7 @@ static void mark_stick(struct arena *a, const struct conf *c, const struct lease
 static int store_settings(struct arena *a, struct conf c, const struct lease *l, struct err *e)
 {
 	c.token = c.erase = c.disk = "";
-	c.tenants = c.price = c.currency = ""; /* the state has them */
+	c.tenants = c.dedicated_managers = c.price = c.currency = ""; /* the state has them */
 	c.encrypt = file_exists(CRYPT_DEVICE) ? "tpm"
 	                                      : ""; /* an older system does not know the setting */
 	c.name = file_value(a, "/proc/sys/kernel/hostname");

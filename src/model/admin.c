@@ -16,12 +16,14 @@ const struct field account_request_fields[] = {
 	FIELD(2, account_request, operator_, "operator", 0),
 	FIELD(3, account_request, key,       "key",      FIELD_OMIT_EMPTY),
 	FIELD_OBJ(4, account_request, limits, "limits",  0, limits_request_fields),
+	FIELD(5, account_request, group,     "group",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field invitation_request_fields[] = {
 	FIELD(1, invitation_request, uses,    "uses",    0),
 	FIELD(2, invitation_request, expires, "expires", 0),
 	FIELD_OBJ(3, invitation_request, limits, "limits", 0, limits_request_fields),
+	FIELD(4, invitation_request, group,   "group",   FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -124,6 +126,7 @@ static const struct field node_status_fields[] = {
 	FIELD(15, node_status, cpu_given_nano, "cpu_given_nano", 0),
 	FIELD(16, node_status, quotas,         "quotas",         0),
 	FIELD(0, node_status, planned,         "planned",        FIELD_OMIT_EMPTY),
+	FIELD(0, node_status, group,           "group",          FIELD_OMIT_EMPTY),
 	FIELD(17, node_status, state,          "state",          0),
 	FIELD(18, node_status, availability,   "availability",   0),
 	FIELD(19, node_status, server,         "server",         0),

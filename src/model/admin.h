@@ -19,9 +19,9 @@ struct account_keys { struct account_key *v; size_t n; };
 
 struct limits_request { struct str containers, memory, disk, addresses, storage, objects; }; /* as a person writes them: "50", "64g", "none"; "": as it is */
 extern const struct field limits_request_fields[];
-struct account_request { struct str login, key; bool operator_; struct limits_request limits; }; /* key: as in an OpenSSH .pub file */
+struct account_request { struct str login, key; bool operator_; struct limits_request limits; struct str group; }; /* key: as in an OpenSSH .pub file */
 extern const struct field account_request_fields[];
-struct invitation_request { struct str uses, expires; struct limits_request limits; };
+struct invitation_request { struct str uses, expires; struct limits_request limits; struct str group; };
 extern const struct field invitation_request_fields[];
 struct key_request { struct str key; };
 extern const struct field key_request_fields[];
@@ -72,6 +72,7 @@ extern const struct field token_answer_fields[];
 struct node_status {                                  /* sizes in bytes; given: promised to containers */
 	struct str id, name, kernel, os, arch, cgroup, state, availability, role;
 	struct str planned;                           /* "shutting down", "shut down" or "" */
+	struct str group;                             /* empty: the default */
 	int64_t cpus, memory, memory_free, disk, disk_free, containers, running, memory_given, cpu_given_nano, server;
 	struct disk_health disks;                     /* below the data directory */
 	bool quotas;

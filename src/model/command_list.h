@@ -395,6 +395,8 @@ DECLARE(CMD_STANDBY_REPORT, 136, "standby.report", volume_standby, cmd_standby_r
 DECLARE(CMD_DRBD_VOLUME_STEP, 81, "mirror.step", drbd_volume_step, cmd_drbd_volume_step, FROM_NODE | WORKER_MAY)
 /* drbd_volume_step, from the scheduler: the standby of a lost home takes over, with the containers. EALREADY, EAGAIN: not now */
 DECLARE(CMD_DRBD_VOLUME_PROMOTE, 82, "mirror.promote", drbd_volume_step, cmd_drbd_volume_promote, FROM_NODE | MANAGERS_ONLY)
+/* by_name: a volume whose second copy is outside its account's group. ENOSPC, EALREADY */
+DECLARE(CMD_DRBD_VOLUME_REGROUP, 251, "mirror.regroup", by_name, cmd_drbd_volume_regroup, 0)
 /* drbd_volume_step, from the scheduler: does what drbd_volume_chore() says. EALREADY: nothing */
 DECLARE(CMD_DRBD_VOLUME_TEND, 83, "mirror.tend", drbd_volume_step, cmd_drbd_volume_tend, FROM_NODE | MANAGERS_ONLY)
 /* by_id of a mirror, from a node: its key unmirror/ has been dealt with */

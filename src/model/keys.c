@@ -131,6 +131,7 @@ const struct key_kind key_kinds[] = {
 	{ "d/", "node",            node_fields,        sizeof(struct node), 0, SEEN_BY_ALL },
 	{ "D/", "leaving-node",    node_fields,        sizeof(struct node), KIND_NOT_RESTORED, SEEN_BY_ALL },
 	{ KEY_LAST_GROUP "/", "last-group", NULL, 0, KIND_NOT_RESTORED, SEEN_BY_MANAGERS },
+	{ KEY_CHANGING_GROUP "/", "changing-group", NULL, 0, 0, SEEN_BY_MANAGERS },
 	{ KEY_REGROUPING "/", "regrouping", NULL, 0, 0, SEEN_BY_MANAGERS },
 	{ KEY_HOSTED "/", "hosted", NULL, 0, KIND_NOT_RESTORED, SEEN_BY_GROUP_2 },
 	{ KEY_COMMIT_PERMIT "/", "commit-permit", commit_permit_fields, sizeof(struct commit_permit), KIND_NOT_RESTORED, SEEN_BY_GROUP_2 },

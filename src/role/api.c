@@ -2,6 +2,7 @@
 
 #include "admin/admin.h"
 #include "admin/intents.h"
+#include "admin/node/regroup.h"
 #include "admin/project/operations.h"
 #include "api/audit.h"
 #include "api/auth/credentials.h"
@@ -130,7 +131,7 @@ static struct tls_identity *cloudapi_identity(struct api *api, struct arena *a, 
 	return tls;
 }
 
-static background_scan_fn *const scanners[] = { jobs_scan, kept_logs_scan, migrations_scan, restores_scan, standbys_scan, volume_snapshots_scan, default_snapshots_scan, default_retention_scan, door_certificate_scan, credentials_scan, alerts_scan, deploy_snapshots_scan, operations_scan, intents_scan, NULL };
+static background_scan_fn *const scanners[] = { jobs_scan, kept_logs_scan, migrations_scan, restores_scan, standbys_scan, volume_snapshots_scan, default_snapshots_scan, default_retention_scan, door_certificate_scan, credentials_scan, alerts_scan, deploy_snapshots_scan, operations_scan, intents_scan, regrouping_scan, NULL };
 static background_scan_fn *const worker_scanners[] = { migrations_scan, NULL };
 
 static int listeners(struct server *s, struct api *api, const struct tls_identity *tls, const struct tls_identity *cloud_tls,

@@ -19,7 +19,8 @@ struct admin {                                        /* zeroed */
 	const char *key;                              /* --key FILE, where a command has it */
 	bool        operator_, force;                 /* --operator, --force, likewise */
 	bool        defaults;                         /* --default of `account limit` */
-	bool        yes;                              /* --yes of `account rm` */
+	bool        yes;                              /* --yes, likewise */
+	const char *group;                            /* of `account add` and `invite` */
 	const char *at, *port;                        /* of `network who` */
 	bool        all;                              /* --all, likewise */
 	bool        log;                              /* --log of `triton fwrule add` */

@@ -83,6 +83,23 @@ static int width_of(struct str s)
 	return n;
 }
 
+void table_hide_if_all(struct table *t, const char *column, struct str text)
+{
+	size_t columns = (size_t)t->columns, at = 0, kept = 0;
+
+	while (!str_is(t->cells.v[at], column))
+		at++;
+	for (size_t i = at + columns; i < t->cells.n; i += columns)
+		if (!str_eq(t->cells.v[i], text))
+			return;
+	for (size_t i = 0; i < t->cells.n; i++)
+		if (i % columns != at)
+			t->cells.v[kept++] = t->cells.v[i];
+	t->cells.n = kept;
+	t->columns--;
+	t->right = (t->right & ((1u << at) - 1)) | (t->right >> (at + 1) << at);
+}
+
 void table_print(const struct table *t, FILE *to)
 {
 	int width[TABLE_COLUMNS_MAX] = { 0 };

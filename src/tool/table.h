@@ -24,6 +24,7 @@ void table_cellf(struct table *t, const char *fmt, ...) __attribute__((format(pr
 	table_cells(t, (const struct str[]){ __VA_ARGS__ }, sizeof((struct str[]){ __VA_ARGS__ }) / sizeof(struct str))
 void table_cells(struct table *t, const struct str *cells, size_t n);
 struct str table_number(struct table *t, int64_t n);  /* as a cell of that table */
+void table_hide_if_all(struct table *t, const char *column, struct str text); /* after the last row */
 void table_print(const struct table *t, FILE *to);
 
 struct str table_size(struct arena *a, int64_t bytes);     /* "1.5G" */

@@ -178,6 +178,8 @@ bad_tenant_flags_are_refused() {
 		--price 0,02 --currency EUR|--price:
 		--price 0.02 --currency euro|--currency:
 	END
+	refused "goes with --tenants" triton_install --yes --dedicated-managers $N1
+	refused "name a worker" triton_install --yes --tenants --dedicated-managers --data-disk $DISK $N1
 	refused "go with --tenants" triton_install --yes --pool 198.51.100.10-198.51.100.20 $N1
 }
 
@@ -219,6 +221,22 @@ test_tenants_get_a_pool_a_price_and_a_domain_or_nothing_changes() {
 	has "$(triton_install --yes --pool 192.0.2.8/29 "$@")" "192.0.2.9-192.0.2.14 of 192.0.2.8/29, as the pool lan3"
 	is "$(server 1 triton network show lan3 --json | jq -c '[.free, (.pool.nodes | length), .links[0].problem]')" '[6,1,""]'
 	is "$(steps --pool 192.0.2.8/29 "$@")" '[]'
+}
+
+# The servers seem to have no XFS with quotas, so they need no data disk.
+test_dedicated_managers_leave_tenants_to_the_workers() {
+	local RELEASE i
+	world_create 1 2 3 4
+	RELEASE=$(release_bare)
+	for i in 1 2 3 4; do server $i sh -c '[ ! -d /proc/fs/xfs ] || mount -t tmpfs none /proc/fs/xfs'; done
+	set -- --tenants --dedicated-managers $N1 $N2 $N3 $N4
+	has "$(triton_install --yes "$@")" "into the group managers"
+	is "$(steps "$@")" '[]'
+	server 1 triton account add ann
+	is "$(server 1 triton node list --json | jq -r '[.[] | "\(.role):\(.node.group // "default")"] | sort | join(" ")')" \
+		"manager:managers manager:managers manager:managers worker:default"
+	is "$(server 1 triton account list --json | jq -r '.[] | "\(.login):\(.group // "default")"' | xargs)" \
+		"admin:managers ann:default operator:managers"
 }
 
 # --- Debian's kernel and udev, under qemu: quotas, and disks that change places ---

@@ -59,8 +59,9 @@ from socket import *
 ear = socket(type=SOCK_DGRAM)
 ear.bind(("", 9))
 while True: print(ear.recv(99).decode(), end="")' >"$C/heard" &
+	local listener=$!
 	until_ok 10 eval 'inject 4 net bob && inject 3 net ann && grep -q ann "$C/heard"'
-	kill $!
+	kill $listener
 	is "$(sort -u "$C/heard")" ann
 	ann rm -f ear
 }
@@ -74,8 +75,8 @@ test_a_worker_has_only_the_records_of_its_group() {
 	objects_make "$MARK-early"
 	t node activate n2 && t node activate n3
 	has "$(traces_on 4 $MARK-early-bytes)" data/objects
-	regroup node n1 managers
 	regroup account operator managers
+	regroup node n1 managers
 	regroup node n2 anns
 	regroup node n3 anns
 	regroup account ann anns

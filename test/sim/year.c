@@ -455,6 +455,8 @@ static void run(const void *argument)
 		check_failovers();
 	if (self.seed % 4 == 0)
 		check_rebalancing();
+	if (self.seed % 8 == 5)
+		check_groups();
 	if (self.seed % 32 == 3)
 		check_shares();
 	check_scaling();

@@ -18,6 +18,7 @@
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
  *   year_disks.c      whoever fills a disk pays for it, and a small account loses nothing
  *   year_failovers.c  a project's volumes fail over and go back together, or not at all
+ *   year_groups.c     work stays in its account's group of nodes, and follows it into another
  *   year_losses.c     the removal of a node loses no more than it has announced, and whatever
  *                     is lost without its owner's command has a loss record
  *   year_neighbours.c in a history of its own, tenants get the memory that they have reserved,
@@ -336,6 +337,10 @@ void check_disks(void);
 bool failovers_delay(struct str volume); /* its restore makes no step in this tick */
 bool failovers_tear(struct str volume);  /* its home has died before it could store a snapshot */
 void check_failovers(void);              /* in a copy */
+
+/* --- year_groups.c --- */
+
+void check_groups(void); /* in a copy */
 
 /* --- year_losses.c --- */
 

@@ -45,6 +45,7 @@ bool api_handle(const char *login, endpoint_fn *handler, struct str name, struct
 	struct err e;
 
 	pairs_add(&r->arena, &r->vars, STR("node"), name);
+	pairs_add(&r->arena, &r->vars, STR("login"), name);
 	pairs_add(&r->arena, &r->vars, STR("name"), name);
 	pairs_add(&r->arena, &r->vars, STR("project"), name);
 	pairs_add(&r->arena, &r->query, option.key, option.val);

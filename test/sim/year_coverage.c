@@ -13,7 +13,7 @@ static const struct {
 	const char *commands; /* their names, each followed by a space */
 	const char *reason;
 } never_drawn[] = {
-	{ "mirror.step mirror.promote mirror.tend mirror.discarded ",
+	{ "mirror.step mirror.promote mirror.tend mirror.discarded mirror.regroup ",
 	  "these nodes have no model of DRBD; the seeds of drbd_volume.h test its arbiter" },
 	{ "volume.set-aside ",
 	  "it ends an orphan's key, which is written only while a node runs an earlier release" },

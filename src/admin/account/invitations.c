@@ -18,6 +18,7 @@ static int terms_read(const struct invitation_request *q, struct account_invitat
 	int64_t life_ns = INVITATION_DAYS * NS_PER_DAY;
 
 	out->uses = 1;
+	out->group = q->group;
 	out->limits = LIMITS_UNSTATED;
 	if (q->uses.n && !str_to_i64(q->uses, &out->uses))
 		return err_set(e, EINVAL, "uses: '%.*s' is not a number",

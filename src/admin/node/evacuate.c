@@ -1,9 +1,11 @@
 /* `triton node drain --move-data`: begins a migration for everything on a node. */
-#include "admin/door/routes.h"
+#include "admin/node/evacuate.h"
 
+#include "admin/door/routes.h"
 #include "api/object/blobs.h"
 #include "api/service/services.h"
 #include "api/volume/migrations.h"
+#include "base/agreed_time.h"
 #include "base/map.h"
 #include "codec/rec.h"
 #include "store/service/task_files.h"
@@ -13,7 +15,8 @@
 
 struct evacuator {
 	struct req *r;
-	struct str node;
+	struct str node;    /* all that is there leaves */
+	struct map chosen;  /* or else what has these keys */
 	struct map handled; /* keys of containers and volumes */
 	struct evacuation out;
 };
@@ -94,6 +97,35 @@ static bool skip_volume(struct evacuator *x, struct view_txn *t, const struct vo
 	return true;
 }
 
+static bool must_leave(struct evacuator *x, struct str node, struct str key)
+{
+	return x->node.n ? str_eq(node, x->node) : map_get(&x->chosen, key) != NULL;
+}
+
+static bool moves_any(struct evacuator *x, const struct migration *m)
+{
+	struct arena *a = &x->r->arena;
+	bool any = false;
+
+	for (size_t i = 0; i < m->containers.n; i++)
+		any |= must_leave(x, m->source,
+		                  key_make(a, KEY_CONTAINER, m->account, m->containers.v[i].key));
+	for (size_t i = 0; i < m->volumes.n; i++)
+		any |= must_leave(x, m->source,
+		                  key_make(a, KEY_VOLUME, m->account, m->volumes.v[i].key));
+	return any || str_eq(m->source, x->node);
+}
+
+static void note_failure(struct evacuator *x, const struct migration *m)
+{
+	note_move(x, m);
+	x->out.moves.n--;
+	strs_add(&x->r->arena, &x->out.refused,
+	         arena_printf(&x->r->arena,
+	                      "%.*s: the move of %.*s has failed, and will be repeated: %.*s",
+	                      STR_ARG(m->account), STR_ARG(m->name), STR_ARG(m->error)));
+}
+
 static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *keys, struct err *e)
 {
 	auto_records containers =
@@ -104,10 +136,11 @@ static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *ke
 	struct volume v;
 
 	while (RECORDS_NEXT(&containers, &c))
-		if (str_eq(c.node, x->node) && !skip_task(x, t, &containers.a, containers.val))
+		if (must_leave(x, c.node, containers.key) &&
+		    !skip_task(x, t, &containers.a, containers.val))
 			strs_add(a, keys, arena_str(a, containers.key));
 	while (!containers.failed && RECORDS_NEXT(&volumes, &v))
-		if (str_eq(v.node, x->node) && !skip_volume(x, t, &v))
+		if (must_leave(x, v.node, volumes.key) && !skip_volume(x, t, &v))
 			strs_add(a, keys, arena_str(a, volumes.key));
 	return containers.failed || volumes.failed ? -1 : 0;
 }
@@ -124,13 +157,30 @@ static int evacuate_all(struct evacuator *x, struct err *e)
 	                        sizeof *earlier.v, &earlier, e)))
 		return -1;
 	view_end(&t);
-	for (size_t i = 0; i < earlier.n; i++)
-		if (migration_is_pending(&earlier.v[i]) && str_eq(earlier.v[i].source, x->node))
-			take_over(x, &earlier.v[i]);
+	for (const struct migration *m = earlier.v; m < earlier.v + earlier.n; m++)
+		if (migration_is_pending(m) && moves_any(x, m))
+			take_over(x, m);
+		else if (!x->node.n && migration_has_just_failed(m, false, agreed_now_ns()) &&
+		         moves_any(x, m))
+			note_failure(x, m);
 	for (size_t i = 0; i < keys.n; i++)
 		if (!map_put(&x->handled, keys.v[i], x))
 			evacuate_one(x, keys.v[i]);
 	return 0;
+}
+
+int evacuate_these(struct req *r, const struct strs *keys, struct evacuation *out, struct err *e)
+{
+	struct evacuator x = { .r = r };
+	int rc;
+
+	for (size_t i = 0; i < keys->n; i++)
+		map_put(&x.chosen, keys->v[i], &x);
+	rc = keys->n ? evacuate_all(&x, e) : 0;
+	map_release(&x.chosen);
+	map_release(&x.handled);
+	*out = x.out;
+	return rc;
 }
 
 /* The moves are recorded before the drain, which would reschedule some containers without their

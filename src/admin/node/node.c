@@ -7,7 +7,6 @@
 #include "api/volume/removed_volumes.h"
 #include "codec/json.h"
 #include "model/admin.h"
-#include "model/node/group.h"
 #include "model/node/node_kind.h"
 
 #include <errno.h>
@@ -122,17 +121,6 @@ static int role_set(struct req *r, bool worker, struct err *e)
 	for (size_t i = 0; i < all.n; i++)
 		out.managers += !all.v[i].worker && !str_eq(all.v[i].id, n.id);
 	return reply(r, 200, role_answer_fields, &out, e);
-}
-
-int admin_node_group(struct req *r, struct err *e)
-{
-	auto_view t = { 0 };
-	struct node n = { 0 };
-
-	if (api_view(r, &t, e) || node_of(r, &t, &n, e))
-		return -1;
-	view_end(&t);
-	return api_command(r, CMD_NODE_GROUP, group_change_fields, &(struct group_change){ n.id, req_query(r, "group") }, NULL, NULL, e) ?: reply_empty(r, 204, e);
 }
 
 int admin_node_promote(struct req *r, struct err *e)

@@ -64,7 +64,8 @@ static bool others_room(const struct removal_plan *p, struct disk_room *out)
 	for (const struct node *n = all.v; n < all.v + all.n; n++) {
 		struct node_info info = { 0 };
 
-		if (str_eq(n->id, p->node.id) || node_is_lost(n) || node_is_leaving(n))
+		if (str_eq(n->id, p->node.id) || node_is_lost(n) || node_is_leaving(n) ||
+		    !str_eq(n->group, p->node.group))
 			continue;
 		if (api_on(p->r, n->id, OP_NODE_INFO, NULL, NULL, node_info_fields, &info, NULL, 0,
 		           NULL, NULL, ASK_MS, &ignored))

@@ -4,6 +4,7 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/rand.h"
+#include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/crypto/x509.h"
 #include "model/admin.h"
@@ -14,9 +15,9 @@
 #define TOKEN_SECONDS 3600
 #define TOKEN_USES_MAX 10000
 
-struct token_request { int64_t seconds, uses; struct str role; };
+struct token_request { int64_t seconds, uses; struct str role, group; };
 static const struct field token_request_fields[] = { FIELD(1, token_request, seconds, "seconds", 0), FIELD(2, token_request, uses, "uses", 0),
-	FIELD(3, token_request, role, "role", 0), FIELD_END };
+	FIELD(3, token_request, role, "role", 0), FIELD(4, token_request, group, "group", 0), FIELD_END };
 
 int admin_token_add(struct req *r, struct err *e)
 {
@@ -36,7 +37,10 @@ int admin_token_add(struct req *r, struct err *e)
 		return err_set(e, EINVAL, "a token is good for 1 second to 30 days, not %lld seconds", (long long)q.seconds);
 	if (q.uses < 1 || q.uses > TOKEN_USES_MAX)
 		return err_set(e, EINVAL, "a token is good for 1 to %d machines, not %lld", TOKEN_USES_MAX, (long long)q.uses);
-	in.role = out.role = q.role;
+	if (q.group.n && records_need(r, RECORDS_0_9, "a group", e))
+		return -1;
+	in.role = out.role = q.group.n && !q.role.n ? STR("worker") : q.role;
+	in.group = q.group;
 	in.extra_uses = q.uses - 1;
 	out.uses = q.uses;
 	t.authority = x509_fingerprint(a, der);

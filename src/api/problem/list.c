@@ -44,6 +44,7 @@ static const struct problem_type {
 	{ "port", .find = find_taken_ports, .for_accounts = true },
 	{ "clock", .check_node = check_node_clock },
 	{ "encryption", .find = find_encryption_problems },
+	{ "groups", .find = find_group_problems },
 	{ "links", .find = find_exposed_links },
 	{ "voters", .find = find_missing_voters },
 	{ "door", .find = find_closed_doors },

@@ -67,6 +67,8 @@ node_check check_node_disk, check_node_raid, check_node_filesystem, check_node_h
 	check_node_clock;
 problem_finder find_down_nodes, find_encryption_problems, find_exposed_links, find_missing_voters;
 problem_finder find_unfinished_removals, find_no_active_node;
+/* groups.c */
+problem_finder find_group_problems;
 /* connectivity.c */
 problem_finder find_unreachable_nodes, find_taken_ports;
 /* full_quotas.c */

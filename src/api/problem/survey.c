@@ -54,6 +54,7 @@ static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struc
 			.planned = n->shutdown ? node_state_name(n) : STR_NONE,
 			.availability = n->availability.n ? n->availability : STR("active"),
 			.role = node_kind_name(n),
+			.group = n->group,
 			.stale = true,
 		};
 	}

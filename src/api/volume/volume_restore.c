@@ -6,6 +6,7 @@
 #include "api/object/archive.h"
 #include "api/volume/volume_archive.h"
 #include "base/rand.h"
+#include "model/node/group.h"
 #include "model/volume/drbd_volume.h"
 
 #include <errno.h>
@@ -18,14 +19,16 @@ static int choose_node(struct req *r, struct volume *v, struct err *e)
 {
 	const struct str *named = pairs_get(&v->options, STR("node"));
 	struct nodes all = { 0 };
+	struct account owner = { 0 };
 	bool lacks_drbd = false;
 
-	if (api_nodes(r, &all, e))
+	if (api_nodes(r, &all, e) || api_get(r, key_make(&r->arena, KEY_ACCOUNT, who(r)->login),
+	                                     account_fields, &owner, e) < 0)
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct node *n = &all.v[i];
 
-		if (node_is_lost(n) || node_is_leaving(n))
+		if (!node_is_open_to(n, &owner))
 			continue;
 		if (v->node.n && volume_has_two_copies(&v->options) && !str_is(n->drbd, DRBD_READY))
 			continue;
@@ -39,7 +42,8 @@ static int choose_node(struct req *r, struct volume *v, struct err *e)
 	if (!v->node.n && named)
 		return err_set(e, EINVAL, "there is no active node %.*s",
 		               STR_ARG(str_head(*named, 64)));
-	return v->node.n ? 0 : err_set(e, EBUSY, "every node is drained or lost");
+	return v->node.n ? 0
+	                 : err_set(e, EBUSY, "every node is drained or lost, or in another group");
 }
 
 /* An archive that the owner has uploaded again may have no headers. */

@@ -14,6 +14,7 @@ const struct field account_invitation_fields[] = {
 	FIELD(6, account_invitation, uses, "uses", 0),
 	FIELD(7, account_invitation, used, "used", 0),
 	FIELD_OBJ(8, account_invitation, limits, "limits", 0, limits_fields),
+	FIELD(9, account_invitation, group, "group", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(account_invitation, unknown),
 	FIELD_END,
 };

@@ -25,6 +25,7 @@ struct account_invitation {
 	struct field_time created, expires;
 	int64_t uses, used;
 	struct limits limits; /* negative: the data center's default at the time of the use */
+	struct str group;     /* of its accounts */
 	struct str unknown;
 };
 extern const struct field account_invitation_fields[];

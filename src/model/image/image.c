@@ -306,6 +306,7 @@ const struct field join_token_fields[] = {
 	FIELD(6, join_token, extra_uses, "extra_uses", 0),
 	FIELD(7, join_token, for_key, "for_key", 0),
 	FIELD(95, join_token, role,   "role",    FIELD_OMIT_EMPTY),
+	FIELD(96, join_token, group,  "group",   FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(join_token, unknown),
 	FIELD_END
 };

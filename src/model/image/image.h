@@ -207,6 +207,7 @@ struct join_token {
 	struct field_time created, expires, used;     /* used 0: not used up yet */
 	int64_t    extra_uses;                        /* after the next one */
 	struct str role;                              /* of who joins: "manager", "worker" or "" (store/cmd/join.c) */
+	struct str group;                             /* of who joins */
 	bool       for_key;                           /* no secret: `hash` is of the key of a machine that was accepted */
 	struct str unknown;
 };

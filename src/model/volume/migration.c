@@ -1,5 +1,6 @@
 #include "model/volume/migration.h"
 
+#include "base/clock.h"
 static const struct field migration_phase_fields[] = {
 	FIELD(1, migration_phase, phase, "phase", 0),
 	FIELD(2, migration_phase, state, "state", 0),
@@ -103,6 +104,14 @@ const struct field transfer_call_fields[] = {
 bool migration_is_pending(const struct migration *m)
 {
 	return !m->switched && (str_is(m->state, "running") || str_is(m->state, "paused"));
+}
+
+bool migration_has_just_failed(const struct migration *m, bool is_urgent, int64_t now_ns)
+{
+	int64_t wait_ns = m->stopped.ns && !is_urgent ? NS_PER_HOUR : NS_PER_MINUTE;
+	int64_t age_ns = now_ns - m->finished.ns;
+
+	return !m->switched && !migration_is_pending(m) && age_ns >= 0 && age_ns < wait_ns;
 }
 
 struct pairs migration_stops(struct arena *a, const struct migration *m)

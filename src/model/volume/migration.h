@@ -66,6 +66,9 @@ DEFINE_LIST(migrations, struct migration);
 
 /* It has neither switched nor been given up. */
 bool migration_is_pending(const struct migration *m);
+/* It is too early to repeat it. One that has restarted its containers is repeated seldom, unless
+ * that is urgent. */
+bool migration_has_just_failed(const struct migration *m, bool is_urgent, int64_t now_ns);
 int64_t migration_percent(const struct migration *m);                     /* of the current pass */
 struct pairs migration_stops(struct arena *a, const struct migration *m); /* id -> node */
 

@@ -8,6 +8,7 @@
 #include "model/backup/backup.h"
 #include "model/keys.h"
 #include "model/node/failover.h"
+#include "model/node/group.h"
 #include "model/project/project.h"
 #include "model/service/service.h"
 #include "model/volume/volume_snapshot.h"
@@ -153,6 +154,7 @@ struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a)
 	if (view_list(t, a, STR(KEY_STANDBY "/"), volume_standby_fields, sizeof *all.v, &all, NULL))
 		return out;
 	for (const struct volume_standby *s = all.v; s < all.v + all.n; s++) {
+		struct account owner = { 0 };
 		struct node node = { 0 };
 		auto_arena one = ARENA_INIT;
 		struct volume v = { 0 };
@@ -160,8 +162,10 @@ struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a)
 		view_get(t, &one, key_make(&one, KEY_VOLUME, s->account, s->volume), volume_fields,
 		         &v, NULL);
 		view_get(t, &one, key_make(&one, KEY_NODE, s->node), node_fields, &node, NULL);
-		if (!str_eq(s->home, v.node) || !node.id.n || str_is(node.state, "lost") ||
-		    node_is_leaving(&node) || s->absent.ns)
+		view_get(t, &one, key_make(&one, KEY_ACCOUNT, s->account), account_fields, &owner,
+		         NULL);
+		if (!str_eq(s->home, v.node) || !group_suits(&node, &owner) || !node.id.n ||
+		    str_is(node.state, "lost") || node_is_leaving(&node) || s->absent.ns)
 			ARENA_APPEND(a, &out, *s);
 	}
 	return out;

@@ -8,14 +8,14 @@
 #define STEP_BYTES   (256 << 10) /* of writes */
 #define STEP_ENTRIES 1000
 
-struct regrouping {
+struct blob_walk {
 	struct command_env *c;
 	struct str group;
 	size_t until;
 };
 
 /* Returns 1 if the step has ended before the blob was done. */
-static int blob_visit(const struct regrouping *g, struct str id, struct err *e)
+static int blob_visit(const struct blob_walk *g, struct str id, struct err *e)
 {
 	struct blob b;
 
@@ -35,8 +35,7 @@ static int blob_visit(const struct regrouping *g, struct str id, struct err *e)
 }
 
 /* `at` is the key of the first entry that is not done. */
-static int objects_visit(const struct regrouping *g, struct str login, struct str *at,
-                         struct err *e)
+static int objects_visit(const struct blob_walk *g, struct str login, struct str *at, struct err *e)
 {
 	struct command_env *c = g->c;
 	struct str prefix = key_prefix(c->a, KEY_OBJECT, login);
@@ -59,7 +58,7 @@ static int objects_visit(const struct regrouping *g, struct str login, struct st
 	return 1;
 }
 
-static int default_snapshots_visit(const struct regrouping *g, struct str login, struct err *e)
+static int default_snapshots_visit(const struct blob_walk *g, struct str login, struct err *e)
 {
 	const struct object_tree tree = edit_of(g->c, login).tree;
 	struct volume_snapshots all[2];
@@ -76,7 +75,7 @@ COMMAND(cmd_blobs_regroup)
 {
 	struct str login = ((struct by_name *)in)->name, at;
 	struct str key = key_make(c->a, KEY_REGROUPING, login);
-	struct regrouping g = { c, .until = txn_set(c->t).n + STEP_BYTES };
+	struct blob_walk g = { c, .until = txn_set(c->t).n + STEP_BYTES };
 	struct account owner = { 0 };
 	int rc;
 

@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "model/node/room.h"
 #include "store/cmd.h"
+#include "store/node/groups.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -49,6 +50,8 @@ static int holding_put(struct command_env *c, struct disk_holding it, struct err
 
 	if (!txn_has(c->t, key_make(c->a, KEY_ACCOUNT, it.account)))
 		return 0;
+	if (!str_is(it.account, OPERATOR_ACCOUNT) && !group_knows_on(c, c->node, it.account))
+		return txn_del(c->t, key, e);
 	own.account = it.account;
 	if (txn_get(c->t, c->a, key, disk_holding_fields, &was, e) < 0 ||
 	    pauses_apply(&own, &was.paused, &it.paused, e) ||

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "sched/drbd_volume.h"
 #include "store/cmd.h"
+#include "store/node/groups.h"
 #include "store/service/task.h"
 #include "store/volume/migration.h"
 #include "store/volume/restore.h"
@@ -223,6 +224,21 @@ COMMAND(cmd_drbd_volume_tend)
 	}
 	m.tried.ns = c->now_ns;
 	return drbd_volume_save(c, &m, e);
+}
+
+/* The old copy is given up only while the home has a good one. */
+COMMAND(cmd_drbd_volume_regroup)
+{
+	const struct by_name *q = in;
+	struct drbd_volume m;
+	int found = drbd_volume_load(c, c->account, q->name, &m, e);
+
+	if (found <= 0)
+		return found;
+	if (!m.standby.n || group_suits_on(c, m.standby, m.account) || place_lost(c, m.home) ||
+	    m.home_error.n || drbd_volume_is_offered(&m))
+		return err_set(e, EALREADY, "volume %.*s keeps its second copy", STR_ARG(m.volume));
+	return drbd_volume_replace_standby(c, &m, e) ?: drbd_volume_save(c, &m, e);
 }
 
 int drbd_volume_refill(struct command_env *c, const struct volume *v, struct err *e)

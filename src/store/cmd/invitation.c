@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/node/group.h"
 #include "model/object/s3_setting.h"
 #include "store/cmd.h"
 #include "store/service/task.h"
@@ -42,7 +43,8 @@ COMMAND(cmd_invitation_create)
 {
 	struct account_invitation *it = in;
 
-	if (operators_only(c, e) || records_require(c, RECORDS_0_9, "an invitation", e))
+	if (operators_only(c, e) || records_require(c, RECORDS_0_9, "an invitation", e) ||
+	    (it->group.n && group_name_check(it->group, e)))
 		return -1;
 	if (!str_is_hex(it->hash, 64) || txn_has(c->t, key_of(c, it->hash)))
 		return err_set(e, EINVAL, "an invitation needs the SHA-256 of a new code");
@@ -112,6 +114,7 @@ COMMAND(cmd_invitation_use)
 		               STR_ARG(q->login));
 	it.used++;
 	put.account.limits = it.limits;
+	put.account.group = it.group;
 	put.account.invitation = it.id;
 	q->key.account = q->login;
 	q->key.self_service = false;

@@ -4,6 +4,7 @@
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/node/node_kind.h"
+#include "store/node/groups.h"
 
 #include <errno.h>
 
@@ -36,6 +37,8 @@ COMMAND(cmd_token_create)
 		return err_set(e, EINVAL, "a token is known by the SHA-256 of its secret");
 	if (t->role.n && !str_is(t->role, "manager") && !str_is(t->role, "worker"))
 		return err_set(e, EINVAL, "invalid role \"%.*s\": manager or worker", STR_ARG(str_head(t->role, 64)));
+	if (t->group.n && group_name_check(t->group, e))
+		return -1;
 	if (t->created.ns)                            /* by the clock of the node that was asked: what counts is how long */
 		t->expires.ns += c->now_ns - t->created.ns;
 	if (t->expires.ns <= c->now_ns || t->expires.ns > c->now_ns + TOKEN_LIFE_MAX_NS)
@@ -267,7 +270,8 @@ COMMAND(cmd_node_join)
 		return -1;
 	*n = (struct node){ .id = n->id, .name = n->name, .address = n->address, .key = n->key, .version = n->version, .records = n->records,
 		.wireguard = n->wireguard, .worker = worker, .runs_as_worker = worker, .server = server_id(c), .joined.ns = c->now_ns, .seen.ns = c->now_ns };
-	if (txn_put(c->t, key, node_fields, n, e) || node_event(c, n, "create", e))
+	n->group = t.group.n || worker ? t.group : group_of_managers(c);
+	if (group_admit(c, &n->group, e) || txn_put(c->t, key, node_fields, n, e) || node_event(c, n, "create", e))
 		return -1;
 	return joined(c, n, result, e);
 }

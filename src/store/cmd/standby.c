@@ -3,6 +3,7 @@
 
 #include "base/backoff.h"
 #include "model/node/failover.h"
+#include "store/node/groups.h"
 #include "store/node/worker.h"
 #include "store/volume/migration.h"
 
@@ -63,7 +64,8 @@ static int choose_node(struct command_env *c, const struct volume_standby *s, st
 	for (size_t i = 0; i < all.n && tried < CANDIDATES_MAX; i++) {
 		const struct node *n = &all.v[(first + i) % all.n];
 
-		if (str_eq(n->id, s->home) || str_is(n->state, "lost") || node_is_leaving(n))
+		if (str_eq(n->id, s->home) || str_is(n->state, "lost") || node_is_leaving(n) ||
+		    !group_takes_on(c, n->id, c->account))
 			continue;
 		if (check_node(c, s, m, n->id, e) == 0)
 			return 0;
@@ -109,7 +111,7 @@ static int place(struct command_env *c, struct volume_standby *s, struct err *e)
 	if (node_get(c, s->node, &n, e) < 0)
 		return -1;
 	s->problem = STR_NONE;
-	if (s->node.n && (!n.id.n || str_eq(n.id, s->home)))
+	if (s->node.n && (!n.id.n || str_eq(n.id, s->home) || !group_suits_on(c, n.id, c->account)))
 		assign(c, s, STR_NONE);
 	if (s->node.n && is_expected_back(c, s, &n))
 		return 0;

@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "model/container/instance.h"
 #include "model/project/project.h"
+#include "store/node/groups.h"
 #include "store/volume/drbd_volume.h"
 #include "store/volume/migration.h"
 #include "store/volume/node_volume.h"
@@ -52,6 +53,9 @@ static int check_source(struct undelete *u, struct err *e)
 	if ((it->copy.n || it->container.n) && !it->set_aside.ns)
 		return err_set(e, EBUSY, "node %.*s still has %.*s open; try again in a moment",
 		               STR_ARG(u->node.name), STR_ARG(it->volume.name));
+	if (!group_knows_on(u->c, it->node, u->c->account))
+		return err_set(e, EBUSY, "%.*s is on node %.*s, which is in another group",
+		               STR_ARG(it->volume.name), STR_ARG(u->node.name));
 	if (it->copy.n && node_check_open(u->c, it->node, &(struct str){ 0 }, e))
 		return err_set(e, EBUSY,
 		               "a volume with two copies cannot come back on a drained node; run "

@@ -12,6 +12,7 @@
 #include "store/record.h"
 #include "store/volume/removed.h"
 #include "store/volume/restore.h"
+#include "store/node/groups.h"
 
 #include <errno.h>
 
@@ -88,6 +89,8 @@ int node_check_open(struct command_env *c, struct str id, struct str *name, stru
 	*name = n.name;
 	if (str_is(n.state, "lost") || node_is_leaving(&n))
 		return err_set(e, ENOSPC, "node %.*s is %s; choose another", STR_ARG(n.name), str_is(n.state, "lost") ? "lost" : "drained");
+	if (!group_takes_on(c, id, c->account))
+		return err_set(e, ENOSPC, "node %.*s is in another group than account %.*s; choose another", STR_ARG(n.name), STR_ARG(c->account));
 	return 0;
 }
 

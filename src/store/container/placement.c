@@ -480,10 +480,15 @@ static enum place_why by_rules(struct search *s, struct str id, int64_t *liking)
 	return PLACE_OK;
 }
 
-/* A drain leaves a task with a volume that ties it, so the task's successors start there too. */
+/* A drain or a change of groups leaves a task with a volume that ties it, so the task's successors start there too. */
+static bool succeeds_at_home(const struct search *s, struct str node)
+{
+	return s->c->placement && s->tie.site && str_eq(s->pin, node) && !s->tie.site->home.shutdown;
+}
+
 static enum place_why fits_on(const struct search *s, struct node_room n)
 {
-	if (s->c->placement && s->tie.site && str_eq(s->pin, n.node) && !s->tie.site->home.shutdown)
+	if (succeeds_at_home(s, n.node))
 		n.drained = false;
 	if (s->instead_of && str_eq(s->instead_of->node, n.node)) {
 		struct place_need freed = place_need_of(s->instead_of);
@@ -506,7 +511,7 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 {
 	enum place_why fits = fits_on(s, *n), rules;
 
-	if (!group_takes_on(s->c, n->node, s->account))
+	if (!group_takes_on(s->c, n->node, s->account) && !succeeds_at_home(s, n->node))
 		return PLACE_GROUP;
 	if (fits == PLACE_LOST || fits == PLACE_DRAINED)
 		return fits;

@@ -1,14 +1,9 @@
 #include "store/container/vacate.h"
 
-#include "base/clock.h"
 #include "store/service/task.h"
 #include "store/volume/migration.h"
 
 #include <errno.h>
-
-/* A drain repeats a migration that has failed, but seldom if that has restarted the container. */
-#define RETRY_NS         NS_PER_MINUTE
-#define RETRY_STOPPED_NS NS_PER_HOUR
 
 static int check_last_attempt(struct command_env *c, const struct container *ct,
                               const struct node *from, struct err *e)
@@ -18,15 +13,12 @@ static int check_last_attempt(struct command_env *c, const struct container *ct,
 	struct migration m;
 
 	while (SCAN_NEXT(&s, &m)) {
-		int64_t wait_ns = m.stopped.ns && !from->shutdown ? RETRY_STOPPED_NS : RETRY_NS;
-		int64_t age_ns = c->now_ns - m.finished.ns;
-
 		if (!pairs_get(&m.containers, ct->id))
 			continue;
 		if (migration_is_pending(&m))
 			return err_set(e, EALREADY, "container %.*s is being moved",
 			               STR_ARG(ct->name));
-		if (m.vacates && !m.switched && age_ns >= 0 && age_ns < wait_ns)
+		if (m.vacates && migration_has_just_failed(&m, from->shutdown, c->now_ns))
 			return err_set(e, EAGAIN, "the move of container %.*s has just failed",
 			               STR_ARG(ct->name));
 	}

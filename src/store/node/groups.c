@@ -59,6 +59,7 @@ int node_regroup(struct command_env *c, struct node *n, struct str group, struct
 int account_regroup(struct command_env *c, struct account *a, struct str group, struct str former,
                     struct err *e)
 {
+	const struct str changing = key_make(c->a, KEY_CHANGING_GROUP, a->login);
 	const struct account was = *a;
 	const struct str names[] = { group_name(was.group), was.former_group, group_name(group),
 		                     former };
@@ -73,7 +74,18 @@ int account_regroup(struct command_env *c, struct account *a, struct str group, 
 	for (const struct str *it = names; it < names + 4; it++)
 		if (it->n && group_has(*it, &was) != group_has(*it, a) && sights_renew(c, *it, e))
 			return -1;
+	if (former.n ? txn_put_raw(c->t, changing, STR(""), e) : txn_del(c->t, changing, e))
+		return -1;
 	return txn_put(c->t, key_make(c->a, KEY_ACCOUNT, a->login), account_fields, a, e);
+}
+
+struct str group_of_managers(struct command_env *c)
+{
+	struct account own = { 0 };
+
+	txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, STR(OPERATOR_ACCOUNT)), account_fields,
+	        &own, NULL);
+	return str_is(own.group, GROUP_MANAGERS) ? STR(GROUP_MANAGERS) : STR_NONE;
 }
 
 /* A worker that is behind may not have the last entries of a removed namesake yet. They would now
@@ -84,6 +96,8 @@ int group_admit_account(struct command_env *c, struct account *a, struct err *e)
 	int found;
 
 	a->former_group = STR_NONE;
+	if (a->operator_ && !a->group.n)
+		a->group = group_of_managers(c);
 	if (group_admit(c, &a->group, e) || (found = txn_get_raw(c->t, key, &last, e)) < 0)
 		return -1;
 	if (found && !group_has(last, a) &&
@@ -99,7 +113,9 @@ int group_forget_account(struct command_env *c, const struct account *a, struct 
 	if (a->operator_ ? sights_renew(c, STR_NONE, e)
 	                 : a->former_group.n && sights_renew(c, a->former_group, e))
 		return -1;
-	return txn_put_raw(c->t, key_make(c->a, KEY_LAST_GROUP, a->login), group_name(a->group), e);
+	return txn_del(c->t, key_make(c->a, KEY_CHANGING_GROUP, a->login), e)
+	               ?: txn_put_raw(c->t, key_make(c->a, KEY_LAST_GROUP, a->login),
+	                              group_name(a->group), e);
 }
 
 int groups_renew_all(struct command_env *c, struct err *e)
@@ -130,4 +146,9 @@ bool group_knows_on(struct command_env *c, struct str node, struct str login)
 bool group_takes_on(struct command_env *c, struct str node, struct str login)
 {
 	return holds(c, node, login, group_takes);
+}
+
+bool group_suits_on(struct command_env *c, struct str node, struct str login)
+{
+	return holds(c, node, login, group_suits);
 }

@@ -20,8 +20,13 @@ int group_forget_account(struct command_env *c, const struct account *a, struct 
 int groups_renew_all(struct command_env *c,
                      struct err *e); /* somebody becomes an operator, or stops */
 
-/* node_knows() and group_takes() by their names. With groups, false if either is unknown. */
+/* GROUP_MANAGERS if they are dedicated, else empty. New managers and operators go there. */
+struct str group_of_managers(struct command_env *c);
+
+/* node_knows(), group_takes() and group_suits() by their names. With groups, false if either is
+ * unknown. */
 bool group_knows_on(struct command_env *c, struct str node, struct str login);
 bool group_takes_on(struct command_env *c, struct str node, struct str login);
+bool group_suits_on(struct command_env *c, struct str node, struct str login);
 
 #endif

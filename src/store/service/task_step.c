@@ -2,6 +2,7 @@
 #include "store/service/task.h"
 
 #include "model/keys.h"
+#include "model/node/group.h"
 #include "sched/limits.h"
 #include "sched/rules.h"
 #include "store/account/suspension.h"
@@ -74,6 +75,29 @@ static void constraints_judge(const struct rules *rules, const struct node *n,
 	out->only_by_pin = out->excluded && !by_others;
 }
 
+/* For a service, the nodes of other groups are drained. But while its own group has no node for
+ * them, the tasks that run in the former one go on. */
+static int groups_judge(struct command_env *c, struct str login, const struct nodes *all,
+                        struct rollout_node *nodes, struct err *e)
+{
+	struct account owner = { 0 };
+	bool has_taker = false;
+
+	if (!txn_has(c->t, STR(KEY_GROUPS)))
+		return 0;
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, login), account_fields, &owner, e) < 0)
+		return -1;
+	for (size_t i = 0; i < all->n; i++)
+		has_taker |= node_is_open_to(&all->v[i], &owner);
+	for (size_t i = 0; i < all->n; i++)
+		if (!group_suits(&all->v[i], &owner) &&
+		    (has_taker || !group_has(node_present_group(&all->v[i]), &owner))) {
+			nodes[i].drained = true;
+			nodes[i].returns = false;
+		}
+	return 0;
+}
+
 static int nodes_judge(struct command_env *c, struct rollout *r, const struct container *template,
                        struct err *e)
 {
@@ -105,7 +129,7 @@ static int nodes_judge(struct command_env *c, struct rollout *r, const struct co
 	for (size_t i = 0; runs_somewhere && mode_is_global(r->service->spec.mode) && i < all.n;
 	     i++)
 		nodes[i].excluded |= !image_choice_for(c, &images, nodes[i].id);
-	return 0;
+	return groups_judge(c, r->service->account, &all, nodes, e);
 }
 
 static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "model/container/reach.h"
 #include "model/keys.h"
+#include "store/node/groups.h"
 #include "store/service/task.h"
 #include "store/service/task_files.h"
 #include "store/service/volumes.h"
@@ -178,15 +179,16 @@ static int replacements_await(struct command_env *c, struct migration *m, struct
                               struct err *e)
 {
 	struct node source = { 0 };
+	bool leaves;
 
 	if (node_get(c, m->source, &source, e) < 0)
 		return -1;
+	leaves = node_is_leaving(&source) || !group_suits_on(c, m->source, m->account);
 	for (struct member *u = all->v; u < all->v + all->n; u++) {
 		bool replaceable = can_be_replaced(c, m, u);
-		bool makes_way =
-			replaceable && !node_is_leaving(&source) && must_make_way(c, &u->task);
+		bool makes_way = replaceable && !leaves && must_make_way(c, &u->task);
 
-		if (makes_way || (replaceable && node_is_leaving(&source)))
+		if (makes_way || (replaceable && leaves))
 			m->waiting = STR(WAITING_REPLACEMENT);
 		if (makes_way && !u->task.makes_way) {
 			u->task.makes_way = true;

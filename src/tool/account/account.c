@@ -3,6 +3,7 @@
 #include "model/network/outgoing.h"
 #include "tool/commands.h"
 #include "tool/account/invite.h"
+#include "tool/node/regroup.h"
 #include "tool/verbs.h"
 #include "tool/request.h"
 #include "tool/tty.h"
@@ -36,6 +37,7 @@ const char account_usage[] =
 	"       triton account enable LOGIN\n"
 	"       triton account suspend LOGIN     its keys are refused, and all that it runs or serves is stopped; data and addresses stay\n"
 	"       triton account resume LOGIN      starts what ran\n"
+	"       triton account group LOGIN GROUP   its work and data go only to the nodes of that group, and move there\n"
 	"       triton account operator LOGIN on|off\n"
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
 	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
@@ -60,11 +62,12 @@ const struct option account_options[] = {
 	OPTION_VALUE_OF("add invite limit", admin, limits.addresses, "addresses", 0, "N", "add, invite, limit: containers with an address of a pool"),
 	OPTION_VALUE_OF("add invite limit", admin, limits.storage, "storage", 0, "SIZE", "add, invite, limit: its objects, counting every copy"),
 	OPTION_VALUE_OF("add invite limit", admin, limits.objects, "objects", 0, "N", "add, invite, limit: objects and directories (default 2000000)"),
+	OPTION_VALUE_OF("add invite", admin, group, "group", 0, "GROUP", "add, invite: the group of nodes that it runs on"),
 	OPTION_VALUE_OF("invite", admin, invitation.uses, "uses", 0, "N", "invite: how many accounts it may create (default 1)"),
 	OPTION_VALUE_OF("invite", admin, invitation.expires, "expires", 0, "DURATION", "invite: how long it is good, such as 12h or 30d (default 7d)"),
 	OPTION_SWITCH_OF("limit", admin, defaults, "default", 0, "limit: for accounts that are added from now on"),
 	OPTION_SWITCH_OF("rm", admin, force, "force", 0, "rm: also remove its containers and services"),
-	OPTION_SWITCH_OF("rm", admin, yes, "yes", 'y', "rm: do not ask"),
+	OPTION_SWITCH_OF("group rm", admin, yes, "yes", 'y', "group, rm: do not ask"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -150,7 +153,7 @@ static int tenant_print(struct admin *c, struct str answer, struct err *e)
 static int account_add(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
-	struct account_request q = { .login = str_of(word[0]), .operator_ = c->operator_, .limits = limits_given(c) };
+	struct account_request q = { .login = str_of(word[0]), .operator_ = c->operator_, .limits = limits_given(c), .group = str_of(c->group) };
 	struct account_keys added;
 	struct str answer;
 
@@ -185,7 +188,7 @@ static void tenancy_off_warn(struct admin *c)
 
 static int account_invite(struct admin *c, char **word, struct err *e)
 {
-	const struct invitation_request q = { str_of(c->invitation.uses), str_of(c->invitation.expires), limits_given(c) };
+	const struct invitation_request q = { str_of(c->invitation.uses), str_of(c->invitation.expires), limits_given(c), str_of(c->group) };
 	struct account_invitation made = { 0 };
 	struct keys_added k = { 0 };
 
@@ -202,7 +205,7 @@ static int account_invite(struct admin *c, char **word, struct err *e)
 
 static int account_invitations(struct admin *c, char **word, struct err *e)
 {
-	struct table t = table_make(&c->arena, "ID|>USED|EXPIRES|BY|CREATED");
+	struct table t = table_make(&c->arena, "ID|>USED|EXPIRES|GROUP|BY|CREATED");
 	struct account_invitations all = { 0 };
 
 	(void)word;
@@ -210,7 +213,8 @@ static int account_invitations(struct admin *c, char **word, struct err *e)
 		return -1;
 	for (const struct account_invitation *it = all.v; it < all.v + all.n; it++)
 		table_row(&t, it->id, arena_printf(&c->arena, "%lld/%lld", (long long)it->used, (long long)it->uses),
-			  it->expires.ns > clock_wall_ns() ? when(c, it->expires.ns) : STR("expired"), it->by, when(c, it->created.ns));
+			  it->expires.ns > clock_wall_ns() ? when(c, it->expires.ns) : STR("expired"), group_shown(&c->arena, it->group, STR_NONE), it->by, when(c, it->created.ns));
+	table_hide_if_all(&t, "GROUP", STR(GROUP_DEFAULT));
 	admin_report_table(c, &t);
 	return 0;
 }
@@ -233,7 +237,7 @@ static int account_list(struct admin *c, char **word, struct err *e)
 	struct arena *a = &c->arena;
 	struct accounts all = { 0 };
 	LIST_OF(struct account_use) uses = { 0 };
-	struct table t = table_make(a, "LOGIN|STATE|>CONTAINERS|>RUNNING|>MEMORY|>CPUS|>DISK|>ADDRESSES|CREATED|ID");
+	struct table t = table_make(a, "LOGIN|STATE|GROUP|>CONTAINERS|>RUNNING|>MEMORY|>CPUS|>DISK|>ADDRESSES|CREATED|ID");
 
 	(void)word;
 	if (admin_get_list(c, STR("/triton/v1/accounts"), account_fields, &all, e) || admin_decode_list(c, account_use_fields, &uses, e))
@@ -241,12 +245,13 @@ static int account_list(struct admin *c, char **word, struct err *e)
 	for (size_t i = 0; i < all.n; i++) {
 		const struct limits *limit = &all.v[i].limits, *held = &uses.v[i].held;
 
-		table_row(&t, all.v[i].login, str_of(state_of(&all.v[i])));
+		table_row(&t, all.v[i].login, str_of(state_of(&all.v[i])), group_shown(a, all.v[i].group, all.v[i].former_group));
 		table_row(&t, use_text(a, held->containers, limit->containers, count_text), count_text(a, uses.v[i].running),
 			  use_text(a, held->memory, limit->memory, table_size), arena_printf(a, "%g", (double)uses.v[i].cpu_percent / 100),
 			  use_text(a, held->disk, limit->disk, table_size), use_text(a, held->addresses, limit->addresses, count_text));
 		table_row(&t, when(c, all.v[i].created.ns), all.v[i].id);
 	}
+	table_hide_if_all(&t, "GROUP", STR(GROUP_DEFAULT));
 	admin_report_table(c, &t);
 	return 0;
 }
@@ -291,6 +296,8 @@ static int account_show(struct admin *c, char **word, struct err *e)
 		return -1;
 	printf("Account     %.*s (%s)\nId          %.*s\nCreated     %.*s\n",
 	       STR_ARG(d.account.login), state_of(&d.account), STR_ARG(d.account.id), STR_ARG(when(c, d.account.created.ns)));
+	if (d.account.group.n || d.account.former_group.n)
+		printf("Group       %.*s\n", STR_ARG(group_shown(&c->arena, d.account.group, d.account.former_group)));
 	if (d.account.invitation.n)
 		printf("Invitation  %s\n", table_clean(&c->arena, d.account.invitation).p);
 	printf("Containers  %lld, %lld of them running; %s\n", (long long)d.containers, (long long)d.running,
@@ -428,11 +435,6 @@ static int account_enable(struct admin *c, char **word, struct err *e)
 		return -1;
 	closed_warn(c, word[0]);
 	return 0;
-}
-
-static int account_group(struct admin *c, char **word, struct err *e)
-{
-	return admin_do(c, "POST", admin_query(c, admin_path(c, "/triton/v1/accounts/", word[0], "/group"), "group", word[1]), e);
 }
 
 static int account_operator(struct admin *c, char **word, struct err *e)

@@ -17,6 +17,7 @@ const char install_usage[] =
 	"       triton install --dns [--dns-name NAME] USER@HOST...\n"
 	"       triton install --tenants [--pool FIRST-LAST] [--price AMOUNT --currency CODE] "
 	"USER@HOST...\n"
+	"       triton install --tenants --dedicated-managers USER@HOST...\n"
 	"       triton install --remove NODE[,NODE] [--force] USER@HOST...\n"
 	"       triton install --restore SOURCE --backup-key FILE USER@HOST...\n"
 	"\n"
@@ -39,7 +40,8 @@ const char install_usage[] =
 	"\n"
 	"--tenants makes a data center for people who do not know each other: see\n"
 	"`triton help datacenter`. Its new nodes need --data-disk, and with --domain every\n"
-	"account gets the name LOGIN.NAME.\n"
+	"account gets the name LOGIN.NAME. --dedicated-managers keeps tenants off the managers,\n"
+	"which hold the keys, so it needs a worker.\n"
 	"\n"
 	"--remove retires or replaces nodes; name all servers that still run, and any new\n"
 	"ones. A living node's data moves, a dead node's is restored, and a lost quorum is\n"
@@ -75,6 +77,8 @@ const struct option install_options[] = {
 	             "keep new nodes' data on XFS: on this empty device, or in a file[:SIZE]"),
 	OPTION_SWITCH(install_flags, tenants, "tenants", 0,
 	              "host strangers: limit new accounts, and keep them off your LAN"),
+	OPTION_SWITCH(install_flags, dedicated_managers, "dedicated-managers", 0,
+	              "put the managers and the operators into a group of their own"),
 	OPTION_VALUE(install_flags, pool, "pool", 0, "FIRST-LAST",
 	             "free addresses of the servers' LAN, one for each container with a port; or "
 	             "SUBNET[@SERVER] for a subnet that is routed to one server"),

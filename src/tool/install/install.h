@@ -107,7 +107,7 @@ struct install {
 		const char *key, *domain, *account, *operator_, *from, *data_disk;
 		const char *remove, *restore, *backup, *backup_key, *alert;
 		const char *pool, *price, *currency, *dns_name;
-		bool yes, force, give_up_objects, json, tenants, dns, no_dns;
+		bool yes, force, give_up_objects, json, tenants, dedicated_managers, dns, no_dns;
 	} flags;
 	FILE *out;          /* for people */
 	struct str release; /* of this program: release_name() */
@@ -310,6 +310,12 @@ const char *backup_key_path(struct install *i);
  * argument is the destination. EACCES: the key is wrong. */
 int host_call_with_key(struct install *i, struct host *h, const char *const *call,
                        struct str *output, struct err *e);
+
+/* --- groups.c --- */
+
+/* Whether a worker could become a manager without taking the keys into another group. */
+bool host_is_in_managers_group(const struct install *i, const struct host *h);
+void plan_dedicated_managers(struct install *i);
 
 /* --- tenants.c --- */
 

@@ -289,7 +289,8 @@ static void roles_choose(struct install *i)
 		if (h->state == HOST_FRESH)
 			h->worker = managers++ >= INSTALL_MANAGERS;
 	EACH_HOST (h, i) {
-		h->promoted = h->worker && managers < wanted && !host_is_leaving(i, h);
+		h->promoted = h->worker && managers < wanted && !host_is_leaving(i, h) &&
+		              host_is_in_managers_group(i, h);
 		h->worker &= !h->promoted;
 		managers += h->promoted;
 	}

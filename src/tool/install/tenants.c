@@ -54,6 +54,8 @@ int tenants_check_flags(struct install *i, struct err *e)
 
 	if ((f->pool || f->price || f->currency) && !f->tenants)
 		return err_set(e, EINVAL, "--pool, --price and --currency go with --tenants");
+	if (f->dedicated_managers && !f->tenants)
+		return err_set(e, EINVAL, "--dedicated-managers goes with --tenants");
 	if (f->currency)
 		f->currency = arena_upper(i->a, str_of(f->currency)).p;
 	if (f->pool && !strchr(f->pool, '/'))
@@ -287,6 +289,8 @@ int plan_tenants(struct install *i, struct err *e)
 		plan_add(i, (struct step){ .run = switch_on },
 		         "host tenants: limit new accounts, and close private networks and port 25 "
 		         "to tenants");
+	if (i->flags.dedicated_managers)
+		plan_dedicated_managers(i);
 	if (i->flags.price && plan_price(i, e))
 		return -1;
 	return i->flags.pool ? plan_pool(i, e) : 0;

@@ -9,6 +9,7 @@
 #include "model/node/node_kind.h"
 #include "model/node/shutdown.h"
 #include "model/node/waiting.h"
+#include "tool/node/regroup.h"
 #include "tool/verbs.h"
 #include "tool/volume/volume.h"
 
@@ -24,6 +25,7 @@ const char node_usage[] =
 	"       triton node accept [CODE]           admits the machine whose console shows CODE; without one, lists who waits\n"
 	"       triton node promote NODE            a worker becomes a manager: it gets the keys, and may vote\n"
 	"       triton node demote NODE             a manager becomes a worker, and wipes the keys\n"
+	"       triton node group NODE GROUP        it runs only the accounts of that group; the work of others moves away\n"
 	"       triton node drain NODE              nothing new comes; containers that can move do\n"
 	"       triton node drain NODE --move-data  also moves volumes and all containers, with their files\n"
 	"       triton node activate NODE\n"
@@ -50,6 +52,7 @@ const struct option node_options[] = {
 	OPTION_SWITCH_OF("drain", admin, move_data, "move-data", 0, "drain: move volumes and containers with their files, and wait"),
 	OPTION_SWITCH_OF("accept", admin, worker, "worker", 0, "accept: as a worker (the default once there are three managers)"),
 	OPTION_SWITCH_OF("accept", admin, manager, "manager", 0, "accept: as a manager"),
+	OPTION_SWITCH_OF("group", admin, yes, "yes", 'y', "group: carry out the plan without asking"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -70,7 +73,7 @@ static struct str labels_of(struct admin *c, const struct node *n)
 
 static int node_list(struct admin *c, char **word, struct err *e)
 {
-	struct table t = table_make(&c->arena, "NAME|ID|STATE|AVAILABILITY|>CONTAINERS|>CPUS|>MEMORY|>RESERVED|ADDRESS|ROLE|LABELS");
+	struct table t = table_make(&c->arena, "NAME|ID|STATE|AVAILABILITY|>CONTAINERS|>CPUS|>MEMORY|>RESERVED|ADDRESS|ROLE|GROUP|LABELS");
 	struct node_details all = { 0 };
 	struct str answer;
 
@@ -95,8 +98,10 @@ static int node_list(struct admin *c, char **word, struct err *e)
 		table_cell(&t, table_size(&c->arena, r->kept.memory + r->elastic.memory));
 		table_cell(&t, n->address);
 		table_cell(&t, node_kind_name(n));
+		table_cell(&t, group_shown(&c->arena, n->group, n->former_group));
 		table_cell(&t, labels_of(c, n));
 	}
+	table_hide_if_all(&t, "GROUP", STR(GROUP_DEFAULT));
 	table_print(&t, stdout);
 	return 0;
 }
@@ -118,6 +123,8 @@ static int node_show(struct admin *c, char **word, struct err *e)
 	printf("Node          %.*s (%.*s, %.*s)\nId            %.*s\n", STR_ARG(table_clean(a, d.node.name)), STR_ARG(node_state_name(&d.node)),
 	       STR_ARG(availability_of(&d.node)), STR_ARG(d.node.id));
 	printf("Role          %.*s\n", STR_ARG(node_kind_name(&d.node)));
+	if (d.node.group.n || d.node.former_group.n)
+		printf("Group         %.*s\n", STR_ARG(group_shown(a, d.node.group, d.node.former_group)));
 	if (d.node.hostname.n && !str_eq(d.node.hostname, d.node.name))
 		printf("Host          %.*s\n", STR_ARG(table_clean(a, d.node.hostname)));
 	if (d.node.address.n)
@@ -223,11 +230,6 @@ static int role_change(struct admin *c, const char *node, bool worker, struct er
 	if (out.managers < MANAGERS_ADVISED)
 		printf("With fewer than %d managers, the loss of one can stop all changes.\n", MANAGERS_ADVISED);
 	return 0;
-}
-
-static int node_group(struct admin *c, char **word, struct err *e)
-{
-	return admin_do(c, "POST", admin_query(c, admin_path(c, "/triton/v1/nodes/", word[0], "/group"), "group", word[1]), e);
 }
 
 static int node_promote(struct admin *c, char **word, struct err *e)

@@ -5,25 +5,27 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "model/admin.h"
+#include "model/node/group.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 const char token_usage[] =
-	"usage: triton token [--expires TIME] [--uses N] [--worker|--manager]\n"
+	"usage: triton token [--expires TIME] [--uses N] [--worker|--manager] [--group GROUP]\n"
 	"\n"
 	"Prints a token with which one machine, or N, can join this data center:\n"
 	"triton serve --join HOST:PORT --token TOKEN\n"
 	"\n"
 	"It joins as a manager, unless it runs the system image and there are three managers.\n";
 
-struct token_command { struct admin admin; const char *expires, *uses; bool worker, manager; };
+struct token_command { struct admin admin; const char *expires, *uses, *group; bool worker, manager; };
 
 const struct option token_options[] = {
 	OPTION_VALUE(token_command, expires, "expires", 0, "TIME", "how long it is good: 90s, 30m, 12h, 7d (default 1h)"),
 	OPTION_VALUE(token_command, uses, "uses", 0, "N", "how many machines may join with it (default 1)"),
 	OPTION_SWITCH(token_command, worker, "worker", 0, "they join as workers, which get no keys and do not vote"),
 	OPTION_SWITCH(token_command, manager, "manager", 0, "they join as managers in any case"),
+	OPTION_VALUE(token_command, group, "group", 0, "GROUP", "they join that group of nodes, as workers unless you give --manager"),
 	ADMIN_TARGET_OPTIONS(token_command),
 	OPTION_SWITCH(token_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
@@ -45,12 +47,15 @@ static int make(struct token_command *c, struct err *e)
 
 	if (c->worker && c->manager)
 		return err_set(e, EINVAL, "give --worker or --manager, not both");
+	if (c->group && group_name_check(str_of(c->group), e))
+		return -1;
 	if (c->expires && seconds_of(c->expires, &seconds, e))
 		return -1;
 	if (c->uses && !str_to_i64(str_of(c->uses), &uses))
 		return err_set(e, EINVAL, "--uses %s: a number of machines", c->uses);
 	if (admin_call(&c->admin, "POST", STR("/triton/v1/tokens"),
-	               arena_printf(&c->admin.arena, "{\"seconds\":%lld,\"uses\":%lld,\"role\":\"%s\"}", (long long)seconds, (long long)uses, role), &body, e))
+	               arena_printf(&c->admin.arena, "{\"seconds\":%lld,\"uses\":%lld,\"role\":\"%s\"%s}", (long long)seconds, (long long)uses, role,
+	                            c->group ? arena_printf(&c->admin.arena, ",\"group\":\"%s\"", c->group).p : ""), &body, e))
 		return -1;
 	if (json_decode(&c->admin.arena, body, token_answer_fields, &t, e))
 		return -1;

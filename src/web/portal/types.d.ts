@@ -129,7 +129,7 @@ interface Prices { currency: string; prices: Price[] | null }
 
 interface NodeStatus {
   id: string; name: string; state: string; availability: string; role: string;
-  problem?: string; planned?: string; stale: boolean;
+  problem?: string; planned?: string; group?: string; stale: boolean;
   os: string; kernel: string; arch: string; quotas: boolean; server: number;
   cpus: number; cpu_given_nano: number; memory: number; memory_free: number; memory_given: number;
   disk: number; disk_free: number; containers: number; running: number;

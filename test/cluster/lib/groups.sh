@@ -21,13 +21,13 @@ workers_create() {
 }
 
 regroup() { # node|account NAME GROUP
-	t "$1" group "$2" "$3"
+	t "$1" group "$2" "$3" --yes
 }
 
 groups_create() {
 	workers_create
-	regroup node n1 managers
 	regroup account operator managers
+	regroup node n1 managers
 	regroup node n2 anns
 	regroup node n3 anns
 	regroup account ann anns

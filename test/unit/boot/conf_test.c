@@ -112,6 +112,9 @@ TEST(a_bad_pool_or_price_for_tenants_stops_the_boot)
 	CHECK_ERR(parse("price = 0,02\ncurrency = EUR"), e, "line 1: price must be");
 	CHECK_ERR(parse("price = 1\ncurrency = euro"), e, "line 2: currency must be");
 	CHECK_ERR(parse("price = 1"), e, "go together");
+	CHECK_ERR(parse("dedicated_managers = yes"), e, "goes with tenants");
+	REQUIRE_OK(parse("tenants = yes\nDedicated-Managers = on"), e);
+	CHECK_STR(c.dedicated_managers, "yes");
 	REQUIRE_OK(parse("tenants = True\nprice = 1\ncurrency = eur\npool = 10.0.0.20 - 10.0.0.29\n"
 	                 "ssh = Off"),
 	           e);

@@ -15,7 +15,7 @@ import { placementTable } from './node.js';
 
 /**
  * @typedef {{login: string, id: string, operator: boolean, disabled: boolean, suspended?: boolean,
- *   invitation?: string, limits: Limits}} Account
+ *   invitation?: string, group?: string, limits: Limits}} Account
  * @typedef {{id: string, by: string, expires: string, uses: number, used: number}} Invitation
  * @typedef {Account & {held: Limits, running: number, cpu_percent: number}} Row
  * @typedef {{currency: string, lines: {account_id: string, amount: string}[] | null}} Bill
@@ -38,6 +38,9 @@ async function newLimitFields() {
     value: defaults[field.name] ? (LIMITS[i].format === bytes ? sizeFlag : String)(defaults[field.name]) : '' }));
 }
 
+/** @type {Field} */
+const GROUP_FIELD = { name: 'group', label: 'Group of nodes', placeholder: 'default' };
+
 /** @param {string} lines */
 const toSend = (lines) => h('div', { class: 'lines' }, command(lines.trimEnd()));
 
@@ -47,12 +50,13 @@ const addAction = async () => ({
   text: LIMITS_TEXT,
   fields: [
     { name: 'login', label: 'Login', required: true }, KEY_FIELD, ...await newLimitFields(),
+    GROUP_FIELD,
     { name: 'operator', label: 'Operator: has root’s power on all nodes', type: 'checkbox' },
   ],
   command: ({ login, key, operator, ...limits }) => sh`triton account add ${login || 'LOGIN'}
     ${flags({ key: key && 'KEY.pub', operator: !!operator, ...limits })}`,
-  run: ({ login, key, operator, ...limits }) =>
-    post(`${ADMIN}/accounts`, { login, key, operator: !!operator, limits }),
+  run: ({ login, key, operator, group, ...limits }) =>
+    post(`${ADMIN}/accounts`, { login, key, operator: !!operator, group, limits }),
   result: (/** @type {Values & {keys: unknown[] | null}} */ { login, keys, domain, lines }) => [
     sentences([`Account ${login} is there.${domain ? ` Its sites may use ${domain} and the names below it.` : ''}
       ${keys?.length ? 'Send its owner this:' : 'Add a key on its page, and then send its owner this:'}`]),
@@ -70,9 +74,11 @@ const inviteAction = async () => ({
     { name: 'uses', label: 'Accounts', half: true, type: 'number', value: '1', required: true },
     { name: 'expires', label: 'Valid for', half: true, value: '7d', required: true },
     ...await newLimitFields(),
+    GROUP_FIELD,
   ],
   command: (v) => sh`triton account invite ${flags(v)}`,
-  run: ({ uses, expires, ...limits }) => post(`${ADMIN}/invitations`, { uses, expires, limits }),
+  run: ({ uses, expires, group, ...limits }) =>
+    post(`${ADMIN}/invitations`, { uses, expires, group, limits }),
   result: (/** @type {Invitation & {lines: string}} */ it) => [
     sentences([`Invitation ${it.id} is good for ${count(it.uses, 'account')}. Its code is shown only
       now. Send this:`]),
@@ -84,7 +90,8 @@ const inviteAction = async () => ({
 const stateOf = (a) => a.suspended ? 'suspended' : a.disabled ? 'disabled' : 'active';
 
 /** @param {Account} a */
-const badges = (a) => [badge(stateOf(a)), ' ', a.operator && badge('operator', 'info')];
+const badges = (a) => [badge(stateOf(a)), ' ', a.operator && badge('operator', 'info'),
+  a.group && [' ', badge(`group ${a.group}`)]];
 
 /** @param {Account} account */
 function suspensionButton({ login, suspended }) {
@@ -214,7 +221,7 @@ function List() {
     card('', loadedTable(accounts, {
       columns: [
         ['Login', (a) => a.login, (a) => link(a.login, 'accounts', a.login)],
-        ['State', (a) => `${stateOf(a)}${a.operator ? ' operator' : ''}`, badges],
+        ['State', (a) => `${stateOf(a)}${a.operator ? ' operator' : ''} ${a.group ?? ''}`, badges],
         instances, memory,
         ['>CPUs', (a) => a.cpu_percent, (a) => String(a.cpu_percent / 100)],
         ...others,

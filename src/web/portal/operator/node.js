@@ -24,6 +24,7 @@ export const stateOn = (node, p) =>
 export const nodeBadges = (status, node) => [
   status.quorum && node.server === status.state.leader_server && badge('leader', 'info'),
   node.role !== 'manager' && badge(node.role),
+  node.group && badge(`group ${node.group}`),
   node.availability === 'drain' && badge(node.containers ? 'drained, not empty' : 'drained', 'warn'),
   badge(node.planned ?? node.state),
 ];
@@ -151,6 +152,7 @@ export function NodePage({ id, session, status, placements }) {
     ${disksCard(node)}
     ${card('Machine', facts({
       'Role': node.role,
+      'Group': node.group,
       'Address': mono(record?.address),
       'Release': record?.version,
       'System': `${node.os}, Linux ${node.kernel} on ${node.arch}`,

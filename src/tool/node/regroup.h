@@ -1,0 +1,14 @@
+/* `triton node group` and `triton account group`. */
+#ifndef TOOL_REGROUP_H
+#define TOOL_REGROUP_H
+
+#include "model/node/group.h"
+#include "tool/admin.h"
+
+int node_group(struct admin *c, char **word, struct err *e);
+int account_group(struct admin *c, char **word, struct err *e);
+
+/* For lists: its name, and the former one while work still leaves that. */
+struct str group_shown(struct arena *a, struct str group, struct str former);
+
+#endif
