@@ -195,19 +195,22 @@ test_published_ports_answer_on_every_node() {
 
 # Its own node refuses an address that it does not have, but the others hear of the port before that. Here it is a server on node 3.
 test_a_published_address_that_is_anothers_stays_his() {
+	refused "lack the address that -p names" docker_at 1 create -e constraint:node==n1 -p 10.77.0.3:8090:80 bb:1 sleep 1000
+	docker_at 1 create --name thief -e constraint:node==n1 -p 10.77.0.33:8090:80 bb:1 sleep 1000 >/dev/null
+	on 3 ip addr add 10.77.0.33/24 dev e0
 	mkdir -p "$C/www" && echo real >"$C/www/x"
-	nsenter --net="/run/netns/$NS-3" timeout 60 busybox httpd -f -p 10.77.0.3:8090 -h "$C/www" >/dev/null 2>&1 &
+	nsenter --net="/run/netns/$NS-3" timeout 60 busybox httpd -f -p 10.77.0.33:8090 -h "$C/www" >/dev/null 2>&1 &
 	server=$!
-	until_is 10 real on 2 curl -s --max-time 2 http://10.77.0.3:8090/x
-	docker_at 1 create --name thief -e constraint:node==n1 -p 10.77.0.3:8090:80 bb:1 sleep 1000 >/dev/null
+	until_is 10 real on 2 curl -s --max-time 2 http://10.77.0.33:8090/x
 	kill -STOP "$(role_pid 1 node)"
 	docker_at 2 start thief >/dev/null 2>&1 &
 	heard() { docker_at 2 rm -f "$(docker_at 2 create -e constraint:node==n2 bb:1 true)" && on 2 nft list ruleset | grep 8090; }
 	until_ok 10 heard
 	kill -CONT "$(role_pid 1 node)"
-	is "$(on 2 curl -s --max-time 2 http://10.77.0.3:8090/x)" real
+	is "$(on 2 curl -s --max-time 2 http://10.77.0.33:8090/x)" real
 	docker_at 1 rm -f thief >/dev/null
 	kill $server
+	on 3 ip addr del 10.77.0.33/24 dev e0
 }
 
 test_C01_the_leader_is_killed() {

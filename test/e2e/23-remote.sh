@@ -23,7 +23,7 @@ test_remote_output_equals_local_output() {
 test_every_operator_route_rejects_tenants() {
 	local method path n=0
 	while read -r method path; do
-		[[ "$method $path" =~ /v1/(accesskeys|alerts|forward|managers|silences|portal|projects|secrets|services|users|volumes|removed-volumes|moves|snapshots)|/door/renew/|/v1/ports/|^GET\ /triton/v1/(accounts/me|audit|barrier|bill|door|door/log|packages|prices|problems|usage)$ ]] || # for tenants too
+		[[ "$method $path" =~ /v1/(accesskeys|alerts|forward|managers|silences|portal|projects|secrets|services|users|volumes|removed-volumes|moves|snapshots)|/door/renew/|/v1/ports/|^GET\ /triton/v1/(accounts/me|audit|barrier|bill|door|door/log|limits|packages|prices|problems|usage)$ ]] || # for tenants too
 			is "$(api_status "$method" "$path")" 403 "$method $path"
 		is "$(curl -s --cacert "$DATA/ca/cert.pem" -o /dev/null -w '%{http_code}' \
 			-X "$method" "https://$DOCKER_ADDR$path")" 401 "$method $path"
@@ -56,7 +56,7 @@ test_operators_are_promoted_and_the_last_one_stays() {
 	refused "last operator" remote account rm boss
 	refused "last operator" remote key rm boss boss@e2e
 	refused "always an operator" remote account operator operator off
-	refused "on or off" remote account operator me yes
+	refused "on or off" remote account operator me maybe
 	refused "no account" remote account operator nobody on
 	remote account operator other on
 	"$TRITON" account operator other off --as other

@@ -59,7 +59,7 @@ def load(kind, layer):
         entries.append(info("s.tar", SYM, "/etc/passwd"))
     if kind == "fewer-layers":
         m[0]["Layers"] = []
-    if kind == "bad-diffid":
+    if kind in ("bad-diffid", "layer-out", "layer-symlink"):  # a layer that the account has is not read
         conf["rootfs"]["diff_ids"] = ["sha256:" + "0" * 64]
     if kind == "bad-tag":
         m[0]["RepoTags"] = ["../x"]

@@ -200,7 +200,9 @@ ON_EACH_WAY(nodes_stay_closed)
 {
 	int out = forged_watch(outside), listener = serve(node, "0.0.0.0", HIGH + 7);
 
-	REQUIRE_OK(overlay_nodes_set(o, &(struct overlay_node_ip){ .ip = ip(OUTSIDE) }, 1, NULL, 0, &e), e);
+	REQUIRE_OK(overlay_nodes_set(o, &(struct overlay_node_ip){ .ip = ip(OUTSIDE) }, 1, NULL, 0,
+	                             &e),
+	           e);
 	forge_all(w.container, (struct end){ w.own, 80 }, (struct end){ OUTSIDE, HIGH });
 	CHECK_INT(forged_count(out), 0);
 	forge_all(w.container, (struct end){ w.own, 80 }, (struct end){ NODE, HIGH });
