@@ -345,6 +345,20 @@ test_published_udp() {
 	docker rm -f udp >/dev/null
 }
 
+# As a TURN relay needs them.
+test_thousands_of_udp_ports() {
+	need_debian
+	docker run -d --init --name relay -p 20000-21999:20000-21999/udp debian perl -MIO::Socket::INET -e \
+		'$s = IO::Socket::INET->new(Proto => "udp", LocalPort => 21999); $s->recv($x, 9) && $s->send($x) while 1' >/dev/null
+	is "$(docker port relay | grep -c 0.0.0.0)" 2000
+	wait_for 10 nsenter --net="/run/netns/$OUT" python3 -c 'from socket import *
+s = socket(type=SOCK_DGRAM)
+s.settimeout(1)
+s.sendto(b"echo", ("192.0.2.1", 21999))
+assert s.recv(9) == b"echo"'
+	docker rm -f relay >/dev/null
+}
+
 # The machine's table of connections keeps sending its packets where the first one went.
 test_a_udp_client_finds_who_has_its_port_now() {
 	need_debian

@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#define PORTS_MAX  1024                               /* published ports of one container */
+#define PORTS_MAX  4096                               /* published ports of one container */
 
 int port_parse(struct str s, struct str *proto, int64_t *port, struct err *e)
 {
@@ -21,13 +21,13 @@ int port_parse(struct str s, struct str *proto, int64_t *port, struct err *e)
 	return 0;
 }
 
-static int port_add(struct published_ports *out, struct published_port p, struct err *e)
+static int port_add(struct arena *a, struct published_ports *out, struct published_port p, struct err *e)
 {
 	if (str_is(p.proto, "sctp"))
 		return err_set(e, ENOTSUP, "port %lld/sctp cannot be published: tcp and udp can", (long long)p.container_port);
 	if (out->n == PORTS_MAX)
 		return err_set(e, EINVAL, "more than %d published ports", PORTS_MAX);
-	out->v[out->n++] = p;
+	ARENA_APPEND(a, out, p);
 	return 0;
 }
 
@@ -88,7 +88,7 @@ static int binding_plan(struct arena *a, struct str key, struct str json, struct
 		if (host_port(b->host_port, &p, e))
 			return -1;
 		p.ephemeral = p.for_docker_host = p.host_port == 0;
-		if (port_add(out, p, e))
+		if (port_add(a, out, p, e))
 			return -1;
 	}
 	return 0;
@@ -98,9 +98,9 @@ static int binding_plan(struct arena *a, struct str key, struct str json, struct
 static int check_twice(const struct published_ports *l, struct err *e)
 {
 	for (size_t i = 0; i < l->n; i++)
-		for (size_t k = 0; k < l->n; k++)
+		for (size_t k = 0; str_is(l->v[i].host_ip, "::") && k < l->n; k++)
 			if (l->v[i].host_port && l->v[i].host_port == l->v[k].host_port && str_eq(l->v[i].proto, l->v[k].proto) &&
-			    str_is(l->v[i].host_ip, "::") && !l->v[k].host_ip.n && !l->v[k].v4_only)
+			    !l->v[k].host_ip.n && !l->v[k].v4_only)
 				return err_set(e, EINVAL, "port %lld is published on every address and on [::]: say 0.0.0.0 for IPv4 alone",
 					       (long long)l->v[i].host_port);
 	return 0;
@@ -120,7 +120,7 @@ int ports_plan(struct arena *a, const struct container_config *config, const str
 	struct json_reader r = json_reader_of(a, host->port_bindings.json);
 	struct str key, json;
 
-	*out = (struct published_ports){ arena_new_n(a, struct published_port, PORTS_MAX), 0 };
+	*out = (struct published_ports){ 0 };
 	for (size_t i = 0; i < config->exposed_ports.n; i++) {
 		struct published_port p = { .ephemeral = true };
 
@@ -141,7 +141,7 @@ int ports_plan(struct arena *a, const struct container_config *config, const str
 
 		if (port_parse(config->exposed_ports.v[i].key, &p.proto, &p.container_port, e))
 			return -1;
-		if (!port_planned(out, p.proto, p.container_port) && port_add(out, p, e))
+		if (!port_planned(out, p.proto, p.container_port) && port_add(a, out, p, e))
 			return -1;
 	}
 	return check_twice(out, e);
