@@ -308,8 +308,10 @@ static int load_docker(struct load *l, struct str text, struct err *e)
 
 	if (json_decode_list(l->p->arena, text, saved_fields, sizeof *list.v, &list, e))
 		return err_wrap(e, "manifest.json");
-	if (list.n == 0 || list.n > 1000)
-		return err_set(e, EBADMSG, "manifest.json: it tells of %zu images", list.n);
+	if (list.n == 0)
+		return err_set(e, EBADMSG, "manifest.json: it tells of no image");
+	if (list.n > 1000)
+		return err_set(e, EBADMSG, "the archive has %zu images, and one load takes at most 1000; save them in several archives", list.n);
 	for (i = 0; i < list.n; i++)
 		if (load_image(l, list.v[i].config, &list.v[i].layers, &list.v[i].repo_tags, e))
 			return -1;

@@ -31,12 +31,14 @@ static void leave_out(struct reader *x, const struct loss *l, int64_t count)
 	x->rest.time.ns = MAX(x->rest.time.ns, l->time.ns);
 }
 
-static void keep_newest(struct reader *x)
+static void keep_gravest(struct reader *x)
 {
-	if (x->found.n)
-		qsort(x->found.v, x->found.n, sizeof *x->found.v, newest_first);
+	if (!x->found.n)
+		return;
+	losses_sort_by_gravity(&x->found);
 	for (; x->found.n > LOSSES_SHOWN; x->found.n--)
 		leave_out(x, &x->found.v[x->found.n - 1], 1);
+	qsort(x->found.v, x->found.n, sizeof *x->found.v, newest_first);
 }
 
 /* The operators need not be told what they have done themselves. */
@@ -172,7 +174,7 @@ int losses_read(struct req *r, struct loss_query q, struct losses *out, struct e
 	*out = (struct losses){ 0 };
 	if (api_view(r, &t, e) || search(&x, e))
 		return -1;
-	keep_newest(&x);
+	keep_gravest(&x);
 	for (size_t i = 0; i < x.found.n; i++)
 		recovery_add(&x, &x.found.v[i]);
 	view_end(&t);

@@ -1,5 +1,7 @@
 #include "model/account/loss.h"
 
+#include <stdlib.h>
+
 const struct field loss_fields[] = {
 	FIELD(1, loss, id, "id", 0),
 	FIELD(2, loss, account, "account", 0),
@@ -103,4 +105,24 @@ struct problem loss_as_problem(const struct loss *l)
 		                 .type = lost_writes ? STR(PROBLEM_LOST_WRITES) : STR("loss"),
 		                 .severity = problem_severity(PROBLEM_WARNING),
 		                 .wait = WAIT_NONE };
+}
+
+/* A lost node with hundreds of containers must not push the loss of a volume off the list. */
+static int gravity(const struct loss *l)
+{
+	if (str_is(l->effect, EFFECT_STOPPED))
+		return 0;
+	return str_is(l->kind, "container") || str_is(l->kind, "image") ? 1 : 2;
+}
+
+static int gravest_first(const void *x, const void *y)
+{
+	const struct loss *a = x, *b = y;
+
+	return gravity(b) - gravity(a) ?: str_cmp(b->id, a->id);
+}
+
+void losses_sort_by_gravity(struct losses *all)
+{
+	qsort(all->v, all->n, sizeof *all->v, gravest_first);
 }

@@ -56,6 +56,7 @@ DEFINE_LIST(losses, struct loss);
 
 struct str loss_id(struct arena *a, int64_t revision, size_t number);
 struct str loss_key(struct arena *a, const struct loss *l);
+void losses_sort_by_gravity(struct losses *all); /* and then the newest first */
 bool loss_is_expired(const struct loss *l, int64_t now_ns);
 
 /* The loss of a whole data center that goes on from the backup made at `made_ns`, or from the state

@@ -4,28 +4,11 @@
 #include "store/cmd.h"
 #include "store/project/read.h"
 
-#include <stdlib.h>
-
 static int save(struct command_env *c, struct loss *l, struct err *e)
 {
 	l->time.ns = c->now_ns;
 	l->revision = c->revision;
 	return txn_put(c->t, loss_key(c->a, l), loss_fields, l, e);
-}
-
-/* A lost node with hundreds of containers must not push the loss of a volume off the list. */
-static int gravity(const struct loss *l)
-{
-	if (str_is(l->effect, EFFECT_STOPPED))
-		return 0;
-	return str_is(l->kind, "container") || str_is(l->kind, "image") ? 1 : 2;
-}
-
-static int gravest_first(const void *x, const void *y)
-{
-	const struct loss *a = x, *b = y;
-
-	return gravity(b) - gravity(a) ?: str_cmp(b->id, a->id);
 }
 
 /* Deletes the account's expired records, and counts those beyond the limit. */
@@ -47,7 +30,7 @@ static int trim(struct command_env *c, struct str account, struct err *e)
 	}
 	if (all.rc || listed.n <= LOSSES_MAX)
 		return all.rc;
-	qsort(listed.v, listed.n, sizeof *listed.v, gravest_first);
+	losses_sort_by_gravity(&listed);
 	for (size_t i = LOSSES_MAX; i < listed.n; i++, rest.count++)
 		if (txn_del(c->t, loss_key(c->a, &listed.v[i]), e))
 			return -1;

@@ -33,8 +33,8 @@ const char *reader_losses(struct view *view, struct arena *a, struct str login)
 {
 	struct api api = { .view = view };
 	struct listener listener = { .ctx = &api };
-	struct req r = { .listener = &listener,
-		         .principal = &(struct principal){ .login = login } };
+	struct principal reader = { .login = login, .operator_ = str_is(login, OPERATOR_ACCOUNT) };
+	struct req r = { .listener = &listener, .principal = &reader };
 	struct str lines = STR("");
 	struct losses all;
 	struct err e;

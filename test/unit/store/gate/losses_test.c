@@ -357,3 +357,21 @@ TEST(beyond_the_limit_the_least_grave_are_only_counted_and_all_expire)
 	CHECK_INT(fixture_count(&f, KEY_LOSS "/"), 1);
 	close_datacenter();
 }
+
+TEST(an_operators_list_keeps_an_old_loss_of_a_volume)
+{
+	struct loss l = { .account = STR("alice"),
+		          .kind = STR("volume"),
+		          .name = STR("data"),
+		          .effect = STR(EFFECT_DELETED),
+		          .time.ns = clock_wall_ns() };
+
+	open_datacenter();
+	for (l.revision = 1; l.revision <= 210; l.revision++) {
+		l.id = loss_id(&f.a, l.revision, 0);
+		put(loss_key(&f.a, &l), loss_fields, &l);
+		l.kind = STR("container");
+	}
+	CHECK(strstr(reader_losses(view, &f.a, STR(OPERATOR_ACCOUNT)), "volume data deleted"));
+	close_datacenter();
+}
