@@ -135,6 +135,11 @@ int policy_authorize(const struct policy_roles *roles, const struct policy_reque
 		why = "the user has no default role";
 	else if (policy_allows(roles, &tagged))
 		why = "it lacks the role's tag; set that, or name the resource in the rule";
+	else if (roles->n == 1)
+		why = arena_printf(&a,
+		                   "the user has the role %.*s, and none of its rules allows that",
+		                   STR_ARG(str_head(roles->v->name, 64)))
+		              .p;
 	return err_set(e, EPERM, "user %.*s may not %.*s%s%.*s: %s", STR_ARG(q->user),
 	               STR_ARG(q->action), shown.n ? " on " : "", STR_ARG(str_head(shown, 100)),
 	               why);

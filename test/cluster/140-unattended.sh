@@ -158,7 +158,7 @@ test_deploys_and_a_restore_end_without_their_clients() {
 	it_ends 1 deploy gone-back
 	has "$out" 500
 	order cheese "two: apple/somebody bread/ann cheese/ann"
-	until_ok 30 says 'shop.*gone back|gone back.*shop' alerts_of ann ||
+	until_ok 30 says 'shop has failed, and release [0-9]+ runs again' alerts_of ann ||
 		fail "expected an alert that shop has gone back, saw: $(alerts_of ann)"
 
 	killed_at_the_hand_over owner project restore shop early --yes
@@ -166,6 +166,6 @@ test_deploys_and_a_restore_end_without_their_clients() {
 	order dates "one: apple dates"
 
 	is "$(neighbours)" "$before" "the neighbours' containers"
-	is "$(alerts_of bob | grep 'gone back')" "" "bob's alerts"
+	is "$(alerts_of bob | grep 'runs again')" "" "bob's alerts"
 	by bob project wait shop
 }

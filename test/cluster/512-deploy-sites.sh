@@ -95,7 +95,7 @@ test_a_deploy_waits_for_a_late_route_and_tells_if_going_back_has_not_helped() {
 	{ until_ok 30 eval 'as ann service ls | grep "late_app.*1/1"' || :; sleep 2; kill -CONT "$agent"; } &
 	STATUS=500 refused "it answers with status 500" project_deploy --host late.example.test=app
 	wait $!
-	has "$(operation_problem late)" "the deploy of late by ann has failed"
+	has "$(operation_problem late)" "the deploy of late has failed"
 	STATUS=500 DELAY='0; exit 1' MONITOR=1m refused "before, but late.example.test still fails" project_deploy
 	has "$(operation_problem late)" "late is back at the version before. See"
 	as ann service rm late_app

@@ -64,8 +64,8 @@ def erring_deploy_is_interrupted(project):
     check_whole(project, "after it has gone back")
     if operations.EXIST:
         check(shown(project.name)["operation"].get("error"), "expected the operation's error")
-    eventually(lambda: alerts()[told:], f"an alert with '{project.name}' and 'gone back'",
-               lambda new: any(project.name in it and "gone back" in it for it in new))
+    eventually(lambda: alerts()[told:], f"an alert with '{project.name}' and 'runs again'",
+               lambda new: any(project.name in it and "runs again" in it for it in new))
 
 
 @event(1)

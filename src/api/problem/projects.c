@@ -58,9 +58,13 @@ int check_operation(struct problem_search *s, const void *record, struct err *e)
 		return found < 0 ? -1 : 0;
 	p.name = arena_printf(s->a, "%.*s/%lld", STR_ARG(project->name), (long long)op.number);
 	p.level = op.progress.phase == PHASE_FAILED ? PROBLEM_CRITICAL : PROBLEM_WARNING;
-	problem_reportf(s, p, "the %s of %.*s by %.*s has %s: %.*s. See `triton project wait %.*s`",
-	                operation_noun(op.kind), STR_ARG(project->name), STR_ARG(op.author.login),
-	                op.progress.phase == PHASE_FAILED ? "failed" : "gone back",
+	problem_reportf(s, p, "the %s of %.*s has failed%s: %.*s. See `triton project wait %.*s`",
+	                operation_noun(op.kind), STR_ARG(project->name),
+	                op.progress.phase == PHASE_FAILED || !project->current
+	                        ? ""
+	                        : arena_printf(s->a, ", and release %lld runs again",
+	                                       (long long)project->current)
+	                                  .p,
 	                STR_ARG(str_head(lasting_part(op.progress.error), 1000)),
 	                STR_ARG(project->name));
 	return 0;

@@ -85,10 +85,10 @@ static const char *effect_of(struct deploy *d, const struct step *step)
 		return "";
 	if (step->in_the_way)
 		return "pauses, since it is created anew";
+	/* With a free order, only its task shows whether it can be replaced without a pause. */
 	if (!stops_all_tasks_first(step))
-		return gets_new_tasks(step) && spec_has_rule(spec, RULE_FREE_ORDER)
-		               ? "no pause if it listens on a port"
-		               : "no pause";
+		return gets_new_tasks(step) && spec_has_rule(spec, RULE_FREE_ORDER) ? ""
+		                                                                    : "no pause";
 	return spec_writes(spec)
 	               ? arena_printf(d->a, "pauses, since it writes to %s", spec_writes(spec)).p
 	               : "pauses, since it stops first";

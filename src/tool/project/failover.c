@@ -9,7 +9,6 @@ static void volumes_show(struct project_call *c, bool on)
 {
 	struct strs covered = { 0 }, nodes = { 0 };
 	struct deploy *d = &c->deploy;
-	int64_t quotas = 0;
 
 	JSON_EACH (v, json_at(c->shown, "volumes")) {
 		struct str node = str_of(json_text(v, "node"));
@@ -21,7 +20,6 @@ static void volumes_show(struct project_call *c, bool on)
 		if (!json_has(v, "can_fail_over"))
 			continue;
 		strs_add(d->a, &covered, str_of(json_text(v, "name")));
-		quotas += json_int(v, "quota");
 		if (node.n && !strs_has(&nodes, node))
 			strs_add(d->a, &nodes, node);
 	}
@@ -37,13 +35,8 @@ static void volumes_show(struct project_call *c, bool on)
 		           "  First they move from %s to one server, which restarts their services",
 		           words_join(d->a, nodes));
 	if (on)
-		deploy_say(d,
-		           "  A second server keeps a standby, which takes as much disk as the "
-		           "data, and "
-		           "its snapshots are billed. If you have a disk limit, the volumes' "
-		           "quotas of %s "
-		           "count twice",
-		           table_size(d->a, quotas).p);
+		deploy_say(d, "  A second server keeps a standby, which takes as much disk as the "
+		              "data, and its snapshots are billed");
 }
 
 static void plan_show(struct project_call *c, bool on)

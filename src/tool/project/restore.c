@@ -89,12 +89,8 @@ static void plan_show(struct restore *r)
 			           step_action_name(step->action), step->changes.n ? ": " : "",
 			           step_changes_text(d->a, step));
 	if (r->volumes.n)
-		deploy_say(d,
-		           "  Data: %s, without what was written after some instant from %s "
-		           "to %s",
-		           words_join(d->a, r->volumes),
-		           project_time(d->a, json_at(r->order, "taken")),
-		           project_time(d->a, json_at(r->order, "until")));
+		deploy_say(d, "  Data: %s, as of %s", words_join(d->a, r->volumes),
+		           project_time(d->a, json_at(r->order, "taken")));
 	else
 		deploy_say(d, "  Data: none");
 	for (size_t i = 0; i < d->deletions.n; i++)
