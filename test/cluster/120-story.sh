@@ -129,7 +129,7 @@ it_is_upgraded_grows_and_reboots() {
 
 	has "$(triton_install --yes $N1 $N2 $N3)" "upgrade $("$(former_program)" version) to"
 	is "$(door_releases)" "$("$TRITON" version)"
-	has "$(install_typing 'secret y' $N1 $N2 $N3 $N4)" "join as a worker at $PRIVATE.4"
+	has "$(install_typing 'secret y' $N1 $N2 $N3 $N4)" "join as a worker at $PRIVATE.4" $'\r\e'
 	is "$(ls "$LAPTOP/.triton/docker")" ann
 	for i in 4 3 2 1; do
 		echo "$(date +%T) n$i reboots"

@@ -103,10 +103,19 @@ const struct option install_options[] = {
 	OPTION_END,
 };
 
+static void step_line_end(struct install *i, const char *with)
+{
+	if (i->shows_step)
+		fputs(with, i->out);
+	i->shows_step = false;
+	fflush(i->out);
+}
+
 void install_say(struct install *i, const char *format, ...)
 {
 	va_list ap;
 
+	step_line_end(i, "\n");
 	va_start(ap, format);
 	fprintf(i->out, "%s\n",
 	        arena_cstr(i->a, table_clean(i->a, arena_vprintf(i->a, format, ap))));
@@ -231,6 +240,19 @@ static int plan_confirm(struct install *i, struct err *e)
 	return answer ? 0 : err_set(e, ECANCELED, "you have declined");
 }
 
+/* The plan is still on a terminal's screen, so there one line shows each step in turn. */
+static void step_show(struct install *i, size_t at)
+{
+	struct str line =
+		arena_printf(i->a, "[%zu/%zu] %s", at + 1, i->plan.n, i->plan.v[at].text.p);
+
+	if (!isatty(fileno(i->out)))
+		return install_say(i, "%s", line.p);
+	fprintf(i->out, "%.*s\033[K", STR_ARG(str_head(table_clean(i->a, line), 79)));
+	fflush(i->out);
+	i->shows_step = true;
+}
+
 static int plan_run(struct install *i, struct err *e)
 {
 	if (i->plan.n)
@@ -239,9 +261,12 @@ static int plan_run(struct install *i, struct err *e)
 		strs_add(i->a, &i->announced, i->effects.v[k]);
 	for (size_t k = 0; k < i->plan.n; k++) {
 		const struct step *step = &i->plan.v[k];
+		int rc;
 
-		install_say(i, "[%zu/%zu] %s", k + 1, i->plan.n, step->text.p);
-		if (step->run(i, step, e))
+		step_show(i, k);
+		rc = step->run(i, step, e);
+		step_line_end(i, rc ? "\n" : "\r\033[K");
+		if (rc)
 			return -1;
 		strs_add(i->a, &i->done, step->text);
 	}

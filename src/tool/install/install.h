@@ -110,6 +110,7 @@ struct install {
 		bool yes, force, give_up_objects, json, tenants, dedicated_managers, dns, no_dns;
 	} flags;
 	FILE *out;          /* for people */
+	bool shows_step;    /* the last line of `out` is a step that runs, and has no end yet */
 	struct str release; /* of this program: release_name() */
 	LIST_OF(struct host) hosts;
 	struct host *manager; /* a running one, through which the data center is administered */
