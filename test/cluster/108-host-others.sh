@@ -166,7 +166,7 @@ ann_tries_port_25_and_the_lan() {
 		echo $! >>"$C/outside/pid"
 	done
 	until_is 10 $'open\nopen' on 9 curl -s "$OUTSIDE:25" $GATEWAY
-	is "$(ann "docker exec web sh -c 'for to in $OUTSIDE:25 $GATEWAY $OUTSIDE; do wget -qO- \$to; done'" |
+	is "$(ann "docker exec web sh -c 'for to in $OUTSIDE:25 $GATEWAY $OUTSIDE; do wget -qO- \$to 2>&1; done'" |
 		grep -o 'refused\|open' | xargs)" "refused refused open"
 }
 

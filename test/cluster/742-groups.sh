@@ -63,6 +63,7 @@ while True: print(ear.recv(99).decode(), end="")' >"$C/heard" &
 	until_ok 10 eval 'inject 4 net bob && inject 3 net ann && grep -q ann "$C/heard"'
 	kill $listener
 	is "$(sort -u "$C/heard")" ann
+	has "$(on 2 nft list ruleset)" @group_vnis
 	ann rm -f ear
 }
 

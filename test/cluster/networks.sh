@@ -52,7 +52,7 @@ on_node() { docker_at 1 run -d --name "$2" -e "constraint:node==n$1" "${@:3}" >/
 in_net() { nsenter --net="/proc/$(docker_at 1 inspect -f '{{.State.Pid}}' "$1")/ns/net" -- "${@:2}"; } # CONTAINER COMMAND...
 of_net() { docker_at 1 inspect -f "{{with index .NetworkSettings.Networks \"$2\"}}{{.$3}}{{end}}" "$1"; } # CONTAINER NETWORK MEMBER
 dropped() { # NODE CHAIN: packets for the overlay's port that its rules have dropped
-	on "$1" nft list chain ip "triton-cl$$-$1" "$2" | sed -n 's/.*udp dport 4789.* counter packets \([0-9]*\) bytes.* drop$/\1/p'
+	on "$1" nft list chain ip "triton-cl$$-$1" "$2" | sed -n 's/.*udp dport 4789.* counter packets \([0-9]*\) bytes.* drop$/\1/p' | sed -n 1p
 }
 
 # Behind NAT a container would come with its node's address, which firewalls let in.

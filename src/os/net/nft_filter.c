@@ -78,16 +78,6 @@ void nft_service_in(struct nft *n, const char *set)
 	lookup(n, NFT_IS, set, false);
 }
 
-void nft_vni_not_of_sender(struct nft *n, const char *senders, const char *set)
-{
-	enum { AT_VNI = 12 }; /* after the header of UDP, and the flags */
-
-	source(n, 0);
-	lookup(n, NFT_IS, senders, true);
-	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, AT_VNI, 4, SLOT(1));
-	lookup(n, NFT_NOT, set, false);
-}
-
 void nft_mss_limit(struct nft *n, uint16_t mss)
 {
 	enum { AT_FLAGS = 13, SYN = 0x02, OPTION_MSS = 2, AT_VALUE = 2 };

@@ -117,3 +117,16 @@ void nft_ether_daddr_flip(struct nft *n)
 	bitwise(n, &(uint8_t){ 0xff }, &(uint8_t){ 0x80 }, 1);
 	payload_set(n, NFT_PAYLOAD_LL_HEADER, ETHER_DADDR, 1);
 }
+
+/* The number passes through the mark, or nft(8) would crash when it lists the rule. */
+void nft_vni_not_of_sender(struct nft *n, const char *senders, const char *set)
+{
+	enum { AT_VNI = 12 }; /* after the header of UDP, and the flags */
+
+	source(n, 0);
+	lookup(n, NFT_IS, senders, true);
+	meta_set(n, NFT_META_MARK);
+	meta(n, NFT_META_MARK, SLOT(0));
+	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, AT_VNI, 4, SLOT(1));
+	lookup(n, NFT_NOT, set, false);
+}
