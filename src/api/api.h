@@ -57,6 +57,7 @@ struct principal {
 	struct tag_uses { struct tag_use *v; size_t n; } tags_used; /* api/auth/revocation.h */
 	struct strs bucket_rights;                    /* the same */
 	struct str public_path;                       /* the same */
+	struct str build_node;                        /* docker/builder/node.h */
 };
 
 struct containers { struct container *v; size_t n; };
@@ -127,6 +128,7 @@ int container_of(struct req *r, struct container *c, struct err *e);
 int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *i, struct err *e);
 /* Before an operation of this node on the image's layers: they are here when it returns 0. Blocks while they come from another node. */
 int image_here(struct req *r, struct str id, struct err *e);
+int image_there(struct req *r, struct str node, struct str id, struct err *e); /* the same for a node as in api_on() */
 /* Records an event that changes nothing. A failure is no error of the request. */
 void image_happened(struct req *r, struct str id, const char *action);
 /* CMD_IMAGE_REMOVE or CMD_IMAGE_PRUNE, as often as it takes; what went is added to `out`. Blocks. */

@@ -70,7 +70,7 @@ enum op {
 	OP_PULL         = 30,  /* pull_call, ref with a tag or digest, or without one for all tags (fd: progress goes there) -> answer when done */
 	OP_LOAD         = 31,  /* pull_call (fds: tar, progress) */
 	OP_IMPORT       = 32,  /* pull_call (fds: tar, progress) */
-	OP_COMMIT       = 41,  /* pull_call (fd: progress, whose last status is the new id) */
+	OP_COMMIT       = 41,  /* pull_call (fds: progress, whose last status is the new id; perhaps the layer). Without any -> (fd: the layer) */
 	OP_LOGIN        = 43,  /* pull_call, ref: the registry's host (fd: progress) */
 	OP_ALERT_POST   = 134, /* pull_call, ref: a URL, message: JSON to post there, or none for a GET (fd: progress) */
 	OP_PUSH         = 47,  /* pull_call, ref with a tag, or without one for all tags (fd: progress) */
@@ -101,9 +101,10 @@ enum op {
 	OP_BUILD_HOLD   = 142, /* build_file: the build of that root needs `path` (docker/builder/holds.h), until the root goes */
 	OP_BUILD_HOLDS  = 143, /* build_file with the account -> text_reply: those of all its builds, a line each */
 	OP_BUILD_HASH   = 62,  /* build_copy -> text_reply: a digest of what would be copied */
-	OP_BUILD_COPY   = 63,  /* build_copy (fd: progress, as OP_COMMIT) -> answer when the files are copied; the layer is being made */
+	OP_BUILD_COPY   = 63,  /* build_copy (fd: progress, as OP_COMMIT) -> answer when the files are copied; the layer is being made. Without fd -> (fd: the layer) */
 	OP_BUILD_INPUTS = 140, /* step_inputs (fd: guard) -> (fds: its sockets). The container has them until the guard hangs up */
-	OP_BUILD_EXPORT = 141, /* build_copy with `from` (fd: the image's files go there as a tar) -> answer when that begins */
+	OP_BUILD_ACCEPT = 144, /* step_socket -> (fd: the next connection to it) */
+	OP_BUILD_EXPORT = 141, /* build_copy with `from` (fd: the image's files go there as a tar) -> answer when that begins. Without fd -> (fd: the tar) */
 	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/node/system.h) */
 	OP_DOOR_API_CERTIFICATE = 236, /* api -> node: -> certificate, with its key in the clear (model/door/door.h) */
 	OP_DOOR_LOG     = 237, /* door_log_call -> (fd: lines, see door/access_log.c) */

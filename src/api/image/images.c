@@ -91,6 +91,11 @@ int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *
 
 int image_here(struct req *r, struct str id, struct err *e)
 {
+	return image_there(r, STR_NONE, id, e);
+}
+
+int image_there(struct req *r, struct str node, struct str id, struct err *e)
+{
 	auto_view t = { 0 };
 
 	if (view_begin(api_of(r)->view, &t, e) || restored_image_check(&t, who(r)->login, id, id, e))
@@ -98,8 +103,8 @@ int image_here(struct req *r, struct str id, struct err *e)
 	view_end(&t);
 	if (api_of(r)->alone)
 		return 0;
-	return api_node(r, OP_IMAGE_HERE, image_call_fields, &(struct image_call){ who(r)->login, id }, NULL, NULL, NULL, 0, NULL, NULL,
-	                FETCH_TIMEOUT_MS, e);
+	return api_on(r, node, OP_IMAGE_HERE, image_call_fields, &(struct image_call){ who(r)->login, id }, NULL, NULL, NULL, 0, NULL, NULL,
+	              FETCH_TIMEOUT_MS, e);
 }
 
 void image_happened(struct req *r, struct str id, const char *action)

@@ -200,7 +200,7 @@ static int leave_out(struct build *b, struct err *e)
 		struct build_file in = { .account = who(b->r)->login, .id = b->scratch, .path = files[i], .remove = true };
 
 		if (ignore.n && pattern_ignored(ignore, files[i]) &&
-		    api_node(b->r, OP_BUILD_FILE, build_file_fields, &in, NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e))
+		    build_ask(b->r, OP_BUILD_FILE, build_file_fields, &in, NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e))
 			return -1;
 	}
 	return 0;
@@ -439,5 +439,5 @@ int image_build(struct req *r, struct err *e)
 {
 	struct build b = { .r = r, .a = &r->arena, .guard = -1 };
 
-	return options_of(&b, e) ? -1 : asks_for_buildkit(r) ? legacy_build(&b, e) : build(&b, e);
+	return options_of(&b, e) || build_node_choose(r, e) ? -1 : asks_for_buildkit(r) ? legacy_build(&b, e) : build(&b, e);
 }

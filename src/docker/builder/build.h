@@ -6,6 +6,7 @@
 #define DOCKER_BUILD_H
 
 #include "model/image/build.h"
+#include "docker/builder/node.h"
 #include "docker/buildkit/session.h"
 #include "docker/buildkit/status.h"
 #include "docker/docker.h"
@@ -173,9 +174,9 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 
 /* --- docker/builder/fetch.c --- */
 bool build_is_url(struct str word);
-/* The file of a URL into a scratch root of its own, which becomes q->id and the file its source; there while the descriptor that is
+/* The file of a URL into a scratch root of its own on `node`, which becomes q->id and the file its source; there while the descriptor that is
  * returned is open. Blocks. -1: EINVAL, ENOENT, EACCES, what the network says. */
-int build_fetch(struct build *b, struct str url, bool into_directory, struct build_copy *q, struct err *e);
+int build_fetch(struct build *b, struct str node, struct str url, bool into_directory, struct build_copy *q, struct err *e);
 int build_url_name(struct build *b, struct str url, struct str *name, struct err *e); /* the last part of its path */
 int build_verify(struct build *b, const struct build_copy *fetched, struct str checksum, struct err *e);
 

@@ -191,7 +191,7 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 	if (build_cache_sources(b, e))
 		return -1;
 	found = find_made(b, shared, own, &id, e);
-	if (found == 1 && image_here(b->r, id, &(struct err){ 0 })) /* a step has one copy, which may be lost with its node */
+	if (found == 1 && build_image_here(b->r, id, &(struct err){ 0 })) /* a step has one copy, which may be lost with its node */
 		found = 0;
 	if (found == 0 && (source = find_source(b, created_by))) {
 		if (take_source(b, source, own, &id, e))
@@ -203,5 +203,5 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 	if (!found)
 		return missed(b, e);
 	b->vertex.cached = true;
-	return build_say(b, e, " ---> Using cache\n") || build_next(b, id, e) || image_here(b->r, id, e) ? -1 : 1;
+	return build_say(b, e, " ---> Using cache\n") || build_next(b, id, e) || build_image_here(b->r, id, e) ? -1 : 1;
 }

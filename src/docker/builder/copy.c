@@ -130,7 +130,7 @@ static int digest_of(struct build *b, const struct build_copy *q, const struct i
 	struct strs all = { 0 };
 
 	if (!q->from_image) {
-		if (api_node(b->r, OP_BUILD_HASH, build_copy_fields, q, text_reply_fields, &out, NULL, 0, NULL, NULL, -1, e))
+		if (build_ask(b->r, OP_BUILD_HASH, build_copy_fields, q, text_reply_fields, &out, NULL, 0, NULL, NULL, -1, e))
 			return -1;
 		*digest = out.text;
 		return 0;
@@ -149,9 +149,7 @@ static int digest_of(struct build *b, const struct build_copy *q, const struct i
 /* The node copies, then makes the layer: the first answers the call, the second ends the progress. */
 static int copy_commit(struct build *b, const struct build_copy *q, struct err *e)
 {
-	struct str id;
-
-	return image_job_with(b->r, STR_NONE, OP_BUILD_COPY, build_copy_fields, q, &id, e) || build_next(b, id, e) ? -1 : 0;
+	return build_make(b, OP_BUILD_COPY, build_copy_fields, q, &q->commit, e);
 }
 
 /* As history shows it. It is the cache key too, so it has all that the digest does not cover. */
@@ -205,7 +203,7 @@ static int add_url(struct build *b, struct build_copy *q, struct str url, struct
 	cached = checksum.n ? copy_cached(b, STR("ADD"), q, str_of(key), e) : 0;
 	if (cached)
 		return cached < 0 ? -1 : 0;
-	fetched = build_fetch(b, url, str_ends(q->dest, STR("/")), q, e);
+	fetched = build_fetch(b, build_node(b->r), url, str_ends(q->dest, STR("/")), q, e);
 	if (fetched < 0)
 		return -1;
 	if (checksum.n)

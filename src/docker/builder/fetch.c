@@ -30,7 +30,7 @@ int build_url_name(struct build *b, struct str text, struct str *name, struct er
 }
 
 /* Both at once: one writes the archive that the other unpacks. */
-static int fetch(struct build *b, const struct pull_call *in, int body[2], int progress[2], int guard, struct by_id *out, struct err *e)
+static int fetch(struct build *b, struct str node, const struct pull_call *in, int body[2], int progress[2], int guard, struct by_id *out, struct err *e)
 {
 	const int to[2] = { body[1], progress[1] }, from[2] = { body[0], guard };
 	struct str status;
@@ -41,15 +41,15 @@ static int fetch(struct build *b, const struct pull_call *in, int body[2], int p
 	fd_close(&progress[1]);
 	if (rc || build_wait(b, progress[0], e))      /* it may take long: until something is said */
 		return -1;
-	opened = api_node(b->r, OP_BUILD_OPEN, build_file_fields, &(struct build_file){ .account = in->account }, by_id_fields, out, from, 2,
-	                  NULL, NULL, -1, &open);
+	opened = api_on(b->r, node, OP_BUILD_OPEN, build_file_fields, &(struct build_file){ .account = in->account }, by_id_fields, out, from, 2,
+	                NULL, NULL, -1, &open);
 	fd_close(&body[0]);
 	if (image_job_result(b->r, progress[0], &status, e))
 		return -1;
 	return opened ? err_set(e, open.code, "%s", open.msg) : 0;
 }
 
-int build_fetch(struct build *b, struct str url, bool into_directory, struct build_copy *q, struct err *e)
+int build_fetch(struct build *b, struct str node, struct str url, bool into_directory, struct build_copy *q, struct err *e)
 {
 	struct pull_call in = { .account = who(b->r)->login, .ref = url };
 	int body[2] = { -1, -1 }, progress[2] = { -1, -1 }, guard[2] = { -1, -1 }, rc;
@@ -69,7 +69,7 @@ int build_fetch(struct build *b, struct str url, bool into_directory, struct bui
 	if (pipe2(progress, O_CLOEXEC) || pipe2(guard, O_CLOEXEC))
 		rc = err_sys(e, "pipe");
 	else
-		rc = fetch(b, &in, body, progress, guard[0], &out, e);
+		rc = fetch(b, node, &in, body, progress, guard[0], &out, e);
 	for (int i = 0; i < 2; i++) {
 		fd_close(&body[i]);
 		fd_close(&progress[i]);

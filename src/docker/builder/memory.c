@@ -49,7 +49,7 @@ static int measure(struct build *b, struct headroom *h, struct err *e)
 	r.arena = ARENA_INIT;
 	failed =
 		api_view(&r, &t, e) ||
-		view_get(&t, a, key_make(a, KEY_ROOM, api_of(&r)->node_id), node_room_fields, &room,
+		view_get(&t, a, key_make(a, KEY_ROOM, build_node_id(&r)), node_room_fields, &room,
 	                 e) < 0 ||
 		view_get(&t, a, key_make(a, KEY_ACCOUNT, login), account_fields, &account, e) < 0 ||
 		(account.limits.memory &&

@@ -16,7 +16,7 @@
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
-static struct map held; /* exclusive caches in use; only builds on this node mount them */
+static struct map held; /* exclusive caches in use; only builds that this node drives mount them */
 
 static struct step_mount *add_input(struct run_mounts *all, enum step_mount_kind kind,
                                     const struct run_mount *m)
@@ -82,9 +82,9 @@ static void plan_cache(struct build *b, struct run_mounts *all, const struct run
 {
 	struct str id = build_source_path(b->a, m->id);
 	struct str identity =
-		arena_printf(b->a, "%.*s %.*s %u %u %u %.*s %.*s", STR_ARG(who(b->r)->login),
-	                     STR_ARG(api_of(b->r)->node_id), m->uid, m->gid, m->mode, STR_ARG(seed),
-	                     STR_ARG(id));
+		arena_printf(b->a, "%.*s %.*s%.*s %u %u %u %.*s %.*s", STR_ARG(who(b->r)->login),
+	                     STR_ARG(api_of(b->r)->node_id), STR_ARG(build_node(b->r)), m->uid,
+	                     m->gid, m->mode, STR_ARG(seed), STR_ARG(id));
 	struct mount_point *volume = &all->recorded.v[all->recorded.n++];
 
 	*volume = (struct mount_point){ .type = STR("volume"),
@@ -244,17 +244,19 @@ int run_mounts_provide(struct build *b, struct run_mounts *m, struct str contain
 	m->inputs.build = b->scratch;
 	m->inputs.container = container;
 	m->agents.n = m->agents.ids.n < STEP_SOCKETS_MAX ? m->agents.ids.n : STEP_SOCKETS_MAX;
-	rc = api_node(b->r, OP_BUILD_INPUTS, step_inputs_fields, &m->inputs, NULL, NULL, guard, 1,
-	              m->agents.listeners, &m->agents.n, NODE_TIMEOUT_MS, e);
+	m->inputs.is_driven = build_node(b->r).n;
+	rc = build_ask(b->r, OP_BUILD_INPUTS, step_inputs_fields, &m->inputs, NULL, NULL, guard, 1,
+	               m->agents.listeners, &m->agents.n, NODE_TIMEOUT_MS, e);
 	close(guard[0]);
 	return rc ? err_wrap(e, "mounts and secrets of the step")
-	          : agents_start(&m->agents, b->r, e);
+	          : agents_start(&m->agents, b->r, container, e);
 }
 
 void run_mounts_release(struct run_mounts *m)
 {
 	agents_stop(&m->agents);
 	fd_close(&m->guard);
+	agents_await(&m->agents);
 	if (!m->locked)
 		return;
 	LOCK_GUARD(&lock);

@@ -73,8 +73,11 @@ int build_remote_fetch(struct build *b, const struct remote *from, struct str na
 
 	if (from->is_git)
 		return build_git_fetch(b, from, root, e);
-	guard = build_fetch(b, from->url, false, &fetched, e);
-	d.fd = file = guard < 0 ? -1 : scratch_open(b->r, fetched.id, fetched.sources.v[0], e);
+	/* On this node, where it is a file with a size. */
+	guard = build_fetch(b, STR_NONE, from->url, false, &fetched, e);
+	d.fd = file =
+		guard < 0 ? -1
+			  : scratch_open_on(b->r, STR_NONE, fetched.id, fetched.sources.v[0], e);
 	if (file < 0)
 		return -1;
 	if (!name.n && !is_archive(file))

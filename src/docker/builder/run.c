@@ -59,7 +59,7 @@ static int create(struct run *run, struct err *e)
 	q.config.env = run->env;
 	/* Where the layers are made, for the next step needs them there. */
 	pairs_set(b->a, &q.config.labels, STR(LABEL_CONSTRAINTS),
-	          arena_printf(b->a, "[\"node==%.*s\"]", STR_ARG(api_of(b->r)->node_id)));
+	          arena_printf(b->a, "[\"node==%.*s\"]", STR_ARG(build_node_id(b->r))));
 	pairs_set(b->a, &q.config.labels, STR(LABEL_BUILD), b->scratch);
 	if (hold_add(b, b->scratch, e) || create_plan(b->a, &q, &image, &in, e))
 		return -1;
@@ -159,8 +159,8 @@ static int run_to_the_end(struct run *run, struct err *e)
 	auto_fd fd = -1;
 	size_t n = 1;
 
-	if (api_node(b->r, OP_ATTACH, stream_call_fields, &in, NULL, NULL, NULL, 0, &fd, &n,
-	             NODE_TIMEOUT_MS, e) ||
+	if (build_ask(b->r, OP_ATTACH, stream_call_fields, &in, NULL, NULL, NULL, 0, &fd, &n,
+	              NODE_TIMEOUT_MS, e) ||
 	    start(run, e) || pass_output(run, fd, e) || record_wait(b->r, c, has_exited, e) ||
 	    api_view(b->r, &t, e))
 		return -1;
@@ -184,9 +184,9 @@ int run_check_volumes(struct run *run, const struct pairs *volumes, struct err *
 		struct archive_stat found = { 0 };
 		struct err absent;
 
-		if (api_node(run->b->r, OP_ARCHIVE_STAT, archive_call_fields, &call,
-		             archive_stat_fields, &found, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS,
-		             &absent) == 0 &&
+		if (build_ask(run->b->r, OP_ARCHIVE_STAT, archive_call_fields, &call,
+		              archive_stat_fields, &found, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS,
+		              &absent) == 0 &&
 		    !(found.mode & GO_MODE_TYPE))
 			return err_set(e, ENOTDIR,
 			               "cannot mount volume over existing file, file exists %.*s; "

@@ -1,5 +1,6 @@
 #include "docker/builder/scratch.h"
 
+#include "docker/builder/node.h"
 #include "docker/builder/task.h"
 #include "docker/docker.h"
 #include "os/fd.h"
@@ -15,8 +16,8 @@ int scratch_new(struct req *r, struct str *id, struct err *e)
 
 	if (pipe2(guard, O_CLOEXEC))
 		return err_sys(e, "pipe");
-	if (api_node(r, OP_BUILD_OPEN, build_file_fields, &in, by_id_fields, &out, guard, 1, NULL,
-	             NULL, NODE_TIMEOUT_MS, e))
+	if (build_ask(r, OP_BUILD_OPEN, build_file_fields, &in, by_id_fields, &out, guard, 1, NULL,
+	              NULL, NODE_TIMEOUT_MS, e))
 		fd_close(&guard[1]);
 	close(guard[0]);
 	*id = out.id;
@@ -25,7 +26,7 @@ int scratch_new(struct req *r, struct str *id, struct err *e)
 
 /* The node answers when everything is unpacked, so the call waits in a thread of its own. */
 struct unpacking {
-	struct api *api;
+	struct req *r;
 	struct build_file in;
 	int tar, rc;
 	struct err err;
@@ -42,13 +43,14 @@ static void unpack(void *arg)
 		              .timeout_ms = -1 };
 	auto_arena a = ARENA_INIT;
 
-	u->rc = ipc_call(u->api->node, &a, &c, &u->err);
+	u->rc = build_node(u->r).n ? api_ask(u->r, &a, build_node(u->r), &c, &u->err)
+	                           : ipc_call(api_of(u->r)->node, &a, &c, &u->err);
 	close(u->tar); /* a node that refused leaves the writer with EPIPE */
 }
 
 int scratch_fill(struct req *r, struct str id, scratch_fill_fn *fill, void *ctx, struct err *e)
 {
-	struct unpacking u = { .api = api_of(r), .in = { .account = who(r)->login, .id = id } };
+	struct unpacking u = { .r = r, .in = { .account = who(r)->login, .id = id } };
 	pthread_t thread;
 	int tar[2], rc;
 
@@ -84,14 +86,19 @@ int scratch_fill_from_body(struct req *r, struct str id, struct err *e)
 
 int scratch_open(struct req *r, struct str id, struct str path, struct err *e)
 {
+	return scratch_open_on(r, build_node(r), id, path, e);
+}
+
+int scratch_open_on(struct req *r, struct str node, struct str id, struct str path, struct err *e)
+{
 	struct build_file in = { .account = who(r)->login, .id = id, .path = path };
 	size_t n = 1;
 	int fd = -1;
 
 	if (path.n > 4000 || str_has_nul(path))
 		return err_set(e, EINVAL, "the path of a file is too long");
-	if (api_node(r, OP_BUILD_FILE, build_file_fields, &in, NULL, NULL, NULL, 0, &fd, &n,
-	             NODE_TIMEOUT_MS, e))
+	if (api_on(r, node, OP_BUILD_FILE, build_file_fields, &in, NULL, NULL, NULL, 0, &fd, &n,
+	           NODE_TIMEOUT_MS, e))
 		return -1;
 	return n == 1 ? fd : err_set(e, EIO, "the node sent no file");
 }
@@ -100,13 +107,18 @@ int scratch_read(struct req *r, struct str id, struct str path, size_t max, stru
                  struct err *e)
 {
 	auto_fd fd = scratch_open(r, id, path, e);
-	ssize_t got;
-	char *p;
 
 	if (fd < 0)
 		return e->code == ENOENT || e->code == ENOTDIR ? 0 : -1;
-	p = arena_alloc(&r->arena, max + 1);
-	got = fd_read_full(fd, p, max + 1);
+	return scratch_take(r, fd, path, max, text, e);
+}
+
+int scratch_take(struct req *r, int fd, struct str path, size_t max, struct str *text,
+                 struct err *e)
+{
+	char *p = arena_alloc(&r->arena, max + 1);
+	ssize_t got = fd_read_full(fd, p, max + 1);
+
 	if (got < 0)
 		return err_set(e, EIO, "%.*s could not be read", STR_ARG(str_head(path, 200)));
 	if ((size_t)got > max)

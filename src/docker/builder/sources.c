@@ -316,8 +316,8 @@ static int digest_files(struct build *b, const struct build_source *from, struct
 	*digest = digest_recall(b->a, str_of(key));
 	if (digest->n)
 		return 0;
-	if (api_node(b->r, OP_BUILD_HASH, build_copy_fields, q, text_reply_fields, &out, NULL, 0,
-	             NULL, NULL, -1, e))
+	if (build_ask(b->r, OP_BUILD_HASH, build_copy_fields, q, text_reply_fields, &out, NULL, 0,
+	              NULL, NULL, -1, e))
 		return -1;
 	*digest = out.text;
 	digest_remember(str_of(key), out.text);

@@ -100,9 +100,7 @@ struct pull_call build_commit_call(struct build *b, struct str created_by, struc
 
 int build_commit(struct build *b, const struct pull_call *call, struct err *e)
 {
-	struct str id;
-
-	return image_job(b->r, OP_COMMIT, call, &id, e) || build_next(b, id, e) ? -1 : 0;
+	return build_make(b, OP_COMMIT, pull_call_fields, call, call, e);
 }
 
 /* As Docker's classic builder does; BuildKit leaves that to the first start. The container has no volumes, which would hide the files. */
@@ -180,7 +178,7 @@ int build_image(struct build *b, struct str ref, bool pull, struct image *out, s
 		return -1;
 	view_end(&t);
 	*out = img;
-	return hold_add(b, img.id, e) ?: image_here(b->r, img.id, e);
+	return hold_add(b, img.id, e) ?: build_image_here(b->r, img.id, e);
 }
 
 /* --- FROM --------------------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
  * thread serves all connections of a step in turn. */
 #include "docker/buildkit/session.h"
 
+#include "docker/builder/node.h"
 #include "docker/builder/task.h"
 #include "os/fd.h"
 
@@ -52,11 +53,62 @@ static bool exchange(int fd, struct grpc_call *c)
 	return send(fd, response.p, response.n, MSG_NOSIGNAL) == (ssize_t)response.n;
 }
 
+/* A listener on another node stays there. A socket pair stands in for it, which carries the
+ * numbers of the descriptors that this thread gets from there. It ends with the step. */
+static void fetch_connections(void *arg)
+{
+	struct far_listener *l = arg;
+
+	for (;;) {
+		auto_arena a = ARENA_INIT;
+		int fd = -1;
+		struct ipc_call c = { .op = OP_BUILD_ACCEPT,
+			              .in_fields = step_socket_fields,
+			              .in = &l->socket,
+			              .out_fds = &fd,
+			              .out_fds_max = 1,
+			              .timeout_ms = -1 };
+
+		if (api_ask(l->r, &a, build_node(l->r), &c, &(struct err){ 0 }) || fd < 0)
+			break;
+		if (send(l->to, &fd, sizeof(fd), MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+			close(fd);
+	}
+}
+
+static int next_connection(struct agents *a, size_t i)
+{
+	int fd;
+
+	if (!a->nfar)
+		return accept4(a->listeners[i], NULL, NULL, SOCK_CLOEXEC);
+	return recv(a->listeners[i], &fd, sizeof(fd), MSG_DONTWAIT) == sizeof(fd) ? fd : -1;
+}
+
+static int stand_in(struct agents *a, struct req *r, struct str container, struct err *e)
+{
+	struct far_listener *l = &a->far[a->n];
+	int pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
+		return err_sys(e, "socketpair");
+	*l = (struct far_listener){ .r = r,
+		                    .socket = { container, (uint32_t)a->n },
+		                    .to = pair[1] };
+	a->listeners[a->n++] = pair[0];
+	if (task_thread(&l->thread, r, fetch_connections, l, e)) {
+		close(pair[1]);
+		return -1;
+	}
+	a->nfar++;
+	return 0;
+}
+
 static int connect_agent(struct agents *a, size_t i, struct grpc_call **call)
 {
 	const struct timeval patience = { .tv_sec = 10 };
 	struct pair id = { STR("buildkit.ssh.id"), a->ids.v[i] };
-	int fd = accept4(a->listeners[i], NULL, NULL, SOCK_CLOEXEC);
+	int fd = next_connection(a, i);
 
 	if (fd < 0)
 		return -1;
@@ -104,8 +156,11 @@ static void forward(void *arg)
 	}
 }
 
-int agents_start(struct agents *a, struct req *r, struct err *e)
+int agents_start(struct agents *a, struct req *r, struct str container, struct err *e)
 {
+	while (build_node(r).n && a->n < a->ids.n && a->n < STEP_SOCKETS_MAX)
+		if (stand_in(a, r, container, e))
+			return -1;
 	if (a->n && task_thread(&a->thread, r, forward, a, e))
 		return -1;
 	a->started = a->n;
@@ -118,6 +173,19 @@ void agents_stop(struct agents *a)
 		shutdown(a->listeners[0], SHUT_RDWR);
 		pthread_join(a->thread, NULL);
 	}
+	for (size_t i = 0; i < a->nfar; i++) {
+		shutdown(a->listeners[i], SHUT_RDWR);
+		for (int fd; (fd = next_connection(a, i)) >= 0;)
+			close(fd);
+	}
 	while (a->n)
 		close(a->listeners[--a->n]);
+}
+
+void agents_await(struct agents *a)
+{
+	while (a->nfar) {
+		pthread_join(a->far[--a->nfar].thread, NULL);
+		close(a->far[a->nfar].to);
+	}
 }

@@ -6,6 +6,7 @@
 #include "base/fd.h"
 #include "base/map_values.h"
 #include "base/rand.h"
+#include "docker/builder/node.h"
 #include "docker/builder/scratch.h"
 
 #include <poll.h>
@@ -272,8 +273,9 @@ struct context_cache *context_cache_get(struct req *r, struct session *s, struct
 	m->guard = -1;
 	m->account = arena_str(&m->arena, account_of(r));
 	m->name = grpc_escape(&m->arena, str_head(name, 100));
-	m->key = arena_printf(&m->arena, "%.*s\n%.*s\n%.*s\n%.*s", STR_ARG(who(r)->key),
-	                      STR_ARG(s->shared_key), STR_ARG(name), STR_ARG(selection));
+	m->key = arena_printf(&m->arena, "%.*s%.*s\n%.*s\n%.*s\n%.*s", STR_ARG(build_node(r)),
+	                      STR_ARG(who(r)->key), STR_ARG(s->shared_key), STR_ARG(name),
+	                      STR_ARG(selection));
 	old = take_idle(m);
 	u.files = &m->files;
 	failed = filesync_list(c, &m->arena, &m->files, e) || update(r, m, old, &u, e);

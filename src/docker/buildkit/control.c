@@ -35,11 +35,12 @@ struct job {
 	struct arena arena;
 	struct str id, session, result;
 	struct str holder; /* as in struct build */
+	struct str node;   /* docker/builder/node.h */
 	struct err error;  /* that the client returned */
 	struct build_status status;
 	struct source_files files;
 	size_t users;
-	bool inline_cache, offers_policy, has_holder; /* set before `begun` */
+	bool inline_cache, offers_policy, has_holder, has_node; /* set before `begun` */
 	bool begun, returned, ended, watched;
 };
 
@@ -118,6 +119,7 @@ static int job_await(struct call *c, const bool *flag, struct err *e)
 
 static struct build build_of(struct call *c)
 {
+	build_node_set(&c->task.r, c->job->node);
 	return (struct build){ .r = &c->task.r,
 		               .a = &c->task.r.arena,
 		               .guard = -1,
@@ -257,6 +259,9 @@ static int solve_and_export(struct call *c, struct solve_request *q, struct err 
 			job_set(c, &c->job->inline_cache, NULL, STR_NONE, NULL);
 	if (q->policy_session.n)
 		job_set(c, &c->job->offers_policy, NULL, STR_NONE, NULL);
+	if (build_node_choose(&c->task.r, e))
+		return -1;
+	job_set(c, &c->job->has_node, &c->job->node, build_node(&c->task.r), NULL);
 	guard = scratch_new(&c->task.r, &holder, e);
 	if (guard < 0)
 		return -1;

@@ -59,6 +59,22 @@ static bool normalize(struct tar_entry *t)
 	return t->name.n && !str_is(t->name, ".");
 }
 
+/* Returns the descriptor of the archive. */
+static int export_begin(struct req *r, const struct build_copy *q, struct err *e)
+{
+	int tar[2];
+
+	if (build_node(r).n)
+		return build_ask_stream(r, OP_BUILD_EXPORT, build_copy_fields, q, e);
+	if (fd_pipe_wide(tar, e))
+		return -1;
+	if (api_node(r, OP_BUILD_EXPORT, build_copy_fields, q, NULL, NULL, &tar[1], 1, NULL, NULL,
+	             -1, e))
+		fd_close(&tar[0]);
+	close(tar[1]);
+	return tar[0];
+}
+
 static int walk_image(struct sending *s, visit_fn *visit, struct err *e)
 {
 	struct req *r = s->b->r;
@@ -68,14 +84,10 @@ static int walk_image(struct sending *s, visit_fn *visit, struct err *e)
 	auto_fd guard = scratch_new(r, &q.id, e);
 	struct walk w = { 0 };
 	struct tar_entry t;
-	int tar[2], rc;
+	int rc = 0;
 
-	if (guard < 0 || fd_pipe_wide(tar, e))
+	if (guard < 0 || (w.fd = export_begin(r, &q, e)) < 0)
 		return -1;
-	rc = api_node(r, OP_BUILD_EXPORT, build_copy_fields, &q, NULL, NULL, &tar[1], 1, NULL, NULL,
-	              -1, e);
-	close(tar[1]);
-	w.fd = tar[0];
 	w.reader = tar_reader_new((struct source){ walk_read, &w }, &(struct tar_limits){ 0 });
 	while (rc == 0 && (rc = tar_next(w.reader, &t, e)) > 0)
 		rc = normalize(&t) ? visit(s, w.reader, &t, e) : 0;

@@ -82,8 +82,9 @@ static int open_file(struct build *b, struct source_files *f, const struct file_
 	return fd;
 }
 
-static int send_data(struct build *b, struct grpc_call *c, int fd, const struct file_request *q,
-                     int64_t size, struct err *e)
+/* From `whole`, if the file has been read already. */
+static int send_data(struct build *b, struct grpc_call *c, int fd, struct str whole,
+                     const struct file_request *q, int64_t size, struct err *e)
 {
 	int64_t left = q->range.offset >= 0 && q->range.offset < size ? size - q->range.offset : 0;
 	size_t n = (size_t)(q->range.length > 0 && q->range.length < left ? q->range.length : left);
@@ -92,6 +93,9 @@ static int send_data(struct build *b, struct grpc_call *c, int fd, const struct 
 	if (n > READ_MAX)
 		return err_set(e, EFBIG, "%.*s is larger than %d bytes",
 		               STR_ARG(str_head(q->path, 200)), READ_MAX);
+	if (n && whole.n)
+		return grpc_send(c, proto_string_fields,
+		                 &(struct str){ whole.p + q->range.offset, n }, e);
 	p = arena_alloc(b->a, n + 1);
 	if (n && pread(fd, p, n, q->range.offset) != (ssize_t)n)
 		return err_set(e, EIO, "%.*s could not be read", STR_ARG(str_head(q->path, 200)));
@@ -104,14 +108,20 @@ int files_serve(struct build *b, struct source_files *f, struct grpc_call *c, bo
 	auto_buf reply = BUF_INIT(GRPC_MESSAGE_MAX);
 	struct file_request q = { 0 };
 	auto_fd fd = grpc_recv_one(c, b->a, request_fields, &q, e) ? -1 : open_file(b, f, &q, e);
+	struct str whole = STR_NONE;
 	struct stat st;
 
 	if (fd < 0)
 		return -1;
 	if (fstat(fd, &st))
 		return err_sys(e, "stat");
+	if (S_ISSOCK(st.st_mode)) { /* from another node */
+		if (scratch_take(b->r, fd, q.path, READ_MAX, &whole, e) < 0)
+			return -1;
+		st = (struct stat){ .st_mode = 0644, .st_size = (off_t)whole.n };
+	}
 	if (read)
-		return send_data(b, c, fd, &q, st.st_size, e);
+		return send_data(b, c, fd, whole, &q, st.st_size, e);
 	proto_embed(&reply, 1, stat_fields,
 	            &(struct file_stat){
 			    .path = q.path, .mode = st.st_mode & 0777, .size = st.st_size });

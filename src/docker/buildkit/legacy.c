@@ -66,8 +66,10 @@ static int upload(struct req *r, struct str key, struct err *e)
 	while (!(l = map_get(&builds, key)) &&
 	       cond_wait_ms(&changed, &lock, until - clock_mono_ms()))
 		;
-	if (l && !l->uploaded)
+	if (l && !l->uploaded) {
 		root = arena_str(&r->arena, l->b.scratch);
+		build_node_set(r, build_node(l->b.r));
+	}
 	pthread_mutex_unlock(&lock);
 	if (!root.n)
 		return err_set(e, ENOENT, "no build waits for this context");

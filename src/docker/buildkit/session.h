@@ -43,8 +43,16 @@ struct agents {
 	size_t n;
 	pthread_t thread;
 	bool started;
+	struct far_listener {
+		struct req *r;
+		struct step_socket socket;
+		int to;
+		pthread_t thread;
+	} far[STEP_SOCKETS_MAX]; /* if the step is on another node */
+	size_t nfar;
 };
-int agents_start(struct agents *a, struct req *r, struct err *e);
-void agents_stop(struct agents *a); /* also if they were not started */
+int agents_start(struct agents *a, struct req *r, struct str container, struct err *e);
+void agents_stop(struct agents *a);  /* also if they were not started */
+void agents_await(struct agents *a); /* after that, and once the node knows that the step is over */
 
 #endif

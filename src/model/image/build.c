@@ -22,5 +22,12 @@ const struct field step_inputs_fields[] = {
 	FIELD(6, step_inputs, has_mounts, "has_mounts", 0),
 	FIELD(7, step_inputs, memory, "memory", 0),
 	FIELD(8, step_inputs, all_cpus, "all_cpus", 0),
+	FIELD(20, step_inputs, is_driven, "is_driven", 0),
+	FIELD_END,
+};
+
+const struct field step_socket_fields[] = {
+	FIELD(1, step_socket, container, "container", 0),
+	FIELD(2, step_socket, number, "number", 0),
 	FIELD_END,
 };

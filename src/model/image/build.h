@@ -49,8 +49,15 @@ struct step_inputs {
 	struct strs env; /* NAME=secret */
 	bool has_mounts; /* also if all of them are in the record */
 	int64_t memory;  /* bytes, in place of its package's; 0: the package's */
+	bool is_driven;  /* by another node, which gets connections in place of listening sockets */
 	bool all_cpus;   /* no CPU quota; its weight stays */
 };
 extern const struct field step_inputs_fields[];
+
+struct step_socket {
+	struct str container;
+	uint32_t number; /* among its mounts of the kind STEP_SOCKET */
+};
+extern const struct field step_socket_fields[];
 
 #endif

@@ -14,6 +14,8 @@ const struct field commit_permit_fields[] = {
 	FIELD(1, commit_permit, container, "container", 0),
 	FIELD(2, commit_permit, ref, "ref", 0),
 	FIELD(3, commit_permit, expires, "expires", 0),
+	FIELD(4, commit_permit, node, "node", 0),
+	FIELD(5, commit_permit, step, "step", 0),
 	FIELD_END,
 };
 

@@ -46,9 +46,13 @@ struct node_kind_change {
 };
 extern const struct field node_kind_change_fields[];
 
-/* A client has asked for a commit of this container, so its worker may record one image. */
+#define WORKER_REFUSED "this node is a worker, and may not send this"
+
+/* A client has asked for a commit of this container, or a build for one step, so the worker may
+ * record one image. */
 struct commit_permit {
 	struct str container, ref;
+	struct str node, step; /* of a build, whose step may have no container */
 	struct field_time expires;
 };
 extern const struct field commit_permit_fields[];

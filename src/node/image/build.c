@@ -323,7 +323,7 @@ struct copying {
 	struct pull_call  call;
 	struct ipc_token *token;
 	struct loop_watch watch;                      /* the child's report */
-	int               layer, progress;            /* of a copy; -1 for a hash */
+	int               layer, progress;            /* of a copy; -1 for a hash. Without `progress` the layer is the answer */
 };
 
 static void copying_free(struct copying *c)
@@ -345,18 +345,21 @@ static void copied(struct loop_watch *w, uint32_t events)
 	(void)events;
 	loop_remove(&c->n->loop, w);
 	rc |= worker_done(&c->worker, &e);
-	if (rc == 0 && c->layer >= 0)
+	if (rc == 0 && c->progress >= 0)
 		rc = images_commit(c->n, &c->call, c->layer, c->progress, &e);
 	if (rc)
 		ipc_token_fail(c->token, &e);
 	else
-		ipc_token_reply(c->token, c->layer < 0 ? text_reply_fields : NULL, &out, NULL, 0);
+		ipc_token_reply(c->token, c->layer < 0 ? text_reply_fields : NULL, &out, &c->layer, c->layer >= 0 && c->progress < 0);
 	if (!c->own.n)
 		close(w->fd);
 	else if (root_guard(c->n, c->own, w->fd, &ignored))
 		log_failed("files of a build stay until the next start", &ignored);
 	copying_free(c);
 }
+
+/* To another node. The bytes of a descriptor that it had sent could hold up the answer, which it waits for before it reads them. */
+#define EXPORT_AS_ANSWER (-2)
 
 static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, int export, struct err *e)
 {
@@ -367,7 +370,7 @@ static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, int e
 
 	if (may_work(n, q->account, e) || files_of(r, q, &f, e) || (copy && build_root_new(&n->rt, r->arena, &f.own, e)))
 		return -1;
-	rc = copy ? fd_pipe_wide(fds, e) || build_copy(&n->rt, &f, fds[1], &report, &pidfd, e) :
+	rc = copy || export == EXPORT_AS_ANSWER ? fd_pipe_wide(fds, e) || build_copy(&n->rt, &f, fds[1], &report, &pidfd, e) :
 	     export >= 0 ? build_copy(&n->rt, &f, export, &report, &pidfd, e) : build_hash(&n->rt, &f, &report, &pidfd, e);
 	fd_close(&fds[1]);
 	if (rc) {
@@ -403,5 +406,5 @@ int op_build_export(struct ipc_req *r, void *in, struct err *e)
 {
 	auto_fd out = ipc_msg_take(r->msg, 0);
 
-	return out < 0 ? err_set(e, EBADMSG, "an export without its descriptor") : begin(r, in, false, out, e);
+	return begin(r, in, false, out < 0 ? EXPORT_AS_ANSWER : out, e);
 }

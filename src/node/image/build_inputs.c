@@ -1,6 +1,7 @@
 /* Keeps the mounts and secrets of a RUN step in memory until the builder closes its guard. */
 #include "node/image/parts.h"
 
+#include "base/fd.h"
 #include "codec/crypto/privkey.h"
 #include "codec/rec.h"
 #include "image/change.h"
@@ -9,9 +10,11 @@
 #include "runtime/build.h"
 
 #include <errno.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
-#define NODE_GIT "/usr/bin/git"
+#define NODE_GIT  "/usr/bin/git"
+#define STEP_OVER "the step is over"
 
 /* What git, ssh and a shell need. /usr/local and the rest of /etc may hold the operator's own. */
 static const char *const git_paths[] = {
@@ -20,15 +23,61 @@ static const char *const git_paths[] = {
 	NULL,
 };
 
+struct sockets {
+	int fds[STEP_SOCKETS_MAX];
+	size_t n;
+};
+
+/* Watched only while the node that drives the build waits for a connection. */
+struct listening {
+	struct loop *loop;
+	struct loop_watch watch;
+	struct ipc_token *token;
+};
+
 struct step {
 	struct node_role *n;
 	struct arena arena;
 	struct runtime_spec extra; /* id, account, and what build_inputs_add() takes */
 	bool all_cpus;
 	struct loop_watch guard;
+	struct listening sockets[STEP_SOCKETS_MAX];
+	size_t nsockets;
 };
 
 static struct map steps; /* by container id */
+
+static void accept_end(struct listening *l, int fd)
+{
+	loop_remove(l->loop, &l->watch);
+	if (fd < 0)
+		ipc_token_fail(l->token, &(struct err){ .code = ECANCELED, .msg = STEP_OVER });
+	else
+		ipc_token_reply(l->token, NULL, NULL, &fd, 1);
+	l->token = NULL;
+}
+
+static void connected(struct loop_watch *w, uint32_t events)
+{
+	auto_fd fd = accept4(w->fd, NULL, NULL, SOCK_CLOEXEC);
+
+	(void)events;
+	accept_end(list_entry(w, struct listening, watch), fd);
+}
+
+int op_build_accept(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct step_socket *q = in;
+	struct step *step = map_get(&steps, q->container);
+	struct listening *l = step && q->number < step->nsockets ? &step->sockets[q->number] : NULL;
+
+	if (!l || l->token)
+		return err_set(e, ECANCELED, STEP_OVER);
+	if (loop_add(l->loop, &l->watch, EPOLLIN, e))
+		return -1;
+	l->token = ipc_defer(r);
+	return 0;
+}
 
 static void step_free(struct step *step)
 {
@@ -38,6 +87,11 @@ static void step_free(struct step *step)
 		secret_wipe((char *)extra->mounts.v[i].data.p, extra->mounts.v[i].data.n);
 	for (size_t i = 0; i < extra->env.n; i++)
 		secret_wipe((char *)extra->env.v[i].p, extra->env.v[i].n);
+	for (struct listening *l = step->sockets; l < step->sockets + step->nsockets; l++) {
+		if (l->token)
+			accept_end(l, -1);
+		close(l->watch.fd);
+	}
 	close(step->guard.fd);
 	arena_release(&step->arena);
 	free(step);
@@ -53,13 +107,20 @@ static void step_over(struct loop_watch *w, uint32_t events)
 	step_free(step);
 }
 
-static int step_keep(struct ipc_req *r, const struct runtime_spec *extra, bool all_cpus,
-                     struct err *e)
+/* Takes the sockets of a step that another node drives. */
+static int step_keep(struct ipc_req *r, const struct runtime_spec *extra,
+                     const struct step_inputs *q, struct sockets *sockets, struct err *e)
 {
 	struct step *step = or_die(calloc(1, sizeof(*step)));
 
 	step->n = r->ctx;
-	step->all_cpus = all_cpus;
+	step->all_cpus = q->all_cpus;
+	for (size_t i = 0; q->is_driven && i < sockets->n; i++)
+		step->sockets[step->nsockets++] =
+			(struct listening){ .loop = &step->n->loop,
+			                    .watch = { .fd = sockets->fds[i],
+			                               .ready = connected } };
+	sockets->n -= step->nsockets;
 	step->guard = (struct loop_watch){ .fd = ipc_msg_take(r->msg, 0), .ready = step_over };
 	rec_copy(&step->arena, runtime_spec_fields, &step->extra, extra);
 	if (loop_add(&step->n->loop, &step->guard, EPOLLIN, e)) {
@@ -69,11 +130,6 @@ static int step_keep(struct ipc_req *r, const struct runtime_spec *extra, bool a
 	map_put(&steps, extra->id, step);
 	return 0;
 }
-
-struct sockets {
-	int fds[STEP_SOCKETS_MAX];
-	size_t n;
-};
 
 static int mount_of(struct ipc_req *r, const struct step_inputs *q, const struct step_mount *m,
                     struct runtime_mount *out, struct sockets *sockets, struct err *e)
@@ -162,7 +218,7 @@ int op_build_inputs(struct ipc_req *r, void *in, struct err *e)
 		             : mount_of(r, q, &q->mounts.v[i], one_more(r->arena, &extra.mounts),
 		                        &sockets, e);
 	if (rc == 0)
-		rc = step_keep(r, &extra, q->all_cpus, e)
+		rc = step_keep(r, &extra, q, &sockets, e)
 		             ? -1
 		             : ipc_reply(r, NULL, NULL, sockets.fds, sockets.n);
 	while (sockets.n)

@@ -361,7 +361,8 @@ int op_import(struct ipc_req *r, void *in, struct err *e)
 	return start(r, IMAGE_IMPORT, in, passed(r, 0), passed(r, 1), e);
 }
 
-/* The container's changes flow from a child that reads them to the pull process, which makes a layer of them. */
+/* The container's changes flow from a child that reads them to the pull process, which makes a layer of them. For a build that another
+ * node drives, they may also be the answer (to a call without descriptors), and come to that node as a second descriptor. */
 int op_commit(struct ipc_req *r, void *in, struct err *e)
 {
 	struct pull_call *call = in;
@@ -370,15 +371,15 @@ int op_commit(struct ipc_req *r, void *in, struct err *e)
 	struct runtime_spec s;
 	pid_t init, child;
 
-	if (!call->container.n)
-		return start(r, IMAGE_COMMIT, call, -1, progress, e);
+	if (!call->container.n || passed(r, 1) >= 0)
+		return start(r, IMAGE_COMMIT, call, passed(r, 1), progress, e);
 	if (node_files_of(r, call->account, call->container, &s, &init, e))
 		return -1;
 	if (pipe2(fds, O_CLOEXEC))
 		return err_sys(e, "pipe");
 	s.generalize = call->generalize;
 	rc = thaw_reader_begin(paused, e) || archive_diff(&((struct node_role *)r->ctx)->rt, &s, init, fds[1], &child, e) ||
-	     start(r, IMAGE_COMMIT, call, fds[0], progress, e);
+	     (progress < 0 ? ipc_reply(r, NULL, NULL, fds, 1) : start(r, IMAGE_COMMIT, call, fds[0], progress, e));
 	if (rc)
 		thaw_reader_end(paused);
 	close(fds[0]);

@@ -11,6 +11,7 @@
 int op_build_hold(struct ipc_req *r, void *in, struct err *e);
 int op_build_holds(struct ipc_req *r, void *in, struct err *e);
 int op_build_inputs(struct ipc_req *r, void *in, struct err *e);
+int op_build_accept(struct ipc_req *r, void *in, struct err *e);
 int op_build_export(struct ipc_req *r, void *in, struct err *e);
 
 /* Adds what OP_BUILD_INPUTS brought for this container, if anything, as a copy in `a`. */

@@ -3,6 +3,7 @@
 #include "store/cmd/object.h"
 
 #include "codec/rec.h"
+#include "model/node/group.h"
 #include "model/object/job.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@
 struct progress {
 	struct command_env *c;
 	struct job job;
-	struct nodes nodes; /* those that take new work */
+	struct nodes nodes; /* those that take new work of the account */
 };
 
 static struct str item_key(struct progress *p, const char *list, int64_t number)
@@ -32,12 +33,14 @@ static int item_put(struct progress *p, const char *list, const struct job_item 
 
 static int nodes_load(struct progress *p, struct err *e)
 {
+	struct account owner = { 0 };
 	struct nodes all = { 0 };
 
-	if (nodes_list(p->c, &all, e))
+	if (nodes_list(p->c, &all, e) || account_get(p->c, p->job.account, &owner, e) < 0)
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
-		if (!str_is(all.v[i].state, "lost") && !node_is_leaving(&all.v[i]))
+		if (!str_is(all.v[i].state, "lost") && !node_is_leaving(&all.v[i]) &&
+		    group_takes(&all.v[i], &owner))
 			ARENA_APPEND(p->c->a, &p->nodes, all.v[i]);
 	if (!p->nodes.n)
 		ARENA_APPEND(p->c->a, &p->nodes, (struct node){ .id = p->job.home });

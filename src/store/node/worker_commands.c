@@ -103,11 +103,13 @@ static int own_metadata(struct command_env *c, void *in, struct err *e)
 COMMAND(cmd_commit_permit)
 {
 	struct commit_permit *q = in;
-	struct container ct = { 0 };
+	struct container ct = { .node = q->node };
 	struct strs keys;
 	struct str order;
 
-	if (container_load(c, q->container, &ct, e) ||
+	if (q->node.n && !is_worker(c, q->node))
+		return 0;
+	if ((!q->node.n && container_load(c, q->container, &ct, e)) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_COMMIT_PERMIT, ct.node, c->account), SIZE_MAX,
 	             &keys, e))
 		return -1;
@@ -138,13 +140,14 @@ static int permitted_commit(struct command_env *c, void *in, struct err *e)
 	if (!str_is(q->action, "commit") || q->refs.n > 1 ||
 	    txn_has(c->t, key_make(c->a, KEY_IMAGE, c->account, q->image.id)))
 		return 0;
-	q->image.step = STR_NONE; /* builds would take it from their cache */
+	if (ref.n)
+		q->image.step = STR_NONE; /* builds would take it from their cache */
 	/* A commit has neither, and a node would lend out the files that they name. */
 	q->image.manifest = STR_NONE;
 	q->image.packed.n = 0;
 	while (SCAN_NEXT(&s, &p))
 		if ((!q->container.n || str_eq(p.container, q->container)) && str_eq(p.ref, ref) &&
-		    p.expires.ns >= c->now_ns) {
+		    str_eq(p.step, q->image.step) && p.expires.ns >= c->now_ns) {
 			int own = worker_image_is_own(c, &q->image, e);
 
 			return own == 1 && txn_del(c->t, s.key, e) ? -1 : own;
@@ -385,8 +388,6 @@ int worker_command_check(struct command_env *c, const struct command_def *d, voi
 		if (rules[i].cmd == d->cmd)
 			allowed = rules[i].allows(c, in, e);
 	if (allowed == 0)
-		return err_set(e, EPERM,
-		               "this node is a worker, and may not send this %s; ask a manager",
-		               command_name(d->cmd));
+		return err_set(e, EPERM, WORKER_REFUSED " %s; ask a manager", command_name(d->cmd));
 	return allowed < 0 ? -1 : 0;
 }

@@ -89,6 +89,18 @@ static bool keeps_copy(const struct check *k, struct str account, struct str ima
 	       copies_keeps(all.v, all.n, &owner, image, STR_NONE, k->worker);
 }
 
+/* A build may ask for any image of its account. */
+static bool builds_for(const struct check *k, struct str account)
+{
+	struct account owner = { 0 };
+	struct node self = { 0 };
+
+	return view_count(k->t, STR(KEY_GROUPS)) &&
+	       get(k, KEY_ACCOUNT, account, STR_NONE, account_fields, &owner) &&
+	       get(k, KEY_NODE, k->worker, STR_NONE, node_fields, &self) &&
+	       group_takes(&self, &owner);
+}
+
 static bool is_vmm(const struct check *k, struct str account, struct str image)
 {
 	struct image_tag tag = { 0 };
@@ -105,7 +117,7 @@ static bool needs_image(const struct check *k, const void *in)
 
 	return image.n && q->account.n &&
 	       (keeps_copy(k, q->account, image) || runs_image(k, q->account, image) ||
-	        is_vmm(k, q->account, image) ||
+	        is_vmm(k, q->account, image) || builds_for(k, q->account) ||
 	        moves_image(k, STR_NONE, k->worker, q->account, image));
 }
 

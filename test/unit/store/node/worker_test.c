@@ -249,6 +249,38 @@ TEST(it_records_only_the_image_that_a_client_has_committed)
 	fixture_close(&f);
 }
 
+static int put_step(const char *id, const char *step)
+{
+	return RUN(
+		&f, CMD_IMAGE_PUT, image_put,
+		{ .image = { .id = str_of(id), .step = str_of(step) }, .action = STR("commit") });
+}
+
+TEST(it_records_only_the_step_that_a_build_has_asked_for)
+{
+	struct image made = { 0 };
+
+	begin();
+	REJECTED(
+		RUN(&f, CMD_COMMIT_PERMIT, commit_permit, { .node = WORKER, .step = STR("copy") }));
+	f.node = STR("node1");
+	REQUIRE_OK(RUN(&f, CMD_COMMIT_PERMIT, commit_permit, { .container = own.id }), f.e);
+	f.node = WORKER;
+	REJECTED(put_step("sha256:new", "copy"));
+	f.node = STR("node1");
+	REQUIRE_OK(
+		RUN(&f, CMD_COMMIT_PERMIT, commit_permit, { .node = WORKER, .step = STR("copy") }),
+		f.e);
+	f.node = WORKER;
+	REJECTED(put_step("sha256:new", "another"));
+	REJECTED(commit("sha256:new", "app:1"));
+	CHECK_OK(put_step("sha256:new", "copy"), f.e);
+	CHECK(fixture_get(&f, alices("i", STR("sha256:new")), image_fields, &made) &&
+	      str_is(made.step, "copy"));
+	REJECTED(put_step("sha256:again", "copy"));
+	fixture_close(&f);
+}
+
 static int put_image(const char *action, const char *id, const char *layer, const char *blob)
 {
 	struct str layers[] = { STR("sha256:base"), str_of(layer) };
