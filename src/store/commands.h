@@ -26,6 +26,7 @@ struct command_env {
 	const struct user_command *caller;            /* that user and the request, for the gate; else NULL */
 	struct str    operation_of;                   /* the project whose operation has sent it (model/project/operation.h); else empty */
 	bool          nested;                         /* it runs within a command, at whose end the gate judges both */
+	struct str    returns_to;                     /* while a volume returns to files on this node, which its account may be leaving */
 	const struct task_placement *placement;       /* while a task's container is created (store/service/task.h) */
 };
 

@@ -155,9 +155,10 @@ static struct str obstacle_of(struct arena *a, const struct group_survey *s, con
 		                    STR_ARG(it->node->name));
 	if (it->kind == STRAY_REMOVED)
 		return arena_printf(a,
-		                    "account %.*s can undelete volumes from node %.*s until their "
-		                    "time is over; `triton volume purge` deletes them sooner",
-		                    STR_ARG(it->owner->login), STR_ARG(it->node->name));
+		                    "node %.*s keeps a removed volume until its time is over, or "
+		                    "until `triton volume purge %.*s --account %.*s`",
+		                    STR_ARG(it->node->name), STR_ARG(it->name),
+		                    STR_ARG(it->owner->login));
 	if (node_is_lost(it->node))
 		return arena_printf(a, "node %.*s is lost", STR_ARG(it->node->name));
 	if (it->kind <= STRAY_VOLUME && !group_survey_has_taker(s, it->owner))
@@ -208,7 +209,7 @@ static int plan_make(struct req *r, struct group_change *q, bool of_node, struct
 	if (group_survey_finish(&t, &r->arena, &s, e))
 		return -1;
 	strays_report(&r->arena, &s, n, owner, out);
-	out->no_node = owner && !group_survey_has_taker(&s, owner);
+	out->of_operator = owner && owner->operator_;
 	return 0;
 }
 

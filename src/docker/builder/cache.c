@@ -175,7 +175,7 @@ static int missed(struct build *b, struct err *e)
 
 int build_cached(struct build *b, struct str created_by, struct str what, struct str *step, struct err *e)
 {
-	const struct image *source;
+	const struct image *source = NULL;
 	struct str id = STR_NONE, shared = step_of(b, created_by, what), user = api_confinement(b->r);
 	struct str own = user.n ? inline_digest(b->a, user, shared) : shared;
 	bool is_run = what.n;
@@ -203,5 +203,5 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 	if (!found)
 		return missed(b, e);
 	b->vertex.cached = true;
-	return build_say(b, e, " ---> Using cache\n") || build_next(b, id, e) || build_image_here(b->r, id, e) ? -1 : 1;
+	return build_say(b, e, " ---> Using cache\n") || build_next(b, id, e) || (source && build_image_here(b->r, id, e)) ? -1 : 1;
 }

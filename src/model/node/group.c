@@ -22,7 +22,7 @@ const struct field regrouping_fields[] = {
 	FIELD(8, regrouping, moves, "moves", 0),
 	FIELD(9, regrouping, copies, "copies", 0),
 	FIELD(10, regrouping, obstacles, "obstacles", 0),
-	FIELD(11, regrouping, no_node, "no_node", 0),
+	FIELD(11, regrouping, of_operator, "of_operator", 0),
 	FIELD_END,
 };
 

@@ -102,7 +102,7 @@ struct regrouping {
 	int64_t moves,
 		copies; /* migrations that run, and copies of objects and images that are due */
 	struct strs obstacles;
-	bool no_node; /* takes the account's work */
+	bool of_operator;
 };
 extern const struct field regrouping_fields[];
 

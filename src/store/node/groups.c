@@ -4,6 +4,7 @@
 #include "model/object/object.h"
 #include "store/cmd.h"
 #include "store/record.h"
+#include "store/service/task.h"
 
 int group_admit(struct command_env *c, struct str *group, struct err *e)
 {
@@ -56,6 +57,17 @@ int node_regroup(struct command_env *c, struct node *n, struct str group, struct
 	                                                        : node_event(c, n, "update", e);
 }
 
+static int services_wake(struct command_env *c, struct str login, struct err *e)
+{
+	auto_scan all = scan_copies(c, key_prefix(c->a, KEY_SERVICE, login), service_fields, e);
+	struct service s;
+
+	while (SCAN_NEXT(&all, &s))
+		if (service_due(c, login, s.id, c->now_ns, e))
+			return -1;
+	return all.rc;
+}
+
 int account_regroup(struct command_env *c, struct account *a, struct str group, struct str former,
                     struct err *e)
 {
@@ -74,6 +86,8 @@ int account_regroup(struct command_env *c, struct account *a, struct str group, 
 	for (const struct str *it = names; it < names + 4; it++)
 		if (it->n && group_has(*it, &was) != group_has(*it, a) && sights_renew(c, *it, e))
 			return -1;
+	if (former.n && services_wake(c, a->login, e))
+		return -1;
 	if (former.n ? txn_put_raw(c->t, changing, STR(""), e) : txn_del(c->t, changing, e))
 		return -1;
 	return txn_put(c->t, key_make(c->a, KEY_ACCOUNT, a->login), account_fields, a, e);
@@ -143,9 +157,15 @@ bool group_knows_on(struct command_env *c, struct str node, struct str login)
 	return holds(c, node, login, node_knows);
 }
 
+static bool group_is_still(const struct node *n, const struct account *a)
+{
+	return group_takes(n, a) || group_has(node_present_group(n), a);
+}
+
+/* Files that are still on a node hold the change of groups up, so work may return to them. */
 bool group_takes_on(struct command_env *c, struct str node, struct str login)
 {
-	return holds(c, node, login, group_takes);
+	return holds(c, node, login, str_eq(node, c->returns_to) ? group_is_still : group_takes);
 }
 
 bool group_suits_on(struct command_env *c, struct str node, struct str login)

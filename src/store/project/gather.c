@@ -1,4 +1,5 @@
 #include "store/project/gather.h"
+#include "store/node/groups.h"
 
 #include "base/find.h"
 #include "model/container/reach.h"
@@ -13,7 +14,7 @@
 
 /* --- the rest of a migration's projects --- */
 
-static bool group_has(const struct migration *m, struct str volume)
+static bool moves_volume(const struct migration *m, struct str volume)
 {
 	return str_eq(volume, m->volume) || pairs_get(&m->volumes, volume);
 }
@@ -51,7 +52,7 @@ int kin_read(struct command_env *c, const struct migration *m, struct kin *out, 
 	if (project_sites_read(c, m->account, &all, e))
 		return -1;
 	for (struct project_site *site = all.v; site < all.v + all.n; site++) {
-		if (site->bond < BOND_SHARED || !group_has(m, site->volume))
+		if (site->bond < BOND_SHARED || !moves_volume(m, site->volume))
 			continue;
 		strs_add(c->a, &projects, site->project);
 		if (site->bond == BOND_FIRM)
@@ -183,7 +184,7 @@ int roomy_nodes_add(struct command_env *c, struct strs *nodes, size_t most, stru
 		struct str key = open.v[--open.n];
 		struct str node = str_drop(key, (size_t)str_rfind(key, '/') + 1);
 
-		if (!strs_has(nodes, node))
+		if (!strs_has(nodes, node) && group_takes_on(c, node, c->account))
 			strs_add(c->a, nodes, node);
 	}
 	return 0;

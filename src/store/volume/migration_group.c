@@ -377,19 +377,16 @@ static int choose_any(struct command_env *c, struct migration *m, struct err *e)
 {
 	struct str elsewhere = arena_printf(c->a, "node!=%.*s", STR_ARG(m->source));
 	struct containers movers;
-	struct strs open; /* the fullest first */
+	struct strs open = { 0 };
 
-	if (movers_load(c, m, &movers, e) ||
-	    txn_keys(c->t, c->a, STR(KEY_ROOM_ORDER "/"), SIZE_MAX, &open, e))
+	if (movers_load(c, m, &movers, e) || roomy_nodes_add(c, &open, CANDIDATES_MAX, e))
 		return -1;
 	if (movers.n && place_alone(c, m, movers.v, elsewhere, &m->target, e) == 0 &&
 	    group_check_target(c, m, e) == 0)
 		return 0;
 	err_set(e, ENOSPC, "there is no other active node to move %.*s to", STR_ARG(m->name));
-	for (size_t i = 1; i <= open.n && i <= CANDIDATES_MAX && e->code == ENOSPC; i++) {
-		struct str key = open.v[open.n - i];
-
-		m->target = str_drop(key, (size_t)str_rfind(key, '/') + 1);
+	for (size_t i = 0; i < open.n && e->code == ENOSPC; i++) {
+		m->target = open.v[i];
 		if (!str_eq(m->target, m->source) && group_check_target(c, m, e) == 0)
 			return 0;
 	}

@@ -514,11 +514,13 @@ static int hold(struct users *all, struct user *u, struct err *e)
 	return container_save(all->c, &u->ct, e);
 }
 
-int restore_hold_users(struct command_env *c, struct volume_restore *r, struct err *e)
+int restore_hold_users(struct command_env *outer, struct volume_restore *r, struct err *e)
 {
+	struct command_env env = *outer, *c = &env;
 	struct strs nodes = { 0 };
 	struct users all;
 
+	env.returns_to = r->removed.n ? r->target : STR_NONE;
 	if (collect(c, r, &all, e))
 		return -1;
 	find_obstacles(&all, false);

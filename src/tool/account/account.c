@@ -172,6 +172,8 @@ static int account_add(struct admin *c, char **word, struct err *e)
 		printf("Account %s is there. It needs a user, or a key of its own: triton key add %s FILE\n", word[0], word[0]);
 	if (!c->json && tenant_print(c, answer, e))
 		return -1;
+	if (c->group)
+		group_warn(c, c->group, c->operator_);
 	if (q.limits.disk.n && !str_is(q.limits.disk, "none"))
 		missing_quotas_warn(c);
 	return 0;
@@ -200,6 +202,8 @@ static int account_invite(struct admin *c, char **word, struct err *e)
 		     table_clean(&c->arena, made.id).p, (long long)made.uses, made.uses == 1 ? "" : "s", when(c, made.expires.ns).p,
 		     invite_text(c, (struct invitee){ STR_NONE, k.cloudapi, k.ca_fingerprint, k.client, k.code }));
 	tenancy_off_warn(c);
+	if (c->group)
+		group_warn(c, c->group, false);
 	return 0;
 }
 

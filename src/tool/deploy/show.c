@@ -145,7 +145,7 @@ static bool is_among(struct strs all, struct str public)
 
 void show_public(struct deploy *d, const struct plan *plan)
 {
-	struct strs opened = public_of(d, plan), closed = { 0 }, before;
+	struct strs opened = public_of(d, plan), closed = { 0 }, again = { 0 }, before;
 	struct plan present = { 0 };
 
 	JSON_EACH (service, d->dc.stack.services)
@@ -155,8 +155,13 @@ void show_public(struct deploy *d, const struct plan *plan)
 	for (size_t i = 0; i < before.n; i++)
 		if (!is_among(opened, before.v[i]))
 			strs_add(d->a, &closed, before.v[i]);
+	for (size_t i = 0; d->without_folder && i < opened.n; i++) /* an old release's */
+		if (!is_among(before, opened.v[i]))
+			strs_add(d->a, &again, opened.v[i]);
 	if (opened.n)
 		deploy_say(d, "Open to the world: %s", words_join(d->a, opened));
+	if (again.n)
+		deploy_say(d, "Newly open: %s", words_join(d->a, again));
 	if (closed.n)
 		deploy_say(d, "No longer open: %s", words_join(d->a, closed));
 	opened_routes_note(d, plan);

@@ -1,6 +1,8 @@
 #include "tool/node/regroup.h"
 
 #include "base/clock.h"
+#include "codec/json.h"
+#include "model/admin.h"
 #include "tool/request.h"
 #include "tool/tty.h"
 
@@ -13,6 +15,36 @@ struct str group_shown(struct arena *a, struct str group, struct str former)
 {
 	return former.n ? arena_printf(a, "%.*s->%.*s", STR_ARG(former), STR_ARG(group_name(group)))
 	                : group_name(group);
+}
+
+void group_warn(struct admin *c, const char *group, bool is_operator)
+{
+	struct node_details all = { 0 };
+	size_t nodes = 0, managers = 0;
+	struct str answer;
+	struct err e;
+
+	if (admin_call(c, "GET", STR("/triton/v1/nodes"), STR_NONE, &answer, &e) ||
+	    json_decode_list(&c->arena, answer, node_detail_fields, sizeof *all.v, &all, &e))
+		return;
+	for (const struct node_detail *d = all.v; d < all.v + all.n; d++)
+		if (str_is(group_name(d->node.group), group)) {
+			nodes++;
+			managers += !d->node.worker;
+		}
+	fflush(stdout);
+	if (!nodes)
+		fprintf(stderr,
+		        "Warning: group %s has no node, so nothing can start there until you run "
+		        "`triton node group NODE %s`.\n",
+		        group, group);
+	else if (managers && !is_operator && nodes < all.n)
+		fprintf(stderr,
+		        "Warning: group %s has a manager, where a break-in reaches every group.\n",
+		        group);
+	else if (nodes == 1 && all.n > 1)
+		fprintf(stderr, "Warning: group %s has one node, so nothing can fail over there.\n",
+		        group);
 }
 
 static void lines_print(struct admin *c, const char *heading, const struct strs *lines)
@@ -31,9 +63,9 @@ static void plan_print(struct admin *c, const char *kind, const struct regroupin
 	if (p->left > (int64_t)p->named.n)
 		printf("  and %lld more\n", (long long)p->left - (long long)p->named.n);
 	lines_print(c, "The change will have to wait:", &p->obstacles);
-	if (p->no_node)
-		printf("It can start nothing until you run `triton node group NODE %.*s`.\n",
-		       STR_ARG(p->group));
+	if (p->left)
+		puts("Published ports answer only on the managers and on the nodes of their "
+		     "account's group.");
 	printf("Before you distrust group %.*s, install anew each node that has left it, and "
 	       "replace the\nsecrets of each account that has left it.\n",
 	       STR_ARG(p->former_group));
@@ -82,6 +114,8 @@ static int regroup(struct admin *c, const char *kind, const char *prefix, char *
 		return -1;
 	if (now.former_group.n && !c->json)
 		plan_print(c, kind, &now);
+	if (now.former_group.n && !strcmp(kind, "Account"))
+		group_warn(c, word[1], now.of_operator);
 	if (now.former_group.n && plan_agree(c, e))
 		return -1;
 	tty_on_interruption(ADMIN_GOES_ON);

@@ -43,11 +43,26 @@ tenants_on_a_manager_are_a_problem() {
 
 newcomers_get_their_group() {
 	t account add cat --group anns
+	has "$(t account invite --group anss 2>&1)" "group anss has no node"
 	t account add root2 --operator
 	is "$(group_of account cat) $(group_of account root2)" "anns managers"
 	place_create 5
 	serve_start 5 --join 10.77.0.1:2377 --token "$(token 1 --group spare)"
 	is "$(t node list --json | jq -r '.[] | select(.node.name == "n5") | "\(.role) \(.node.group)"')" "worker spare"
+}
+
+a_change_goes_on_while_a_node_is_lost() {
+	t volume move data n3 --account ann # its old copy on n2 is the only one
+	power_off 3
+	until_ok 20 eval 't node list | grep -q "^n3 .* lost"'
+	has "$(regroup account ann default)" "node n3 is lost"
+	until_is 30 n4 web_nodes
+	t volume restore data --if-down --account ann
+	regroup account ann anns
+	until_is 30 n2 web_nodes
+	power_on 3
+	until_is 90 anns group_of account ann
+	is "$(t volume get data file --account ann | tar xO)" zqrows
 }
 
 a_dead_workers_tasks_stay_in_the_group() {
@@ -70,5 +85,6 @@ test_work_follows_its_account_and_stays_in_its_group() {
 	the_data_center_finishes_the_change
 	tenants_on_a_manager_are_a_problem
 	newcomers_get_their_group
+	a_change_goes_on_while_a_node_is_lost
 	a_dead_workers_tasks_stay_in_the_group
 }
