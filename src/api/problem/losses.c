@@ -78,7 +78,8 @@ static struct str kept_offer(struct reader *x, struct loss *l)
 	if (!l->kept.n || view_get(x->t, a, l->kept, removed_volume_fields, &it, NULL) != 1)
 		return STR("");
 	view_get(x->t, a, key_make(a, KEY_NODE, it.node), node_fields, &keeper, NULL);
-	l->bytes = it.bytes;
+	if (!str_is(l->kind, "project")) /* these are the files of only one of its volumes */
+		l->bytes = it.bytes;
 	if (it.label.n) {
 		l->recovery = lost_writes_command(a, &it);
 		return arena_printf(a,

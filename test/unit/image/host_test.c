@@ -336,7 +336,7 @@ TEST(bad_archives_leave_nothing_I15_I16)
 		{ "[{\"Config\":\"config.json\",\"Layers\":[\"..\"]}]", "is not in it" },
 		{ "[{\"Config\":\"config.json\",\"Layers\":[]}]", "layers length mismatch" },
 		{ "[{\"Config\":\"config.json\",\"Layers\":[\"config.json\"]}]", "layer" },
-		{ "{}", "manifest.json" }, { "[]", "0 images" }, { "", "manifest.json" },
+		{ "{}", "manifest.json" }, { "[]", "no image" }, { "", "manifest.json" },
 		{ "[{\"Config\":\"config.json\",\"RepoTags\":[\"a:../x\"],\"Layers\":[\"abc/layer.tar\"]}]", "invalid reference format" },
 		{ "[{\"Config\":\"abc/layer.tar\",\"Layers\":[\"abc/layer.tar\"]}]", "image config" },
 	};
