@@ -59,8 +59,16 @@ int sync_list_remote(struct sync_stream *s, struct str root, struct str excludes
 	return sync_ask(s, &m, listing_add, out, e);
 }
 
+static bool is_link_of_container(const struct sync_message *entry)
+{
+	return entry && S_ISLNK(entry->mode) && entry->writer == WRITER_CONTAINER;
+}
+
+/* A link without a mark is sent again, and so gets one. */
 static bool is_same(const struct sync_message *x, const struct sync_message *y)
 {
+	if (is_link_of_container(y))
+		return false;
 	if (S_ISREG(x->mode))
 		return x->mode == y->mode && x->size == y->size && x->mtime_ns == y->mtime_ns;
 	return (x->mode & S_IFMT) == (y->mode & S_IFMT) && str_eq(x->data, y->data);
@@ -111,9 +119,12 @@ struct strs sync_find_changed(struct arena *a, struct sync_plan *plan,
 		else
 			plan->send[sent++] = m;
 	}
-	for (size_t i = 0; i < plan->prune.n; i++)
-		if (!spare || !is_changed(sync_listing_find(there, plan->prune.v[i]), true))
+	for (size_t i = 0; i < plan->prune.n; i++) {
+		const struct sync_message *m = sync_listing_find(there, plan->prune.v[i]);
+
+		if (!is_link_of_container(m) && (!spare || !is_changed(m, true)))
 			plan->prune.v[pruned++] = plan->prune.v[i];
+	}
 	plan->n = sent;
 	plan->prune.n = pruned;
 	plan->spare = spare;

@@ -1,8 +1,10 @@
 #include "volume/sync/mark.h"
 
+#include "base/clock.h"
 #include "os/path.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -10,6 +12,7 @@
 #define MARK_MAX      128
 #define UNFINISHED    "-"
 #define DIGEST_DIGITS 64
+#define LINK_MARK_NS  7962 /* arbitrary */
 
 bool sync_is_marked(int fd)
 {
@@ -37,6 +40,19 @@ int sync_mark_complete(int fd, struct str digest, struct err *e)
 		return err_sys(e, "stat");
 	return mark_set(
 		fd, sync_mark_text(&a, st.st_size, st.st_mtim, str_head(digest, DIGEST_DIGITS)), e);
+}
+
+int sync_mark_link(int dir, const char *name, struct err *e)
+{
+	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT },
+		                           { time(NULL), LINK_MARK_NS } };
+
+	return utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) ? err_sys(e, "set the time") : 0;
+}
+
+enum sync_writer sync_link_writer(int64_t mtime_ns)
+{
+	return mtime_ns % NS_PER_SECOND == LINK_MARK_NS ? WRITER_SYNC : WRITER_CONTAINER;
 }
 
 void sync_mark_read(struct arena *a, int dir, const char *name, const struct stat *st,

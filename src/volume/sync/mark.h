@@ -1,6 +1,6 @@
 /* The extended attribute that tells what a sync made from what containers made. That of a file has
- * the size and time that the sync left, so a later write shows. A link cannot have one; its
- * directory does. */
+ * the size and time that the sync left, so a later write shows. A link cannot have one, so its
+ * mark is the fraction of a second in its time. */
 #ifndef VOLUME_SYNC_MARK_H
 #define VOLUME_SYNC_MARK_H
 
@@ -25,6 +25,9 @@ bool sync_is_marked(int fd);
 int sync_mark(int fd, struct err *e);
 /* Marks a file as it is now. */
 int sync_mark_complete(int fd, struct str digest, struct err *e);
+
+int sync_mark_link(int dir, const char *name, struct err *e);
+enum sync_writer sync_link_writer(int64_t mtime_ns);
 
 /* Sets entry->writer and entry->digest for the regular file `name`. It makes `dir` the working
  * directory, which is cheaper than opening the file. */

@@ -148,7 +148,8 @@ static int put_link(struct place *p, const char *target, struct err *e)
 
 	if (dir < 0 || sync_mark(dir, e) || place_clear(p, e))
 		return -1;
-	return symlinkat(target, p->dir, p->name) ? err_sys(e, "create") : 0;
+	return symlinkat(target, p->dir, p->name) ? err_sys(e, "create")
+	                                          : sync_mark_link(p->dir, p->name, e);
 }
 
 static int prune(struct session *s, struct place *p, struct err *e)
@@ -165,7 +166,11 @@ static int prune(struct session *s, struct place *p, struct err *e)
 
 static int send_entry(void *stream, const struct sync_message *entry, struct err *e)
 {
-	return sync_send(stream, entry, e);
+	struct sync_message m = *entry;
+
+	if (S_ISLNK(m.mode))
+		m.writer = sync_link_writer(m.mtime_ns);
+	return sync_send(stream, &m, e);
 }
 
 /* A container may have written the file since the client has seen it. */

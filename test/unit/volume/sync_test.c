@@ -44,6 +44,7 @@ static size_t sync_once(struct str excludes)
 	REQUIRE_OK(sync_list_local(root, excludes, &here, &err), err);
 	REQUIRE_OK(sync_list_remote(&stream, root, excludes, &there, &err), err);
 	plan = sync_compare(&arena, &there, &here, true);
+	sync_find_changed(&arena, &plan, &there, false);
 	REQUIRE_OK(sync_push(&stream, &plan, NULL, &totals, &err), err);
 	return plan.n + plan.prune.n;
 }
@@ -137,6 +138,25 @@ TEST(excluded_files_are_neither_sent_nor_deleted)
 	CHECK_STR(copy_of("d/old"), "1");
 	CHECK_STR(copy_of("d/in"), "2");
 	CHECK_STR(copy_of("d/out"), "absent");
+}
+
+TEST(only_the_links_that_a_sync_has_made_are_deleted)
+{
+	auto_fd copy = -1;
+	struct stat st;
+
+	begin();
+	REQUIRE(symlinkat("x", local, "synced") == 0);
+	sync_once(STR_NONE);
+	REQUIRE((copy = openat(tree, root.p + 1, O_PATH)) >= 0);
+	REQUIRE(!symlinkat("x", copy, "of-container") && !symlinkat("x", copy, "of-both"));
+	REQUIRE(symlinkat("x", local, "of-both") == 0);
+	CHECK_INT(sync_once(STR_NONE), 1);
+	REQUIRE(!unlinkat(local, "synced", 0) && !unlinkat(local, "of-both", 0));
+	CHECK_INT(sync_once(STR_NONE), 2);
+	CHECK(fstatat(copy, "of-container", &st, AT_SYMLINK_NOFOLLOW) == 0);
+	CHECK(fstatat(copy, "synced", &st, AT_SYMLINK_NOFOLLOW) != 0);
+	CHECK(fstatat(copy, "of-both", &st, AT_SYMLINK_NOFOLLOW) != 0);
 }
 
 TEST(malformed_messages_are_refused)
