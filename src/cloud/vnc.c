@@ -45,6 +45,6 @@ int cloud_vnc(struct req *r, struct err *e)
 	conn = reply_websocket(r, accept, &ahead, e);
 	if (!conn)
 		return -1;
-	websocket_bridge(conn, ahead, fd_take(&fd), true);
+	websocket_bridge(conn, ahead, fd_take(&fd), -1, true);
 	return 0;
 }

@@ -81,18 +81,18 @@ int container_attach_ws(struct req *r, struct err *e)
 	struct container c = { 0 };
 	struct str accept, ahead;
 	struct conn *conn;
-	auto_fd fd = -1;
+	auto_fd fd = -1, witness = -1;
 
 	if (websocket_check(&r->arena, &r->head, &accept, e))
 		return -1;
-	fd = attach(r, &c, api_before(r, 42), NULL, e); /* which knew no choice of streams here */
+	fd = attach(r, &c, api_before(r, 42), &witness, e); /* which knew no choice of streams here */
 	if (fd < 0)
 		return -1;
 	conn = reply_websocket(r, accept, &ahead, e);
 	if (!conn)
 		return -1;
 	container_happened(r, c.id, "attach", NULL);
-	websocket_bridge(conn, ahead, fd_take(&fd), !c.config.tty);
+	websocket_bridge(conn, ahead, fd_take(&fd), fd_take(&witness), !c.config.tty);
 	return 0;
 }
 
@@ -515,7 +515,7 @@ int exec_start_ws(struct req *r, struct err *e)
 	struct exec_call in;
 	struct str accept, ahead;
 	struct conn *conn;
-	auto_fd fd = -1;
+	auto_fd fd = -1, witness = -1;
 
 	if (websocket_check(&r->arena, &r->head, &accept, e) || exec_of(r, &x, e))
 		return -1;
@@ -524,10 +524,10 @@ int exec_start_ws(struct req *r, struct err *e)
 	in = (struct exec_call){ .id = x.id, .account = x.account, .container = x.container, .config = x.config };
 	in.config.detach = false;
 	exec_console(&r->arena, x.config.console_size, &in.rows, &in.cols);
-	fd = stream_of(r, exec_node(r, &x), OP_EXEC_START, exec_call_fields, &in, NULL, e);
+	fd = stream_of(r, exec_node(r, &x), OP_EXEC_START, exec_call_fields, &in, &witness, e);
 	if (fd < 0 || !(conn = reply_websocket(r, accept, &ahead, e)))
 		return -1;
-	websocket_bridge(conn, ahead, fd_take(&fd), !x.config.tty);
+	websocket_bridge(conn, ahead, fd_take(&fd), fd_take(&witness), !x.config.tty);
 	return 0;
 }
 

@@ -34,7 +34,8 @@ int websocket_next(struct websocket *w, unsigned char **p, size_t *n, struct str
 size_t websocket_head(unsigned char out[WEBSOCKET_HEAD_MAX], enum websocket_op op, size_t n);
 
 /* Copy both ways until one side ends: messages to `fd`, what fd gives as binary messages. framed: fd gives Docker's frames (8 bytes of
- * head each), whose payload only is sent. Takes the connection and fd; blocks. */
-void websocket_bridge(struct conn *c, struct str ahead, int fd, bool framed);
+ * head each), whose payload only is sent. `witness` (-1: none) is of relay_witness(): when fd ends without its word, the close
+ * has the code 1011. Takes the connection and the descriptors; blocks. */
+void websocket_bridge(struct conn *c, struct str ahead, int fd, int witness, bool framed);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -16,11 +17,11 @@
 #define FRAME      8                                   /* head of Docker's frames */
 #define GOODBYE_MS 3000                               /* for the client's answer to our close, and for its last input */
 
-enum { CLOSE_NORMAL = 1000, CLOSE_PROTOCOL = 1002 };
+enum { CLOSE_NORMAL = 1000, CLOSE_PROTOCOL = 1002, CLOSE_INTERRUPTED = 1011 };
 
 struct bridge {
 	struct conn *c;
-	int          fd;
+	int          fd, witness;
 	bool         framed, closed;                  /* closed: we said goodbye */
 	struct websocket in;
 	unsigned char frame[FRAME];                   /* of fd's frame: what is read of its head */
@@ -175,6 +176,11 @@ static void wait_for_goodbye(struct bridge *b)
 	}
 }
 
+static int close_code(const struct bridge *b)
+{
+	return b->witness >= 0 && eventfd_read(b->witness, &(eventfd_t){ 0 }) ? CLOSE_INTERRUPTED : CLOSE_NORMAL;
+}
+
 static void run(struct bridge *b, struct str ahead)
 {
 	struct err e;
@@ -205,23 +211,24 @@ static void run(struct bridge *b, struct str ahead)
 			return;
 		rc = read_client(b, &e);
 	}
-	if (rc == 0 && send_close(b, CLOSE_NORMAL, &e) == 0)
+	if (rc == 0 && send_close(b, close_code(b), &e) == 0)
 		wait_for_goodbye(b);
 }
 
-void websocket_bridge(struct conn *c, struct str ahead, int fd, bool framed)
+void websocket_bridge(struct conn *c, struct str ahead, int fd, int witness, bool framed)
 {
 	struct bridge *b = calloc(1, sizeof *b);
 
 	if (!b)
 		abort();
-	*b = (struct bridge){ .c = c, .fd = fd, .framed = framed, .input = BUF_INIT(4 * STEP) };
+	*b = (struct bridge){ .c = c, .fd = fd, .witness = witness, .framed = framed, .input = BUF_INIT(4 * STEP) };
 	c->timeout_ms = WRITE_STALL_MS;
 	conn_nonblock(c, true);
 	run(b, ahead);
 	c->ops->end(c, &(struct err){ 0 });
 	conn_free(c);
 	close(fd);
+	fd_close(&witness);
 	buf_release(&b->input);
 	free(b);
 }

@@ -104,12 +104,19 @@ test_a_stream_that_breaks_between_nodes_is_no_success() {
 		(set -o pipefail; as dora "${@:2}" | { head -c 1; kill -9 "$(role_pid "$1" peer)"; cat; }) >/dev/null 2>&1 || status=$?
 		is $status 1 "status of docker ${*:2}"
 	}
+	local exec
 	accounts_begin
 	account dora
 	as dora run -d --name far -e constraint:node==n3 bb:1 sh -c 'truncate -s 200M /zeros; echo half; exec sleep 1000'
 	interrupted 3 exec far sh -c 'echo half; sleep 100'
 	interrupted 1 logs -f far
 	interrupted 3 export far
+	until_ok 20 as dora exec far true
+	exec=$(on 1 curl -sSf --cacert "$A/ca.pem" --cert "$A/dora/cert.pem" --key "$A/dora/key.pem" \
+		https://127.0.0.1:2376/containers/far/exec -H 'Content-Type: application/json' \
+		-d '{"Cmd": ["sh", "-c", "echo; sleep 100"], "AttachStdout": true}' | jq -r .Id)
+	is "$(on 1 python3 test/e2e/lib/websocket.py 127.0.0.1:2376 "$A/dora" "/exec/$exec/start/ws" '' |
+		{ read -r; kill -9 "$(role_pid 3 peer)"; cat; })" "-- 1011" "the close of a WebSocket"
 	until_ok 20 as dora rm -f far
 	as dora network rm net
 }

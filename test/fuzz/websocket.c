@@ -57,7 +57,7 @@ static void bridge(struct str text, size_t ahead, uint64_t most)
 	text = str_head(text, sizeof got);
 	says(client, str_drop(text, ahead));
 	says(container, text);
-	websocket_bridge(conn_plain(client[1]), arena_str(&a, str_head(text, ahead)), container[1], ahead & 1);
+	websocket_bridge(conn_plain(client[1]), arena_str(&a, str_head(text, ahead)), container[1], -1, ahead & 1);
 	HOLDS(read(container[0], got, sizeof got) <= (ssize_t)most, "the container got more than was sent");
 	close(client[0]);
 	close(container[0]);

@@ -340,7 +340,7 @@ void __wrap_pump_add(struct pump *p, struct conn *c, int fd, int witness, struct
 	close(fd);
 }
 
-void __wrap_websocket_bridge(struct conn *c, struct str ahead, int fd, bool framed)
+void __wrap_websocket_bridge(struct conn *c, struct str ahead, int fd, int witness, bool framed)
 {
 	close(fd);
 }
