@@ -32,7 +32,7 @@ void container_show_package(struct command_env *c, struct container *ct); /* as 
 /* Before a start: writes the variables and hosts lines of its legacy links into `ct`, so that execs and automatic restarts see the same ones on any
  * node (cmd/link.c). EINVAL: a target does not run, or not on that network. */
 int links_ready(struct command_env *c, struct container *ct, struct err *e);
-int firewall_from_label(struct command_env *c, const struct container *ct, struct err *e);
+int firewall_guard_new(struct command_env *c, const struct container *ct, struct err *e); /* by its label, or as the others of its Compose service */
 int firewall_guard(struct command_env *c, const struct container *ct, bool on, struct err *e);
 int instance_check_removable(struct command_env *c, const struct container *ct, struct err *e); /* EBUSY under deletion protection */
 /* Replaces the instance record of a removed container, if it has one, by a tombstone. */
@@ -40,6 +40,9 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 
 /* --- accounts and their users --- */
 
+/* Before an account loses a key or its access. If it is an operator, the portal sessions that root has made end: they belong to no key, so
+ * any of them may be that operator's. */
+int root_sessions_end(struct command_env *c, const struct account *leaving, struct err *e);
 /* EPERM if the container relies on a grant that its account has lost. */
 int grant_check(struct command_env *c, const struct container *ct, struct err *e);
 /* Kills the account's containers that nest and no longer may, and names the first of them. */

@@ -59,6 +59,20 @@ test_a_session_has_the_rights_of_its_key() {
 	has "$(web /my/users -H "X-Auth-Token: $token" -d login=joe)" "operator cannot have users"
 }
 
+test_the_sessions_of_root_end_when_an_operator_leaves() {
+	local token leaving
+	account_create deputy ed25519
+	for leaving in "account operator deputy off" "account disable deputy" "account suspend deputy" \
+		"key rm deputy deputy@e2e" "account rm deputy"; do
+		token=$(redeem "$(on_node portal --no-open | sed 's/.*#login=//')" | cut -d'"' -f4)
+		on_node account operator deputy on
+		is "$(status_with "$token" /my)" 200 "before $leaving"
+		# shellcheck disable=SC2086
+		on_node $leaving
+		is "$(status_with "$token" /my)" 401 "after $leaving"
+	done
+}
+
 test_sessions_end() {
 	local first second
 	account_create visitor ed25519

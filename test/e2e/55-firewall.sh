@@ -30,7 +30,7 @@ test_a_rule_admits_one_tag() {
 	wait_for 10 has_no_filter shop
 	reaches batch
 	exits 0 fwrule guard db
-	has "$out" "replaces this one is guarded only if it has the label"
+	has "$out" "remove and make again needs the label"
 	wait_for 10 is_blocked batch
 	fwrule remove "$id"
 	docker rm -f web batch db

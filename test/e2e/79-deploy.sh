@@ -367,6 +367,19 @@ test_only_the_folders_own_project_gets_the_data_that_compose_has_left() {
 	is "$(in_service app 'ls /data')" precious
 }
 
+test_the_guard_stays_when_compose_recreates_a_container() {
+	local old
+	folder_begin kept
+	compose_file <<<'services: {db: {<<: *idle, environment: [VERSION]}, web: *idle}'
+	VERSION=1 docker compose up -d
+	"$TRITON" fwrule guard kept-db-1 --as me
+	old=$(docker ps -qf name=kept-db-1)
+	VERSION=2 docker compose up -d
+	[ "$(docker ps -qf name=kept-db-1)" != "$old" ] || fail "it was not recreated"
+	is "$("$TRITON" fwrule containers --as me --json | jq -r '.[].name')" kept-db-1
+	docker compose down
+}
+
 # Like nginx, the proxy looks the name up once.
 test_a_proxy_finds_a_renamed_service_again_after_going_back() {
 	folder_begin found

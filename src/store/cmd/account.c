@@ -132,7 +132,7 @@ static int set_disabled(struct command_env *c, struct str login, bool disabled, 
 		return -1;
 	if (disabled && str_is(login, OPERATOR_ACCOUNT))
 		return err_set(e, EPERM, "the account \"%s\" cannot be disabled", OPERATOR_ACCOUNT);
-	if (account_load(c, login, &a, e))
+	if (account_load(c, login, &a, e) || (disabled && root_sessions_end(c, &a, e)))
 		return -1;
 	a.disabled = disabled;
 	return account_save(c, &a, e);
@@ -165,7 +165,7 @@ COMMAND(cmd_account_rm)
 		return set_disabled(c, login, true, e);
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, login), 1, &keys, e) || (keys.n && door_touch(c, e))) /* its names may return to another account */
 		return -1;
-	if (drop_records(c, login, e) || pools_forget_account(c, &a, e) || group_forget_account(c, &a, e))
+	if (drop_records(c, login, e) || pools_forget_account(c, &a, e) || group_forget_account(c, &a, e) || root_sessions_end(c, &a, e))
 		return -1;
 	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "b", login, STR_NONE, STR_NONE), e) ? -1 : 0; /* an older leader may have removed without counting */
@@ -191,7 +191,7 @@ static int set_operator(struct command_env *c, struct str login, bool on, struct
 		return -1;
 	if (!on && str_is(login, OPERATOR_ACCOUNT))
 		return err_set(e, EPERM, "the account \"%s\" is always an operator", OPERATOR_ACCOUNT);
-	if (a.operator_ != on && groups_renew_all(c, e))
+	if (a.operator_ != on && (groups_renew_all(c, e) || root_sessions_end(c, &a, e)))
 		return -1;
 	a.operator_ = on;
 	return account_save(c, &a, e);
@@ -349,6 +349,6 @@ COMMAND(cmd_key_rm)
 		return -1;
 	if (k->self_service && have.n < 2)
 		return err_set(e, EBUSY, "this is the account's last key; add another one first");
-	return txn_del(c->t, key_make(c->a, "k", k->account, md5, STR_NONE), e) ||
+	return root_sessions_end(c, &a, e) || txn_del(c->t, key_make(c->a, "k", k->account, md5, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "K", md5, k->account, STR_NONE), e) ? -1 : 0;
 }

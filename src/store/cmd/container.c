@@ -313,7 +313,7 @@ COMMAND(cmd_container_create)
 	    check_modes(c, ct, e) || decide_network(c, ct, e) || ports_bind(c, ct, e) || own_address_assign(c, ct, e) ||
 	    booking_place(c, ct, e) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
 		return -1;
-	if (firewall_from_label(c, ct, e) || root_keys_note_new(c, ct, e))
+	if (firewall_guard_new(c, ct, e) || root_keys_note_new(c, ct, e))
 		return -1;
 	if (!ct->config.hostname.n && !str_is(ct->host.network_mode, "host") && !str_is(ct->host.uts_mode, "host") && !ct->asked.network_mode.n &&
 	    !str_starts(ct->host.network_mode, STR("container:")))

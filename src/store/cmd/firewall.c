@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "firewall/rule.h"
 #include "model/network/firewall.h"
+#include "store/service/service.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -88,12 +89,47 @@ int firewall_guard(struct command_env *c, const struct container *ct, bool on, s
 	return txn_put_raw(c->t, key, STR(""), e);
 }
 
-int firewall_from_label(struct command_env *c, const struct container *ct, struct err *e)
+static bool has_same_label(const struct container *x, const struct container *y, const char *name)
+{
+	const struct str *one = pairs_get(&x->config.labels, str_of(name));
+	const struct str *other = pairs_get(&y->config.labels, str_of(name));
+
+	return one && other && str_eq(*one, *other);
+}
+
+/* Compose makes the container that replaces another while that one is still there. */
+static int guard_inherit(struct command_env *c, const struct container *ct, struct err *e)
+{
+	struct str prefix = key_prefix(c->a, KEY_GUARDED, ct->account);
+	struct strs keys;
+
+	if (ct->task.id.n || !pairs_get(&ct->config.labels, STR(LABEL_COMPOSE_SERVICE)))
+		return 0;
+	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct container other = { 0 };
+
+		if (container_load(c, str_drop(keys.v[i], prefix.n), &other, e))
+			return -1;
+		if (other.task.id.n || !has_same_label(ct, &other, LABEL_COMPOSE_PROJECT) ||
+		    !has_same_label(ct, &other, LABEL_COMPOSE_SERVICE))
+			continue;
+		return firewall_guard(c, ct, true, e)
+		               ? err_wrap(e, "%.*s of its service is guarded", STR_ARG(other.name))
+		               : 0;
+	}
+	return 0;
+}
+
+int firewall_guard_new(struct command_env *c, const struct container *ct, struct err *e)
 {
 	const struct str *label = pairs_get(&ct->config.labels, STR(LABEL_FIREWALL));
 	bool guarded = false;
 
-	if (label && firewall_label_parse(*label, &guarded, e))
+	if (!label)
+		return guard_inherit(c, ct, e);
+	if (firewall_label_parse(*label, &guarded, e))
 		return err_wrap(e, "label " LABEL_FIREWALL);
 	return guarded ? firewall_guard(c, ct, true, e) : 0;
 }

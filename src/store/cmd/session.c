@@ -92,6 +92,14 @@ static int end_all(struct command_env *c, struct str md5, struct err *e)
 	return all.rc;
 }
 
+int root_sessions_end(struct command_env *c, const struct account *leaving, struct err *e)
+{
+	struct command_env root = *c;
+
+	root.account = STR(OPERATOR_ACCOUNT);
+	return leaving->operator_ ? end_all(&root, STR_NONE, e) : 0;
+}
+
 COMMAND(cmd_session_end)
 {
 	const struct session_change *q = in;

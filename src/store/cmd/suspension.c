@@ -61,6 +61,8 @@ static int refuse_overtaken(const struct account *a, struct err *e)
 
 static int account_mark(struct step *s, struct account *a, bool suspended, struct err *e)
 {
+	if (suspended && root_sessions_end(&s->c, a, e))
+		return -1;
 	a->suspended = suspended;
 	return txn_put(s->c.t, key_make(s->c.a, KEY_ACCOUNT, a->login), account_fields, a, e);
 }

@@ -191,10 +191,9 @@ static int guard(struct admin *c, char **word, struct err *e)
 	if (change(c, "PUT", CONTAINERS "/", word[0], "", e))
 		return -1;
 	if (!c->json)
-		fputs("triton fwrule: a service keeps the guard for all its tasks. Any other "
-		      "container "
-		      "that replaces this one is guarded only if it has the label " LABEL_FIREWALL
-		      "=on\n",
+		fputs("triton fwrule: the guard stays with a service, also one of Compose. A "
+		      "container that "
+		      "you remove and make again needs the label " LABEL_FIREWALL "=on\n",
 		      stderr);
 	return 0;
 }
