@@ -147,6 +147,8 @@ test_a_door_that_stops_finishes_its_requests() {
 	download_ends "$(container_of near)"
 	wait $!
 	clients_saw "10.77.0.2:200 refused"
+	refused "the door is off, but other accounts have sites" as bob run --rm -p 443:80 bb:1 true
+	refused "the door is off" as bob service create -d --no-resolve-image -p 80:80 bb:1 sleep 9
 	as ann service rm files near
 }
 

@@ -33,15 +33,33 @@ static int backends_touch(struct command_env *c, struct str account, struct err 
 	return change_note(c, key_make(c->a, KEY_DOOR_ACCOUNT, account, STR("changed")), e);
 }
 
+/* The names of other accounts still lead to these ports, with their visitors and their cookies. */
+static int closed_door_check(struct command_env *c, int64_t port, struct err *e)
+{
+	auto_scan s = scan_all(c, STR(KEY_DOOR_BACKEND "/"), door_backend_fields, e);
+	struct door_backend b;
+
+	while (SCAN_NEXT(&s, &b))
+		if (!str_eq(b.account, c->account))
+			return err_set(e, EBUSY,
+			               "port %d is already allocated: the door is off, but other "
+			               "accounts have sites there; publish another port, or ask an "
+			               "operator to turn it on",
+			               (int)port);
+	return s.rc;
+}
+
 int door_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e)
 {
 	bool is_web = (port == 80 || port == 443) && str_is(proto, "tcp");
 	struct door door = { 0 };
 
 	if ((!is_web && port != DOOR_DNS_PORT) ||
-	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, NULL) != 1 || !door.enabled ||
-	    door.address.n || (!is_web && !door.dns_name.n))
+	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, NULL) != 1 || door.address.n ||
+	    (!is_web && !door.dns_name.n))
 		return 0;
+	if (!door.enabled)
+		return is_web && !c->operator_ ? closed_door_check(c, port, e) : 0;
 	if (!is_web)
 		return err_set(e, EBUSY,
 		               "port %d is already allocated: the managers answer for %.*s there; "

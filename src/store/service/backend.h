@@ -25,7 +25,7 @@ int door_secret_check_unused(struct command_env *c, struct str name, struct err 
 /* Tells the nodes that the routes of any account may have changed. */
 int door_touch(struct command_env *c, struct err *e);
 
-/* EBUSY if the door listens on this port of every node. */
+/* EBUSY if the door listens on this port of every node, or would serve other accounts there. */
 int door_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e);
 
 #endif
