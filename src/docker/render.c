@@ -175,7 +175,7 @@ static int shown_on(const struct container *c, const struct published_port *p, s
 {
 	int n = published_addresses(c, p, out);
 
-	if (n)
+	if (n || (container_gateway(c) && str_find(p->host_ip, ':') >= 0))
 		return n;
 	out[0] = p->host_ip.n ? p->host_ip : STR("0.0.0.0");
 	return 1;

@@ -229,6 +229,14 @@ static enum port_choice choice_of(const struct published_port *p)
 	return p->first ? PORT_OF_RANGE : p->ephemeral || p->host_port == 0 ? PORT_ANY : PORT_NAMED;
 }
 
+static bool is_also_on_ipv4(const struct container *ct, const struct published_port *p)
+{
+	for (const struct published_port *o = ct->ports.v; o < ct->ports.v + ct->ports.n; o++)
+		if (o->container_port == p->container_port && str_eq(o->proto, p->proto) && str_find(o->host_ip, ':') < 0)
+			return true;
+	return false;
+}
+
 static int take_ports(struct command_env *c, struct container *ct, enum port_choice choice, struct err *e)
 {
 	for (size_t i = 0; i < ct->ports.n; i++) {
@@ -236,7 +244,7 @@ static int take_ports(struct command_env *c, struct container *ct, enum port_cho
 
 		if (choice_of(p) != choice)
 			continue;
-		if (str_find(p->host_ip, ':') >= 0 && container_gateway(ct) && !container_gateway6(ct))
+		if (str_find(p->host_ip, ':') >= 0 && container_gateway(ct) && !container_gateway6(ct) && !is_also_on_ipv4(ct, p))
 			return err_set(e, EBUSY, "-p [%.*s]:%lld cannot be published: container %.*s is on no network with IPv6 (docker network "
 			               "create --ipv6)", STR_ARG(p->host_ip), (long long)p->container_port, STR_ARG(ct->name));
 		if (p->own)

@@ -481,6 +481,15 @@ test_ports_of_every_network_with_ipv6_answer_on_loopback() {
 	docker network rm loop2 loop3 >/dev/null
 }
 
+test_a_port_on_both_loopbacks_opens_without_ipv6() {
+	exits 0 docker run -d --name both -p 127.0.0.1:18087:80 -p '[::1]:18087:80' busybox \
+		sh -c 'echo both >/tmp/index.html; exec httpd -f -h /tmp'
+	has "$out" "no port opens on ?::1?"
+	is "$(docker port both)" "80/tcp -> 127.0.0.1:18087"
+	wait_for 10 eval '[ "$(curl -s --max-time 5 http://localhost:18087/)" = both ]'
+	docker rm -f both >/dev/null
+}
+
 test_ipv6_of_a_network() {
 	local six
 	docker network create --ipv6 --subnet 10.88.0.0/24 --subnet fd00:88::/64 --gateway fd00:88::9 six >/dev/null

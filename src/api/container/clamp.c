@@ -131,6 +131,34 @@ static void volume_warnings(struct req *r, const struct container *c, const stru
 	volume_size_warn(r, m, c->node, warnings);
 }
 
+static bool gets_ipv6(struct req *r, const struct container *c)
+{
+	struct err ignored;
+
+	for (const struct endpoint_settings *ep = c->endpoints.v;
+	     ep < c->endpoints.v + c->endpoints.n; ep++) {
+		struct network net = { 0 };
+
+		api_get(r, key_make(&r->arena, KEY_NETWORK, c->account, ep->network_id),
+		        network_fields, &net, &ignored);
+		if (net.subnet6.n && !ep->internal)
+			return true;
+	}
+	return false;
+}
+
+static void port_warnings(struct req *r, const struct container *c, struct strs *warnings)
+{
+	const struct published_port *p = c->ports.v, *end = p + c->ports.n;
+
+	while (p < end && str_find(p->host_ip, ':') < 0)
+		p++;
+	if (p < end && !gets_ipv6(r, c))
+		WARN(&r->arena, warnings,
+		     "no port opens on [%.*s]: that needs a network that is created with --ipv6",
+		     STR_ARG(p->host_ip));
+}
+
 void size_warnings(struct req *r, const struct host_config *asked, const struct container *c,
                    struct strs *warnings)
 {
@@ -191,6 +219,7 @@ void clamp_warnings(struct req *r, const struct host_config *asked, const struct
 	log_warnings(a, &asked->log_config.config, &c->host.log_config.config, warnings);
 	inert_warnings(a, asked, warnings);
 	size_warnings(r, asked, c, warnings);
+	port_warnings(r, c, warnings);
 	for (size_t i = 0; i < c->mounts.n; i++)
 		volume_warnings(r, c, &c->mounts.v[i], warnings);
 	if ((!limits.n && !volume.n && !c->nesting) ||
