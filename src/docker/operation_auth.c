@@ -38,6 +38,8 @@ static int by_author(struct req *r, struct view_txn *t, const struct operation *
 	snprintf(r->conn->peer, sizeof r->conn->peer, "%.*s", STR_ARG(author->address));
 	if (api_authenticate(t, &r->arena, &c, p, e) == 0 && str_eq(p->user_id, author->user_id))
 		return 0;
+	p->user = author->user_id.n ? author->login : STR_NONE; /* for the audit log */
+	p->actor = author->actor;
 	return err_set(e, EACCES, "%.*s has lost the access with which it began the operation",
 	               STR_ARG(author->login));
 }

@@ -56,6 +56,22 @@ test_a_deploy_key_is_refused_early_and_gives_up_no_snapshot() {
 	by owner project remove blog --yes
 }
 
+test_the_refusals_of_a_removed_users_deploy_are_audited_under_that_user() {
+	local client
+	app_begin diary ''
+	person_add leaver --role deploy
+	sed -i 's/sleep 1;/until [ -e \/db\/go ]; do sleep 0.2; done;/' compose.yaml
+	echo VERSION=2 >.env
+	by leaver deploy --yes &
+	client=$!
+	until_ok 30 eval 'ann ps -q -f name=^diary_migrate | grep .'
+	operator user remove leaver --account ann
+	inside diary_web ': >/db/go'
+	! wait $client || fail "the deploy has succeeded"
+	until_ok 60 by owner project remove diary --yes
+	is "$(operator audit --json | jq -rs 'flatten | map(select(.origin and .event == "refusal") | .user) | unique[]')" leaver
+}
+
 test_the_site_starts_on_its_schema_after_a_restore_and_a_failover() {
 	local label home
 	app_begin shop 'snapshot: 1h, failover: snapshot'
