@@ -257,6 +257,12 @@ void archive_check_late(struct archive *a)
 		expander_check_late(a->expander);
 }
 
+void archive_narrow(struct archive *a, struct str path)
+{
+	if (a->expander)
+		expander_narrow(a->expander, path);
+}
+
 int archive_next(struct archive *a, struct copy_frame *f, struct err *e)
 {
 	if (a->expander)

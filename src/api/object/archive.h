@@ -20,6 +20,8 @@ void archive_close(struct archive **a);
 #define auto_archive __attribute__((cleanup(archive_close))) struct archive
 
 void archive_check_late(struct archive *a); /* as expander_check_late() */
+/* As expander_narrow(), if it is packed. */
+void archive_narrow(struct archive *a, struct str path);
 
 /* Up to COPY_END. The bytes of a COPY_DATA are there only after archive_load(). */
 int archive_next(struct archive *a, struct copy_frame *f, struct err *e);

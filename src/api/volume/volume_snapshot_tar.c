@@ -167,6 +167,10 @@ static int round_run(struct export *x, struct err *e)
 	struct copy_frame f = { 0 };
 	int64_t size = 0;
 
+	if (contents && !x->found) {
+		archive_narrow(ahead, x->top);
+		archive_narrow(contents, x->top);
+	}
 	while (contents && archive_next(ahead, &f, e) == 0 && f.type != COPY_END) {
 		if (f.type == COPY_FILE)
 			size = MAX(f.size, 0);
@@ -262,6 +266,7 @@ int api_volume_snapshot_has(struct req *r, const struct volume_snapshot *s, stru
 	if (object_stat(OBJECTS_OF(r), s->path, &object, e) ||
 	    !(from = archive_open(OBJECTS_OF(r), who(r)->login, &object, STR_NONE, e)))
 		return -1;
+	archive_narrow(from, wanted);
 	while (archive_next(from, &f, e) == 0 && f.type != COPY_END)
 		if (str_eq(f.path, wanted))
 			return 1;

@@ -26,6 +26,7 @@ struct expander {
 	int64_t depth; /* how many of them are open */
 	struct buf path, attrs;
 	size_t path_keep; /* of the innermost level */
+	struct str only;  /* expander_narrow() */
 	struct arena arena;
 	/* The file that is open. A block whose offset is its size is none. */
 	bool in_file, patched;
@@ -68,6 +69,11 @@ void expander_free(struct expander *x)
 void expander_check_late(struct expander *x)
 {
 	x->batch = x->batch ?: layer_batch_new(NULL);
+}
+
+void expander_narrow(struct expander *x, struct str path)
+{
+	x->only = path;
 }
 
 static void put(struct expander *x, struct copy_frame f)
@@ -262,6 +268,17 @@ static int begin(struct expander *x, struct err *e)
 	return step_entry(x, manifest_is_at(&x->base, 0), e);
 }
 
+/* The open directory is on the way to x->only, or at or below it. */
+static bool is_off_the_way(const struct expander *x, struct str name)
+{
+	struct str rest, next;
+
+	if (x->path.n >= x->only.n)
+		return false;
+	rest = str_drop(x->only, x->path.n + 1);
+	return str_next(&rest, '/', &next) && !str_eq(name, next);
+}
+
 /* Queues the frames of one name or one block, which may be none. */
 static int step(struct expander *x, struct err *e)
 {
@@ -290,6 +307,8 @@ static int step(struct expander *x, struct err *e)
 		make_room(x);
 		return path_enter(x, x->base.frame.path, e) ?: manifest_skip(&x->base, e);
 	}
+	if (here && is_off_the_way(x, x->now.frame.path))
+		return manifest_skip(&x->now, e);
 	return here ? step_entry(x, was_here && !order, e) : level_close(x, e);
 }
 

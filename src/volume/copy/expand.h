@@ -15,6 +15,10 @@ struct expander;
 struct expander *expander_new(struct source manifest, struct source base);
 void expander_free(struct expander *x);
 
+/* Leaves out what is neither above nor below `path`, such as "./a/b", which it borrows. Call it
+ * before the first frame, and only without a base. */
+void expander_narrow(struct expander *x, struct str path);
+
 /* From COPY_BEGIN to COPY_END; `f` is valid until the next call. A COPY_DATA has only data.n. */
 int expander_next(struct expander *x, struct copy_frame *f, struct err *e);
 
