@@ -38,7 +38,7 @@ needed_by() { # FILE
 libraries_of() { # PROGRAM...
 	local program seen=' '
 	if [ -z "$from" ]; then
-		ldd "$@" | grep -oP '/\S+(?= \(0x)' | sort -u
+		packaging/libraries "$@"
 		return
 	fi
 	for program; do

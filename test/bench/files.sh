@@ -11,7 +11,7 @@ files_layers() {
 	mkdir -p "$FILES"/{0..9} && tar -C "$FILES/0" -xf "$E2E/busybox.tar" &&
 		cp build/bench/storm "$FILES/0" || return 1
 	{ printf '%s\n' /usr/sbin/nginx /usr/bin/fio
-	  ldd /usr/sbin/nginx /usr/bin/fio | grep -oP '/\S+(?= \(0x)'; } | sort -u |
+	  "$ROOT/packaging/libraries" /usr/sbin/nginx /usr/bin/fio; } | sort -u |
 		xargs cp -L --parents -t "$FILES/0"
 	head -c 4096 /dev/urandom >"$FILES/0/home/page"
 	cat >"$FILES/0/nginx.conf" <<-END

@@ -26,7 +26,7 @@ METAL_ROUNDS=${METAL_ROUNDS:-7} # each is a second for each of the four cases
 metal_root() { # FILE...: busybox, these files and their libraries; the script /serve is on stdin
 	rm -rf "$METAL"
 	mkdir "$METAL" && tar -C "$METAL" -xf "$E2E/busybox.tar" && cat >"$METAL/serve" || return 1
-	{ printf '%s\n' "$@"; ldd "$@" 2>/dev/null | grep -oP '/\S+(?= \(0x)'; } | sort -u |
+	{ printf '%s\n' "$@"; "$ROOT/packaging/libraries" "$@"; } | sort -u |
 		xargs cp -rL --parents -t "$METAL"
 }
 

@@ -10,7 +10,7 @@ nested_image() {
 	mkdir -p "$root"/{var/lib,run}
 	tar -C "$root" -xf "$E2E/busybox.tar"
 	mapfile -t programs < <(command -v dockerd containerd containerd-shim-runc-v2 runc docker-init)
-	{ printf '%s\n' "${programs[@]}" && ldd "${programs[@]}" 2>/dev/null | grep -o '/[^ ]*lib[^ :]*'; } |
+	{ printf '%s\n' "${programs[@]}" && "$ROOT/packaging/libraries" "${programs[@]}"; } |
 		sort -u | xargs cp -L --parents -t "$root"
 	tar -C "$root" -c . | ours import -c 'ENV PATH=/usr/sbin:/usr/bin:/bin' - dockerd
 }

@@ -120,7 +120,7 @@ snapshot_many() { # THOUSANDS of files of 100 bytes
 DB_NODE='' # set for a second database, on that node
 database_image() { # DIRECTORY: of this machine's PostgreSQL. With bind mounts it could not move.
 	{
-		ldd "$1"/bin/* | grep -o '/[^ ]* (' | cut -d ' ' -f 1 | sort -u
+		"$ROOT/packaging/libraries" "$1"/bin/*
 		printf '%s\n' "$1" /usr/share/{postgresql,zoneinfo/UTC} /etc/passwd
 	} | cut -c 2- | tar -ch --exclude bitcode -C "$C/busybox" . -C / -T - | docker_at 4 import - pg:1 >/dev/null
 }

@@ -91,7 +91,7 @@ act_begin() {
 	ci_image
 }
 
-with_libraries() { { printf '%s\n' "$@" && ldd "$@" 2>/dev/null | grep -o '/[^ ]*lib[^ :]*'; } | sort -u; }
+with_libraries() { { printf '%s\n' "$@" && "$ROOT/packaging/libraries" "$@"; } | sort -u; }
 
 # The runner's Docker host gets the images `redis` and `tools`, since no registry has them here.
 act_runs_the_job() { # OPTION OF run...

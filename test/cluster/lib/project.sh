@@ -26,7 +26,7 @@ programs_tar() { # PROGRAM...
 	# ldd does not name the loader of a program that needs no library.
 	for name in "$(command -v busybox)" "$@"; do
 		cp "$name" "$root/bin"
-		{ ldd "$name" /bin/true 2>/dev/null || :; } | grep -oP '/\S+(?= \(0x)' | sort -u | xargs -r cp -L --parents -t "$root"
+		"$ROOT/packaging/libraries" "$name" /bin/true | xargs -r cp -L --parents -t "$root"
 	done
 	for name in $(busybox --list); do [ -e "$root/bin/$name" ] || ln -s busybox "$root/bin/$name"; done
 	tar -C "$root" -c .

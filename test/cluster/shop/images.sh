@@ -6,7 +6,7 @@ MODULES=/usr/lib/python3/dist-packages
 
 layer() { # NAME PATH...: $H/NAME.tar of the directory $H/NAME, these paths and their libraries
 	tar -C "$H/$1" -cf "$H/$1.tar" .
-	{ printf '%s\n' "${@:2}" && ldd "${@:2}" 2>/dev/null | grep -o '/[^ ]* (' | cut -d' ' -f1; } |
+	{ printf '%s\n' "${@:2}" && "$ROOT/packaging/libraries" "${@:2}"; } |
 		sort -u | cut -c 2- | tar -C / --dereference --hard-dereference -rf "$H/$1.tar" -T -
 }
 
