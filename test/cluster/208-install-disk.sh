@@ -229,7 +229,7 @@ test_dedicated_managers_leave_tenants_to_the_workers() {
 	world_create 1 2 3 4
 	RELEASE=$(release_bare)
 	for i in 1 2 3 4; do server $i sh -c '[ ! -d /proc/fs/xfs ] || mount -t tmpfs none /proc/fs/xfs'; done
-	set -- --tenants --dedicated-managers $N1 $N2 $N3 $N4
+	set -- --tenants --dedicated-managers $N1 $N2 $N3 "root@${N4#*@}"
 	has "$(triton_install --yes "$@")" "into the group managers"
 	is "$(steps "$@")" '[]'
 	server 1 triton account add ann

@@ -37,7 +37,7 @@ test_a_deploy_key_is_refused_early_and_gives_up_no_snapshot() {
 	refused 'its option "size" cannot change' by owner deploy --dry-run
 	sed -i 's/, size: 1g//' compose.yaml
 	operator account limit ann --memory 1m
-	has "$(by owner deploy -p other --dry-run)" "Unless room is made, its tasks will not start: account ann"
+	refused "with other, account ann would have 2048 MiB of memory" by owner deploy -p other --dry-run
 	operator account limit ann --memory none
 	by owner volume set blog_db snapshot=3h
 	is "$(by ci deploy --yes --json | jq -r .outcome)" unchanged

@@ -7,6 +7,7 @@
 
 #include "admin/admin.h"
 #include "admin/door/routes.h"
+#include "codec/rec.h"
 #include "model/admin.h"
 #include "model/command_list.h" /* for the payloads */
 #include "model/node/group.h"
@@ -174,6 +175,17 @@ static void removed_volumes_purge(void)
 	}
 }
 
+/* With what the last request of changes_drive() has reported. */
+static void fail_as_unfinished(void)
+{
+	struct regrouping left = { 0 };
+
+	rec_decode(&year.tick, year.reply, regrouping_fields, &left, NULL);
+	year_fail("the change of %.*s does not end. Left: %s. Obstacles: %s", STR_ARG(left.name),
+	          strs_join(&year.tick, &left.named, ';').p,
+	          strs_join(&year.tick, &left.obstacles, ';').p);
+}
+
 static void live_through(const void *unused)
 {
 	const struct app *broken;
@@ -195,7 +207,7 @@ static void live_through(const void *unused)
 	if (year.failed || !can_all_move())
 		return;
 	if (changes_drive())
-		return year_fail("a change of groups does not end");
+		return fail_as_unfinished();
 	if ((broken = settle())) {
 		app_describe(broken);
 		year_fail("%s does not come back", broken->name.p);
