@@ -4,7 +4,7 @@
 #     docker build -o build/laptop --build-arg MAC=$(uname -m) .    # macOS
 #     sh build/laptop/install.sh
 
-# It fetches zig, which compiles the client for macOS.
+# It fetches GCC, and zig for the client for macOS.
 FROM mambaorg/micromamba:2.0.5 AS micromamba
 
 FROM debian:13 AS build

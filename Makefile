@@ -22,16 +22,23 @@ ifeq ($(ARCH),$(HOST))
 B     := build
 CROSS :=
 MUSL  := /usr/lib/$(ARCH)-linux-musl
-CC    := musl-gcc
+SPECS := $(MUSL)/musl-gcc.specs
 else ifneq ($(filter x86_64 aarch64,$(ARCH)),)
 B     := build/$(ARCH)
 CROSS := $(ARCH)-linux-gnu-
 MUSL  := $B/sysroot/usr/lib/$(ARCH)-linux-musl
-CC    := $(CROSS)gcc -specs $B/musl.specs
+SPECS := $B/musl.specs
 $(foreach goal,$(filter-out all deb deps images install clean help $B/%,$(MAKECMDGOALS)),$(error run `make $(goal)` without ARCH))
 else
 $(error cannot build for ARCH=$(ARCH); it must be x86_64 or aarch64)
 endif
+# The compiler is the one on PATH if that is new enough, and else conda-forge's. A cross compiler may
+# be one release behind, since those are packaged later.
+GCC_MIN     := $(if $(CROSS),15,16)
+GCC_FETCHED := build/cache/gcc-$(ARCH)/bin/$(ARCH)-conda-linux-gnu-gcc
+GCC := $(shell [ "$$($(CROSS)gcc -dumpversion 2>/dev/null | cut -d . -f 1)" -ge $(GCC_MIN) ] 2>/dev/null && \
+	echo $(CROSS)gcc || echo $(GCC_FETCHED))
+CC  := $(GCC) -specs $(SPECS)
 # The compiler takes its directory from here, and -ffile-prefix-map must match it.
 export PWD := $(CURDIR)
 
@@ -61,16 +68,17 @@ LIBS  := $(patsubst %,$B/vendor/lib%.a,xxhash nghttp2 nanopb raft nl lmdb bearss
 
 # Each compiler brings new warnings, so they are errors only with WERROR=1: for developers and CI.
 WARN   := -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror)
-HARDEN := -fPIE -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero \
+# Records are hashed and sent as bytes, so `{ 0 }` must clear padding and all members of a union.
+HARDEN := -fPIE -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero -fzero-init-padding-bits=all \
 	-fno-strict-aliasing -fno-strict-overflow -fno-delete-null-pointer-checks \
 	$(if $(filter x86_64,$(ARCH)),-fcf-protection=full)
 # The kernel's headers come last (-idirafter), so that musl's own always win.
-FLAGS   = -std=gnu17 -D_GNU_SOURCE -include base/banned.h -Isrc -MMD -MP -g -ffile-prefix-map="$(CURDIR)"=.
+FLAGS   = -std=gnu23 -D_GNU_SOURCE -include base/banned.h -Isrc --embed-dir=$B --embed-dir=build --embed-dir=. -MMD -MP -g -ffile-prefix-map="$(CURDIR)"=.
 # Nothing in the program unwinds its stack. Debuggers find the same tables in triton.debug, as .debug_frame.
 CFLAGS  = -O2 -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables $(HARDEN) $(FLAGS) -isystem $B/vendor/include -idirafter $B/uapi
 
 # The link line is our own because `musl-gcc -static-pie` silently makes a dynamic program.
-GCC_LIB = $(shell $(CROSS)gcc -print-file-name=$(1))
+GCC_LIB = $(shell $(GCC) -print-file-name=$(1))
 # The stack size is that of threads which ask for none (musl's default is 128 KiB).
 LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,relro,-z,now,-z,noexecstack \
 	-Wl,-z,separate-code,-z,stack-size=524288,--gc-sections,--build-id=sha1 -o $@ \
@@ -104,7 +112,7 @@ $B/triton.debug: $(OBJ) $B/obj/.list | $(VENDOR)
 $B/docker-init: src/runtime/reaper_main.c | $(VENDOR)
 	@mkdir -p $(@D)
 	$(call say,link,$@)
-	$Q$(CC) -Os $(WARN) -static -s -Wl,--gc-sections -o $@ $<
+	$Q$(CC) -std=gnu23 -Os $(WARN) -static -s -Wl,--gc-sections -o $@ $<
 
 $B/obj/src/runtime/reaper.o $A/obj/src/runtime/reaper.o: $B/docker-init
 
@@ -112,13 +120,9 @@ $B/obj/src/runtime/reaper.o $A/obj/src/runtime/reaper.o: $B/docker-init
 $B/triton-init: $(sort $(wildcard src/guest/*)) | $(VENDOR)
 	@mkdir -p $(@D)
 	$(call say,link,$@)
-	$Q$(CC) -Os $(WARN) -D_GNU_SOURCE -Isrc -static -s -Wl,--gc-sections -o $@ $(filter %.c,$^)
+	$Q$(CC) -std=gnu23 -Os $(WARN) -D_GNU_SOURCE -Isrc -static -s -Wl,--gc-sections -o $@ $(filter %.c,$^)
 
 $B/obj/src/runtime/guest.o $A/obj/src/runtime/guest.o: $B/triton-init
-# Where .incbin finds the two.
-%/src/runtime/reaper.o %/src/runtime/guest.o: private FLAGS += -I$B
-
-$B/obj/src/door/haproxy.o $A/obj/src/door/haproxy.o: src/door/haproxy.cfg src/door/door.lua
 
 # Another build of the same sources, for the tests of upgrades.
 build/next/triton: $(OBJ) build/obj/.version | $(VENDOR)
@@ -157,9 +161,18 @@ $B/musl.specs:
 	@packaging/foreign $(if $(filter x86_64,$(ARCH)),amd64,arm64) $B/sysroot musl-dev
 	@sed 's,/usr/,$B/sysroot&,g' $(MUSL)/musl-gcc.specs >$@
 
-$(VENDOR): | $(if $(CROSS),$B/musl.specs)
-	@[ "$$($(CC) -dumpversion | cut -d . -f 1)" -ge 12 ] 2>/dev/null || \
-		{ echo "triton needs musl-gcc with gcc 12 or newer; on Debian 12 or 13, run packaging/deps build" >&2; exit 1; }
+.PHONY: compiler
+compiler: $(GCC_FETCHED) ## fetch GCC into build/cache, for a machine that has only an older one
+
+$(GCC_FETCHED):
+	@command -v micromamba >/dev/null || \
+		{ echo "triton needs $(CROSS)gcc $(GCC_MIN) or newer on PATH, or micromamba to fetch it" >&2; exit 1; }
+	@rm -rf build/cache/gcc-$(ARCH)
+	micromamba create -q -y -p $(abspath build/cache/gcc-$(ARCH)) --override-channels -c conda-forge \
+		'gcc_impl_linux-$(ARCH:x86_%=%)>=$(GCC_MIN)'
+
+$(VENDOR): | $(if $(CROSS),$(SPECS)) $(filter $(GCC_FETCHED),$(GCC))
+	@[ -e $(SPECS) ] || { echo "triton needs musl; on Debian 12 or 13, run packaging/deps build" >&2; exit 1; }
 	@vendor/fetch
 	+@$(MAKE) --no-print-directory -f vendor/build.mk DIR=$B/vendor UAPI=$B/uapi CROSS=$(CROSS) CC="$(CC)" \
 		CFLAGS="$(HARDEN) -ffunction-sections -fdata-sections"
@@ -189,8 +202,6 @@ build/portal.pack: packaging/portal build/npm/.made $(shell find src/web/portal)
 	@packaging/portal >$@
 
 $B/obj/src/web/assets.o $A/obj/src/web/assets.o: build/portal.pack
-# A compiler cache does not see what .incbin reads.
-$B/obj/src/web/assets.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cksum build/portal.pack))
 
 build/tables/zones.inc: packaging/zones /usr/share/zoneinfo/tzdata.zi
 	@mkdir -p $(@D)
@@ -210,7 +221,6 @@ build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits build/npm/
 	@vendor/notices >$@
 
 $B/obj/src/tool/licenses.o $A/obj/src/tool/licenses.o: build/notices.txt
-$B/obj/src/tool/metrics.o $A/obj/src/tool/metrics.o: $(wildcard packaging/prometheus/*)
 
 pins: ## say which third-party sources have a newer version in Debian
 	@vendor/fetch --outdated
@@ -292,7 +302,7 @@ build/harness/%: build/obj/test/cluster/lib/%.o build/libtriton.a | $(VENDOR)
 	$Q$(call LINK,$(filter %.o,$^) build/obj/src/base/relro.o build/libtriton.a)
 
 # The same sources with clang, the host's libc and sanitizers, in build/asan: for `make asan` and the fuzzers.
-ASAN_CC := clang
+ASAN_CC := clang-22
 # NULL + 0 is what str_drop(STR_NONE, 0) does, and qsort(NULL, 0) what sorts an empty list; C2y says that both are fine (N3322).
 SANITIZE := -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=pointer-overflow,nonnull-attribute -fno-sanitize-recover=undefined
 ASAN     = -O1 $(FLAGS) -fno-omit-frame-pointer -isystem $A/vendor/include $(SANITIZE) -Wall -Wextra -Wno-sometimes-uninitialized

@@ -53,7 +53,7 @@ ZIG_PATH := $(or $(shell command -v $(ZIG)),$(ZIG))
 
 # zig defines NDEBUG when it optimizes. Every Intel Mac with this macOS has SSE 4.2 and its CRC32.
 DARWIN_CC = ZIG_GLOBAL_CACHE_DIR=build/client/zig ZIG_LOCAL_CACHE_DIR=build/client/zig $(ZIG_PATH) cc \
-	-target $(subst arm64,aarch64,$1)-macos.$(CLIENT_MACOS) -O2 -g0 -UNDEBUG -std=gnu17 -Isrc \
+	-target $(subst arm64,aarch64,$1)-macos.$(CLIENT_MACOS) -O2 -g0 -UNDEBUG -std=gnu23 -Isrc --embed-dir=build --embed-dir=. \
 	$(filter -fno-% -fstack-protector% -ftrivial-%,$(HARDEN)) $(if $(filter x86_64,$1),-mcpu=x86_64_v2+crc32)
 DARWIN_BEARSSL = $(patsubst %.c,build/client/$1/bearssl/%.o,$(sort $(shell cd build/vendor/bearssl/src && echo */*.c)))
 DARWIN_SIGNIFY := bcrypt_pbkdf blowfish crypto_api mod_ed25519 mod_ge25519 fe25519 sc25519 sha2
@@ -81,7 +81,6 @@ build/client/$1/%.o: %.c packaging/client.mk | $(VENDOR) $(ZIG_PATH)
 	$Q$(DARWIN_CC) $(WARN) $$(CLIENT_FLAGS) -isystem build/vendor/include -MMD -MP -MF $$(@:.o=.d) -c -o $$@ $$<
 
 build/client/$1/src/tool/licenses.o: build/notices.txt
-build/client/$1/src/tool/metrics.o: $(wildcard packaging/prometheus/*)
 build/client/$1/src/base/version.o: build/obj/.version
 build/client/$1/src/base/version.o: CLIENT_FLAGS += \
 	-DTRITON_VERSION='"$(VERSION)"' -DTRITON_REVISION='"$(REVISION)"' -DTRITON_RECORDS=$(RECORDS)
@@ -89,12 +88,12 @@ build/client/$1/src/base/version.o: CLIENT_FLAGS += \
 # SHA2_SMALL leaves out aliases, which Mach-O lacks.
 build/client/$1/signify/%.o: $(VENDOR) packaging/client.mk src/portable/compat.h | $(ZIG_PATH)
 	@mkdir -p $$(@D)
-	$Q$(DARWIN_CC) -w -DSHA2_SMALL -include portable/compat.h -include build/vendor/signify-openbsd/compat.h \
+	$Q$(DARWIN_CC) -std=gnu11 -w -DSHA2_SMALL -include portable/compat.h -include build/vendor/signify-openbsd/compat.h \
 		-idirafter build/vendor/obj/signify-openbsd/compat -c -o $$@ build/vendor/signify-openbsd/$$*.c
 
 build/client/$1/bearssl/%.o: $(VENDOR) packaging/client.mk
 	@mkdir -p $$(@D)
-	$Q$(DARWIN_CC) -w -Ibuild/vendor/bearssl/src -Ibuild/vendor/bearssl/inc -c -o $$@ build/vendor/bearssl/src/$$*.c
+	$Q$(DARWIN_CC) -std=gnu11 -w -Ibuild/vendor/bearssl/src -Ibuild/vendor/bearssl/inc -c -o $$@ build/vendor/bearssl/src/$$*.c
 
 # By a second make, since the sources may not be unpacked yet when the first reads this.
 build/client/$1/bearssl/.made: $(VENDOR) packaging/client.mk | $(ZIG_PATH)

@@ -1,11 +1,6 @@
 # What goes to other machines: the unit, the package, the images, the stick and a whole release.
 # Included by the Makefile.
 
-# `triton install` contains the unit and its script. A compiler cache does not see what .incbin reads.
-INSTALL_TEXTS := packaging/needrestart.conf packaging/triton.service $(wildcard src/tool/install/*.sh)
-$(foreach in,$B/obj $A/obj $(addprefix build/client/,linux arm64 x86_64),$(in)/src/tool/install/host.o): $(INSTALL_TEXTS)
-%/src/tool/install/host.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cat $(INSTALL_TEXTS) | cksum))
-
 # Jobs are planned with the time zones of the machine that builds.
 $B/obj/src/tool/version.o: /usr/share/zoneinfo/tzdata.zi
 $B/obj/src/tool/version.o: private FLAGS += -DTRITON_TZDATA='"$(shell sed -n '1s/.* //p' /usr/share/zoneinfo/tzdata.zi)"'

@@ -9,7 +9,7 @@ quick: ## build, then layers, the linter on changed files and the unit tests; ne
 # The flags are those of the build with clang, which is what editors run.
 compile_commands.json: | $(VENDOR) ## write the compilation database, for clangd
 	@find triton.c src test -name '*.c' | sort | jq -Rn --arg directory '$(CURDIR)' \
-		--arg command 'clang $(filter-out -M%,$(FLAGS)) -Itest -Ibuild/tables -isystem $B/vendor/include -Wall -Wextra -c ' \
+		--arg command '$(ASAN_CC) $(filter-out -M%,$(FLAGS)) -Itest -Ibuild/tables -isystem $B/vendor/include -Wall -Wextra -c ' \
 		'[inputs | { $$directory, file: ., command: ($$command + .) }]' >$@
 
 build/tags: ## write the tags for an editor, with Universal Ctags

@@ -1,12 +1,12 @@
 #include "boot/files.h"
 
 #include "base/clock.h"
+#include "base/dirname.h"
 #include "codec/text.h"
 #include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <sys/file.h>
 
 bool file_exists(const char *path)

@@ -1,6 +1,7 @@
 /* The file system of the data directory, and the disks below it. */
 #include "check/check.h"
 
+#include "base/dirname.h"
 #include "base/rand.h"
 #include "model/container/container.h"
 #include "os/cgroup/io_shares.h"
@@ -11,7 +12,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <sched.h>

@@ -5,7 +5,6 @@
 #include "codec/crypto/x509.h"
 #include "os/path.h"
 #include "os/subprocess.h"
-#include "portable/embed.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,8 +36,12 @@ static const char backend_rules[] =
 	"  http-request set-timeout tunnel var(txn.timeout)\n"
 	"  use-server %[var(txn.server)] if { var(txn.server) -m found }\n";
 
-EMBED_TEXT(haproxy_cfg, "src/door/haproxy.cfg");
-EMBED_TEXT(door_lua, "src/door/door.lua");
+static const char haproxy_cfg[] = {
+#embed "haproxy.cfg" suffix(, 0)
+};
+static const char door_lua[] = {
+#embed "door.lua" suffix(, 0)
+};
 
 int haproxy_command_begin(const char *socket_name, struct str command, struct err *e)
 {

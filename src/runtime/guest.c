@@ -10,13 +10,9 @@
 
 #define SYSTEMD_HALT 37 /* SIGRTMIN+3 of glibc */
 
-__asm__(".pushsection .rodata\n"
-        "guest_begin: .incbin \"triton-init\"\n"
-        "guest_end:\n"
-        ".popsection\n");
-
-extern const char guest_begin[] __attribute__((visibility("hidden")));
-extern const char guest_end[] __attribute__((visibility("hidden")));
+static const unsigned char guest_program[] = {
+#embed <triton-init>
+};
 
 static void add_mount(struct arena *a, struct runtime_spec *s, struct runtime_mount m)
 {
@@ -66,7 +62,7 @@ void guest_spec(struct arena *a, struct runtime_spec *s)
 
 int guest_install(struct err *e)
 {
-	struct str program = str_make(guest_begin, (uintptr_t)guest_end - (uintptr_t)guest_begin);
+	struct str program = str_make((const char *)guest_program, sizeof guest_program);
 	auto_fd fd = open(GUEST_PROGRAM, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0555);
 
 	if (fd < 0 || fd_write_all(fd, program.p, program.n) || chmod(GUEST_PRIVATE, 0700))

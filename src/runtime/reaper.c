@@ -15,18 +15,13 @@
 
 #define NAME "docker-init"
 
-__asm__(".pushsection .rodata\n"
-        "reaper_begin: .incbin \"docker-init\"\n"
-        "reaper_end:\n"
-        ".popsection\n");
-
-extern const char reaper_begin[] __attribute__((visibility("hidden")));
-extern const char reaper_end[] __attribute__((visibility("hidden")));
+static const unsigned char reaper_program[] = {
+#embed <docker-init>
+};
 
 int reaper_prepare(struct reaper *r, struct err *e)
 {
-	struct str program =
-		str_make(reaper_begin, (uintptr_t)reaper_end - (uintptr_t)reaper_begin);
+	struct str program = str_make((const char *)reaper_program, sizeof reaper_program);
 
 	r->mount = mount_new("tmpfs", NULL, 0, MOUNT_NOSUID | MOUNT_NODEV, e);
 	if (r->mount < 0 || path_write(r->mount, NAME, program, 0555, false, e))

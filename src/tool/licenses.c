@@ -1,9 +1,9 @@
 /* Licence texts; see licenses.h. The build collects build/notices.txt from the unpacked sources (vendor/notices). */
 #include "tool/licenses.h"
 
-#include "portable/embed.h"
-
-EMBED_TEXT(licenses, "build/notices.txt");
+static const char licenses[] = {
+#embed <notices.txt> suffix(, 0)
+};
 
 struct str licenses_text(void)
 {

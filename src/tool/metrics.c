@@ -3,7 +3,6 @@
 #include "codec/crypto/x509.h"
 #include "codec/json_format.h"
 #include "os/path.h"
-#include "portable/embed.h"
 #include "tool/admin.h"
 #include "tool/commands.h"
 #include "tool/setup.h"
@@ -13,8 +12,12 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-EMBED_TEXT(alert_rules, "packaging/prometheus/alerts.yml");
-EMBED_TEXT(dashboard, "packaging/prometheus/grafana-dashboard.json");
+static const char alert_rules[] = {
+#embed <packaging/prometheus/alerts.yml> suffix(, 0)
+};
+static const char dashboard[] = {
+#embed <packaging/prometheus/grafana-dashboard.json> suffix(, 0)
+};
 
 const char metrics_usage[] =
 	"usage: triton metrics setup [-k KEY] [URL] [FLAGS]\n"

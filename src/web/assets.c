@@ -9,19 +9,13 @@
 #define GZIP_TRAILER 8 /* CRC-32 and size of the content (RFC 1952) */
 #define ASSET_MAX    (1 << 20)
 
-__asm__(".pushsection .rodata.portal, \"a\", @progbits\n"
-        ".globl portal_begin, portal_end\n"
-        ".hidden portal_begin, portal_end\n"
-        "portal_begin: .incbin \"build/portal.pack\"\n"
-        "portal_end: .byte 0\n"
-        ".popsection\n");
-
-extern const char portal_begin[] __attribute__((visibility("hidden")));
-extern const char portal_end[] __attribute__((visibility("hidden")));
+static const unsigned char portal_pack[] = {
+#embed <portal.pack>
+};
 
 static struct str asset_find(struct str wanted)
 {
-	struct str rest = str_make(portal_begin, (uintptr_t)portal_end - (uintptr_t)portal_begin);
+	struct str rest = str_make((const char *)portal_pack, sizeof portal_pack);
 	struct str name, digits;
 	int64_t size;
 

@@ -38,13 +38,17 @@ test_the_dockerfile_exports_the_folder() {
 }
 
 debian_with_downloads() {
-	local build=$BASE/src/build packages
+	local build=$BASE/src/build packages arch
 	packages=$(awk '$1 == "build" || $1 == "for-aarch64" { print $2 }' packaging/deps | paste -sd,)
 	test/online unshare --mount mmdebstrap --quiet --variant=apt --include="$packages" \
 		--dpkgopt=force-unsafe-io --aptopt='APT::Sandbox::User "root"' trixie "$BASE" "$(debian_mirror)" ||
 		skip "Debian 13 is not available"
 	test/online packaging/deps cross
 	mkdir -p "$build"/{cache,aarch64}
+	for arch in x86_64 aarch64; do
+		test/online make -s ARCH=$arch compiler
+		cp -a build/cache/gcc-$arch "$build/cache"
+	done
 	vendor/pinned-files | tar -c -C build/cache/ -T - | tar -x -C "$build/cache"
 	cp -r "$(test/online packaging/image-layers x86_64)" \
 		"$(test/online packaging/image-layers aarch64)" "$build/cache"

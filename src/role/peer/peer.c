@@ -119,7 +119,7 @@ static struct str address_of(struct peer *p, struct arena *a, const struct node 
 
 	pthread_mutex_lock(&p->lock);
 	for (size_t i = 0; i < MOVED_MAX && i < p->moved_n; i++) {
-		const char *id = p->moved[i].id;      /* not str_is: gcc 14 takes its test for NULL as a sign that `p` may be */
+		const char *id = p->moved[i].id;      /* not str_is: gcc takes its test for NULL as a sign that `p` may be */
 
 		if (str_eq(n->id, str_make(id, strlen(id))) && str_is(n->address, p->moved[i].from))
 			at = arena_str(a, str_of(p->moved[i].to));

@@ -181,7 +181,7 @@ int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 int failover_check_reach(struct command_env *c, const struct container *ct, bool lease_over,
                          struct err *e)
 {
-	bool moves = container_moves(ct), served = container_has_shared_mount(ct);
+	bool moves = container_moves(ct);
 	struct reach reach;
 
 	/* A task is given up before its replacement is placed, so its data must be in reach now,
@@ -190,7 +190,6 @@ int failover_check_reach(struct command_env *c, const struct container *ct, bool
 	if (task_is_active(ct)) {
 		if (reach_read(command_state(c), ct, REACH_ELSEWHERE, &reach, e))
 			return -1;
-		served |= !moves;
 		moves = (moves || lease_over) &&
 		        (reach.cost == REACH_FREE || !container_is_wanted(ct));
 	}

@@ -1,6 +1,7 @@
 /* Compose reads the folder: it merges the files, .env, env_file, extends, include and profiles. */
 #include "tool/deploy/deploy.h"
 
+#include "base/dirname.h"
 #include "os/path.h"
 #include "tool/deploy/model.h"
 #include "tool/docker_command.h"
@@ -9,7 +10,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
-#include <libgen.h>
 #include <stdlib.h>
 
 #define HOW_TO_GET                                                                             \

@@ -3,7 +3,6 @@
 
 #include "base/fd.h"
 #include "base/version.h"
-#include "portable/embed.h"
 #include "tool/install/release.h"
 #include "tool/profile.h"
 #include "tool/table.h"
@@ -13,10 +12,18 @@
 
 #define MARK "\n--- triton install ---\n" /* begin() in host.sh prints it */
 
-EMBED_TEXT(install_script, "src/tool/install/host.sh");
-EMBED_TEXT(install_disk_script, "src/tool/install/data_disk.sh");
-EMBED_TEXT(install_unit, "packaging/triton.service");
-EMBED_TEXT(install_needrestart, "packaging/needrestart.conf");
+static const char install_script[] = {
+#embed "host.sh" suffix(, 0)
+};
+static const char install_disk_script[] = {
+#embed "data_disk.sh" suffix(, 0)
+};
+static const char install_unit[] = {
+#embed <packaging/triton.service> suffix(, 0)
+};
+static const char install_needrestart[] = {
+#embed <packaging/needrestart.conf> suffix(, 0)
+};
 
 struct pairs facts_parse(struct arena *a, struct str text)
 {

@@ -1,6 +1,5 @@
 // Starts a container with Testcontainers, uses it, and leaves it to the reaper.
 const assert = require("assert");
-globalThis.File ??= require("buffer").File; // for undici, on Debian 12's Node.js 18
 const { GenericContainer, Wait } = require("testcontainers");
 
 async function main() {
