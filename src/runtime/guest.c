@@ -11,7 +11,7 @@
 #define SYSTEMD_HALT 37 /* SIGRTMIN+3 of glibc */
 
 static const unsigned char guest_program[] = {
-#embed <triton-init>
+#embed "triton-init"
 };
 
 static void add_mount(struct arena *a, struct runtime_spec *s, struct runtime_mount m)

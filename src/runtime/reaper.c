@@ -16,7 +16,7 @@
 #define NAME "docker-init"
 
 static const unsigned char reaper_program[] = {
-#embed <docker-init>
+#embed "docker-init"
 };
 
 int reaper_prepare(struct reaper *r, struct err *e)

@@ -2,7 +2,7 @@
 #include "tool/licenses.h"
 
 static const char licenses[] = {
-#embed <notices.txt> suffix(, 0)
+#embed "notices.txt" suffix(, 0)
 };
 
 struct str licenses_text(void)

@@ -13,10 +13,10 @@
 #include <sys/stat.h>
 
 static const char alert_rules[] = {
-#embed <packaging/prometheus/alerts.yml> suffix(, 0)
+#embed "packaging/prometheus/alerts.yml" suffix(, 0)
 };
 static const char dashboard[] = {
-#embed <packaging/prometheus/grafana-dashboard.json> suffix(, 0)
+#embed "packaging/prometheus/grafana-dashboard.json" suffix(, 0)
 };
 
 const char metrics_usage[] =

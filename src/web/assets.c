@@ -10,7 +10,7 @@
 #define ASSET_MAX    (1 << 20)
 
 static const unsigned char portal_pack[] = {
-#embed <portal.pack>
+#embed "portal.pack"
 };
 
 static struct str asset_find(struct str wanted)

@@ -129,14 +129,15 @@ extern const struct field volume_home_fields[];
 DEFINE_LIST(volume_homes, struct volume_home);
 
 enum transfer_kind {
-	TRANSFER_MIGRATION,
+	TRANSFER_MIGRATION = 0,
 	TRANSFER_RESTORE = 3, /* a snapshot's stream into a new volume */
-	TRANSFER_REPLACE, /* or in the place of a volume's files (model/volume/volume_restore.h) */
-	TRANSFER_PACK,    /* a volume into a manifest and packs (api/volume/packing.h) */
-	TRANSFER_PACK_CONTAINER, /* likewise a container's files; `volume` is its id */
-	TRANSFER_STANDBY,        /* a snapshot into the directory of a standby
+	TRANSFER_REPLACE =
+		4,         /* or in the place of a volume's files (model/volume/volume_restore.h) */
+	TRANSFER_PACK = 5, /* a volume into a manifest and packs (api/volume/packing.h) */
+	TRANSFER_PACK_CONTAINER = 6, /* likewise a container's files; `volume` is its id */
+	TRANSFER_STANDBY = 7,        /* a snapshot into the directory of a standby
 	                            (model/volume/volume_standby.h) */
-	TRANSFER_DISK,           /* an archive into the instance whose id is `volume` */
+	TRANSFER_DISK = 8,           /* an archive into the instance whose id is `volume` */
 };
 
 struct transfer_call {

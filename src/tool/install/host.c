@@ -19,10 +19,10 @@ static const char install_disk_script[] = {
 #embed "data_disk.sh" suffix(, 0)
 };
 static const char install_unit[] = {
-#embed <packaging/triton.service> suffix(, 0)
+#embed "packaging/triton.service" suffix(, 0)
 };
 static const char install_needrestart[] = {
-#embed <packaging/needrestart.conf> suffix(, 0)
+#embed "packaging/needrestart.conf" suffix(, 0)
 };
 
 struct pairs facts_parse(struct arena *a, struct str text)
