@@ -38,6 +38,18 @@ test_a_grant_opens_the_own_network_until_it_is_denied() {
 	is "$(account deny me net-admin --json | jq -c '[.allowed, .running]')" '[false,["vpn"]]'
 }
 
+test_a_container_without_its_address_joins_and_leaves_networks() {
+	account allow me net-admin
+	docker network create second
+	docker run -d --name bare --cap-add NET_ADMIN busybox sleep 300
+	docker exec bare ip addr flush dev eth0
+	timeout 20 docker network connect --gw-priority -1 second bare
+	has "$(docker exec bare ip -o -4 addr)" eth1
+	timeout 20 docker network disconnect second bare
+	docker rm -f bare
+	docker network rm second
+}
+
 test_net_admin_passes_no_filter() {
 	local forged
 	account allow me net-admin

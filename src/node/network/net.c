@@ -378,7 +378,9 @@ int net_change(struct node_role *n, const struct container *c, int netns, size_t
 	/* With NET_ADMIN the container may have changed its addresses or tables, which must not hold up the change for ever. */
 	if (container_has_user_network(c) && redirect_resolver(c, netns, e))
 		log_failed("127.0.0.11 does not answer in a container", e, L("id", c->id));
-	return default_route(c, netns, e);
+	if (default_route(c, netns, e))
+		log_failed("the default route of a container could not be set", e, L("id", c->id));
+	return 0;
 }
 
 /* --- networks that went unheard ------------------------------------------------------------------------- */
