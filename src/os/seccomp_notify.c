@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 
 #define REUSE_MS  10                                  /* of an open /proc/TID/mem */
@@ -21,6 +22,7 @@
 
 #define IS(arg, value) { arg, SECCOMP_MASKED_EQ, value, 0xffffffff } /* of an int the kernel sees the low half */
 #define TYPE_IS(value) { 1, SECCOMP_MASKED_EQ, value, TYPE_MASK }
+#define IS_CHAR(arg)   { arg, SECCOMP_MASKED_EQ, S_IFCHR, S_IFMT }
 #define IF(...)        (const struct seccomp_cond[]){ __VA_ARGS__ }, sizeof (struct seccomp_cond[]){ __VA_ARGS__ } / sizeof(struct seccomp_cond)
 #define ALWAYS         NULL, 0
 #define PASS           SECCOMP_RET_ALLOW
@@ -31,11 +33,11 @@
 #define SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP 1UL
 #endif
 
-enum watched { SYSINFO, SOCKET, SOCKETPAIR, SETSOCKOPT, SYNC, SYNCFS, SOCKETCALL, WATCHED };
+enum watched { SYSINFO, SOCKET, SOCKETPAIR, SETSOCKOPT, SYNC, SYNCFS, MKNOD, MKNODAT, SOCKETCALL, WATCHED };
 
 static int number_of(enum seccomp_abi abi, enum watched call)
 {
-	static const char *const names[WATCHED] = { "sysinfo", "socket", "socketpair", "setsockopt", "sync", "syncfs", "socketcall" };
+	static const char *const names[WATCHED] = { "sysinfo", "socket", "socketpair", "setsockopt", "sync", "syncfs", "mknod", "mknodat", "socketcall" };
 	static int cache[ABI_COUNT][WATCHED];         /* one thread of a process comes here */
 
 	if (!cache[abi][call])
@@ -59,6 +61,8 @@ static const struct seccomp_rule rules[] = {          /* with an enum watched in
 	{ SETSOCKOPT, ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_TX_RING)) },
 	{ SYNC,       ASK,  ALWAYS },
 	{ SYNCFS,     ASK,  ALWAYS },
+	{ MKNOD,      ASK,  IF(IS_CHAR(1)) },
+	{ MKNODAT,    ASK,  IF(IS_CHAR(2)) },
 	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SOCKET)) },
 	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SOCKETPAIR)) },
 	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SETSOCKOPT)) },
@@ -119,6 +123,10 @@ static struct seccomp_call call_of(enum watched call, const __u64 arg[6])
 	case SYNC:
 	case SYNCFS:
 		return (struct seccomp_call){ .kind = call == SYNC ? CALL_SYNC : CALL_SYNCFS, .fd = (int)arg[0] };
+	case MKNOD:
+		return (struct seccomp_call){ .kind = CALL_MKNOD, .fd = AT_FDCWD, .address = arg[0], .mode = arg[1] & 0777, .device = (uint32_t)arg[2] };
+	case MKNODAT:
+		return (struct seccomp_call){ .kind = CALL_MKNOD, .fd = (int)arg[0], .address = arg[1], .mode = arg[2] & 0777, .device = (uint32_t)arg[3] };
 	case SOCKETCALL:
 		return (struct seccomp_call){ .kind = CALL_MULTIPLEXED, .subcall = (int)arg[0], .address = arg[1] };
 	case SETSOCKOPT:
@@ -184,6 +192,20 @@ int seccomp_call_fd(int proc, int listener, const struct seccomp_call *c)
 		return -1;
 	pidfd = if_waiting(listener, c, proc_pidfd((pid_t)strtol(line + 6, NULL, 10), NULL));
 	return pidfd < 0 ? -1 : proc_pidfd_getfd(pidfd, c->fd);
+}
+
+int seccomp_call_path(int proc, int listener, const struct seccomp_call *c, char *path, size_t room)
+{
+	auto_fd mem = callers_file(proc, listener, c, "mem", O_RDONLY);
+	ssize_t n = mem < 0 ? -1 : pread(mem, path, room, (off_t)c->address); /* short where the mapping ends */
+
+	if (n <= 0 || !memchr(path, 0, (size_t)n)) {
+		errno = n == (ssize_t)room ? ENAMETOOLONG : EFAULT;
+		return -1;
+	}
+	if (*path == '/' || c->fd == AT_FDCWD)
+		return callers_file(proc, listener, c, *path == '/' ? "root" : "cwd", O_PATH);
+	return seccomp_call_fd(proc, listener, c);
 }
 
 int seccomp_call_unpack(int proc, int listener, const struct seccomp_call *c, uint32_t args[SOCKETCALL_ARGS], struct seccomp_call *direct)

@@ -1,5 +1,5 @@
 /* Answering system calls of others (seccomp_unotify(2)): those that would tell a container about the machine, those that take
- * memory of the kernel which no control group counts, and those that FUSE does not pass on.
+ * memory of the kernel which no control group counts, those that FUSE does not pass on, and the making of devices.
  *
  * The filter lies below whatever else is installed: for calls that it lets pass the kernel remembers so and does
  * not run it. A task can have one listener among all its filters: who wants one of his own inside gets EBUSY. */
@@ -20,6 +20,7 @@ enum seccomp_call_kind {
 	CALL_MULTIPLEXED,                             /* i386's socketcall(2) for any socket, socketpair or setsockopt */
 	CALL_SYNC,
 	CALL_SYNCFS,
+	CALL_MKNOD,                                   /* of a character device */
 	CALL_HARMLESS,                                /* only from seccomp_call_unpack(): the filter passes the direct call */
 };
 
@@ -40,7 +41,8 @@ struct seccomp_call {
 	int      subcall;                             /* MULTIPLEXED: SYS_SOCKET and so on; its arguments are at `address` */
 	uint64_t room, address;                       /* in the caller's memory: of the answer; RING: of the option's value */
 	int      family, type, protocol;              /* SOCKET; the type without flags */
-	int      fd, option;                          /* RING; the first also SYNCFS */
+	int      fd, option;                          /* RING; the first also SYNCFS and MKNOD */
+	uint32_t mode, device;                        /* MKNOD; its path is at `address` */
 };
 
 /* When the listener is readable. 1 a call, 0 none any more, -1 nobody is left who could call. */
@@ -61,6 +63,9 @@ void seccomp_call_fill(struct seccomp_memory *last, int proc, int listener, cons
 
 bool seccomp_call_read(int proc, int listener, const struct seccomp_call *c, void *p, size_t n); /* the first `n` at c->address */
 int  seccomp_call_fd(int proc, int listener, const struct seccomp_call *c); /* a duplicate of c->fd, or -1 */
+
+/* Copies the path at c->address. Returns the directory where it begins, which for an absolute one is the caller's root, or -1 with errno. */
+int seccomp_call_path(int proc, int listener, const struct seccomp_call *c, char *path, size_t room);
 
 /* Copies the arguments of a CALL_MULTIPLEXED and describes the direct call with them. Returns its i386 number, or -1: unreadable. */
 #define SOCKETCALL_ARGS 5

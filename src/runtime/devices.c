@@ -4,6 +4,7 @@
 #include "runtime/parts.h"
 #include "os/fd.h"
 #include "os/mount.h"
+#include "os/path.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -103,19 +104,35 @@ static int node_make(int dir, const char *name, const struct stat *st, uint32_t 
 	return rc ? -1 : fchownat(dir, name, uid_first + st->st_uid, uid_first + st->st_gid, AT_SYMLINK_NOFOLLOW);
 }
 
+static const struct { const char *name; unsigned major, minor; } standard[] = {
+	{ "null", 1, 3 }, { "zero", 1, 5 }, { "full", 1, 7 }, { "random", 1, 8 }, { "urandom", 1, 9 }, { "tty", 5, 0 },
+};
+
+const char *device_standard_name(dev_t device)
+{
+	for (size_t i = 0; i < sizeof standard / sizeof *standard; i++)
+		if (device == makedev(standard[i].major, standard[i].minor))
+			return standard[i].name;
+	return NULL;
+}
+
+static int standard_make(int dir, uint32_t uid_first, struct err *e)
+{
+	for (size_t i = 0; i < sizeof standard / sizeof *standard; i++)
+		if (node_make(dir, standard[i].name, &(struct stat){ .st_mode = S_IFCHR | 0666, .st_rdev = makedev(standard[i].major, standard[i].minor) }, uid_first))
+			return err_sys(e, "make /dev/%s", standard[i].name);
+	return fchownat(dir, "", uid_first, uid_first, AT_EMPTY_PATH) ? err_sys(e, "make /dev") : 0;
+}
+
 int devices_standard(uint32_t uid_first, struct err *e)
 {
-	static const struct { const char *name; unsigned major, minor; } nodes[] = {
-		{ "null", 1, 3 }, { "zero", 1, 5 }, { "full", 1, 7 }, { "random", 1, 8 }, { "urandom", 1, 9 }, { "tty", 5, 0 },
-	};
-	auto_fd m = mount_new("tmpfs", (struct mount_option[]){ { "mode", "755" }, { "size", "65536k" } }, 2, MOUNT_NOSUID, e);
+	auto_fd m = mount_new("tmpfs", (struct mount_option[]){ { "mode", "755" }, { "size", "65536k" } }, 2, MOUNT_NOSUID, e), spare = -1;
 
-	if (m < 0)
+	if (m < 0 || standard_make(m, uid_first, e))
 		return -1;
-	for (size_t i = 0; i < sizeof nodes / sizeof *nodes; i++)
-		if (node_make(m, nodes[i].name, &(struct stat){ .st_mode = S_IFCHR | 0666, .st_rdev = makedev(nodes[i].major, nodes[i].minor) }, uid_first))
-			return err_sys(e, "make /dev/%s", nodes[i].name);
-	return fchownat(m, "", uid_first, uid_first, AT_EMPTY_PATH) ? err_sys(e, "make /dev") : fd_take(&m);
+	if (uid_first && ((spare = path_mkdirs(m, DEVICES_SPARE, 0755, e)) < 0 || standard_make(spare, uid_first, e)))
+		return -1;
+	return fd_take(&m);
 }
 
 int devices_mount(const struct runtime_devices *devices, uint32_t uid_first, struct err *e)

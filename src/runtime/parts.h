@@ -124,6 +124,8 @@ int mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount
 /* devices.c. Standard: a detached /dev with the nodes that every container has. Expand: each entry is one device node afterwards. Mount: a detached
  * file system with a node for each, named "0", "1".. */
 int devices_standard(uint32_t uid_first, struct err *e);
+#define DEVICES_SPARE ".spare"                        /* in /dev: the same nodes again, so that a chmod of a copy (shim/mknod.h) spares the originals */
+const char *device_standard_name(dev_t device);       /* NULL for any other */
 int devices_expand(struct arena *a, const struct runtime_devices *in, struct runtime_devices *out, struct err *e);
 int devices_mount(const struct runtime_devices *devices, uint32_t uid_first, struct err *e);
 

@@ -109,6 +109,7 @@ struct runtime_spec {
 	int64_t     rows, cols;                       /* first size of the terminal, 0: leave */
 	struct runtime_mounts mounts;
 	struct pairs template_fields, service_labels; /* for mounts that are templates (model/service/template.h) */
+	bool        is_build_step;                    /* its files become an image */
 	bool        hide_mount_points;                /* from its layer */
 	int64_t     shm_size;                         /* bytes; 0 is 64 MiB */
 	bool        read_only;

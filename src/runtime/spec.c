@@ -73,7 +73,7 @@ const struct field runtime_spec_fields[] = {
 	SPEC(49, pid_host), SPEC(50, ipc_host), SPEC(51, uts_host), SPEC(52, cgroup_host), SPEC(54, pid_pid),
 	SPEC(55, ipc_pid), SPEC(56, userns_pid), SPEC(57, init), SPEC(58, log_driver), SPEC(59, log_max_size), SPEC(60, log_max_file),
 	SPEC(240, vm_config), SPEC(140, hide_mount_points), SPEC(120, is_system), SPEC(121, generalize),
-	SPEC(217, oom_notice), SPEC(219, limit_sockets), SPEC(268, nesting),
+	SPEC(217, oom_notice), SPEC(219, limit_sockets), SPEC(268, nesting), SPEC(281, is_build_step),
 	SPEC(61, cpu_view), SPEC(62, cpu_rt_runtime_us), SPEC(63, cpu_rt_period_us),
 	FIELD_LIST(64, runtime_spec, io, "io", 0, io_fields, struct runtime_io), SPEC(65, no_shm), SPEC(66, health_args),
 	FIELD_OBJ(67, runtime_spec, health, "health", 0, healthcheck_fields), SPEC(124, health_eager_ms),

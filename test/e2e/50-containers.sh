@@ -208,6 +208,34 @@ test_masked_and_read_only_paths() {
 	is "$(run sh -c 'ls /proc/scsi /proc/acpi /sys/firmware 2>/dev/null | grep -v : | wc -w')" 0
 }
 
+test_the_harmless_devices_can_be_made_for_a_chroot() {
+	local fill='mkdir -p /jail/dev /jail/bin; cp /bin/busybox /jail/bin; cp -af /dev/null /dev/urandom /jail/dev
+		cd /jail/dev; [ -e zero ] || mknod -m 600 zero c 1 5
+		chroot /jail /bin/busybox sh -ec "[ -c /dev/full ] || busybox mknod /dev/full c 1 7
+			echo x >/dev/null; busybox head -c 8 /dev/urandom | busybox wc -c"
+		stat -c "%a %t,%T" full null zero /dev/zero'
+	docker create --name jail busybox sh -ec "$fill" >/dev/null
+	for _ in first again; do
+		is "$(docker start -a jail | xargs)" "8 644 1,7 666 1,3 600 1,5 666 1,5"
+	done
+	docker rm jail >/dev/null
+	is "$(docker run --rm -v /v busybox sh -c 'mknod /v/n c 1 3 && stat -c %F /v/n')" "character special file"
+	is "$(as boss docker run --rm --network host busybox sh -c 'mknod /n c 1 3 && stat -c %T /n')" 3
+	refused "File exists" run mknod /bin/busybox c 1 3
+	refused "No such file" run mknod /absent/n c 1 3
+	refused "Read-only" docker run --rm --read-only busybox mknod /n c 1 3
+	refused "No space" run sh -ec 'for i in $(seq 257); do mknod /n$i c 1 3; done'
+	refused "not permitted" run mknod /kmsg c 1 11
+	refused "not permitted" run mknod /ram b 1 3
+	refused "not permitted" docker run --rm --cap-drop MKNOD busybox mknod /n c 1 3
+	refused "not permitted" docker run --rm -u 1000 --tmpfs /t busybox mknod /t/n c 1 3
+	refused "not permitted" run sh -c 'ln -sf /proc/version /dev/.spare/null; mknod /n c 1 3'
+	refused "Permission denied" docker run --rm --cap-drop DAC_OVERRIDE busybox sh -c 'mkdir -m 555 /d; mknod /d/n c 1 3'
+	mkdir "$TMP/jail"
+	printf 'FROM busybox\nRUN mknod /n c 1 3\n' >"$TMP/jail/Dockerfile"
+	refused "not permitted" docker build --force-rm "$TMP/jail"
+}
+
 test_devices_are_the_usual_ones() {
 	is "$(run ls /dev | sort | xargs)" "core fd full mqueue null ptmx pts random shm stderr stdin stdout tty urandom zero"
 	exits 1 run mknod /tmp/sda b 8 0

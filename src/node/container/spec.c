@@ -415,6 +415,7 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 		.stdin_once = c->config.stdin_once, .shm_size = c->host.shm_size, .read_only = c->host.readonly_rootfs,
 		.caps = spec_caps(c), .seccomp = spec_seccomp(c), .profile = c->seccomp, .no_new_privs = spec_no_new_privs(&c->host),
 		.limit_sockets = c->net_admin || c->nesting,
+		.is_build_step = pairs_get(&c->config.labels, STR(LABEL_BUILD)) != NULL,
 		.privileged = c->host.privileged, .masked_paths = c->host.masked_paths, .readonly_paths = c->host.readonly_paths,
 		.sysctls = c->host.sysctls, .oom_score_adj = offer_oom_score(c), .net = str_is(c->host.network_mode, "host") ? NET_HOST : NET_OWN,
 		.pid_host = str_is(c->host.pid_mode, "host"), .uts_host = str_is(c->host.uts_mode, "host"),

@@ -5,6 +5,7 @@
 #include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/held.h"
+#include "runtime/shim/mknod.h"
 #include "runtime/shim/socketcall.h"
 #include "runtime/sockets.h"
 
@@ -28,6 +29,8 @@ struct responder {
 	bool limited;          /* sockets are restricted; false only for operators' containers */
 	bool nests;            /* callers may be in other namespaces than the agent */
 	bool nesting;          /* that holds, and the container is an ordinary account's */
+	int64_t mknod_uid;     /* of the container's root, or 0 if mknod(2) is left to the kernel */
+	unsigned mknod_count;
 	int current; /* the listener that was used last, or -1; it is not in the epoll set */
 	struct seccomp_memory memory;
 	struct sockets sockets;
@@ -131,7 +134,9 @@ static void answer_next(struct responder *r, int listener)
 		answer_socketcall(r, listener, &c);
 	else if (c.kind == CALL_SYNC || c.kind == CALL_SYNCFS)
 		sync_forward(r->proc, listener, &c, r->mounts, r->main);
-	else if (admit(r, listener, &c))
+	else if (c.kind == CALL_MKNOD && r->mknod_uid)
+		mknod_forward(r->proc, listener, &c, r->mknod_uid, &r->mknod_count, r->main);
+	else if (c.kind == CALL_MKNOD || admit(r, listener, &c))
 		seccomp_call_continue(listener, &c);
 	if (r->delay_us)
 		usleep(r->delay_us);
@@ -228,6 +233,10 @@ int responder_start(struct procview *view, const struct runtime_spec *spec)
 		           (spec->limit_sockets || !(spec->caps & CAP_BIT(NET_ADMIN))),
 		.nests = spec->caps & CAP_BIT(SYS_ADMIN),
 		.nesting = spec->nesting,
+		/* Runtimes that may mount expect EPERM, and no image can hold a mount. */
+		.mknod_uid = spec->caps & CAP_BIT(SYS_ADMIN) || spec->is_build_step
+		                     ? 0
+		                     : spec->uid_first,
 	};
 	if (fd_nonblock(pair[0], true) == 0 && proc_thread(responder_main, &r) == 0)
 		return pair[0];

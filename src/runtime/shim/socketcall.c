@@ -4,6 +4,7 @@
 #include "os/caps.h"
 #include "os/fd.h"
 #include "os/path.h"
+#include "runtime/shim/mknod.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,18 +33,25 @@ static void reply_release(struct reply *r)
 
 /* --- the shim --- */
 
-static bool has_net_raw(int proc, pid_t tid)
+struct caller caller_of(int proc, pid_t tid)
 {
 	auto_arena a = ARENA_INIT;
+	struct caller caller = { .fsuid = -1 };
 	struct str status, line;
 
 	if (path_read(&a, proc, arena_printf(&a, "%d/status", tid).p, STATUS_MAX, &status, NULL))
-		return false;
-	while (str_next(&status, '\n', &line))
-		if (str_starts(line, STR("CapEff:")))
-			return strtoull(arena_cstr(&a, str_drop(line, 7)), NULL, 16) &
-			       CAP_BIT(NET_RAW);
-	return false;
+		return caller;
+	while (str_next(&status, '\n', &line)) {
+		struct str last = str_drop(line, (size_t)(str_rfind(line, '\t') + 1));
+
+		if (str_starts(line, STR("Uid:")))
+			str_to_i64(last, &caller.fsuid);
+		else if (str_starts(line, STR("Umask:")))
+			caller.umask = (uint32_t)strtoul(arena_cstr(&a, last), NULL, 8);
+		else if (str_starts(line, STR("CapEff:")))
+			caller.caps = strtoull(arena_cstr(&a, last), NULL, 16);
+	}
+	return caller;
 }
 
 static struct reply ask_agent(int relay, const struct socketcall *call, int sock)
@@ -66,12 +74,19 @@ static struct reply ask_agent(int relay, const struct socketcall *call, int sock
 	return r;
 }
 
+int socketcall_ask(int relay, const struct socketcall *call, int fd)
+{
+	struct reply r = ask_agent(relay, call, fd);
+
+	reply_release(&r);
+	return r.error;
+}
+
 /* Returns 0 or an errno. */
 static int set_option(int proc, int listener, const struct seccomp_call *c, struct socketcall *call,
                       int relay)
 {
 	auto_fd sock = seccomp_call_fd(proc, listener, c);
-	struct reply r;
 
 	if (sock < 0)
 		return EBADF;
@@ -79,9 +94,7 @@ static int set_option(int proc, int listener, const struct seccomp_call *c, stru
 		return EINVAL;
 	if (!seccomp_call_read(proc, listener, c, call->value, c->room))
 		return EFAULT;
-	r = ask_agent(relay, call, sock);
-	reply_release(&r);
-	return r.error;
+	return socketcall_ask(relay, call, sock);
 }
 
 /* Returns 0 with the caller's new descriptors in `theirs`, or an errno. */
@@ -113,7 +126,7 @@ void socketcall_forward(int proc, int listener, const struct seccomp_call *direc
 {
 	int fds[2] = { 0 }, error;
 
-	call->net_raw = has_net_raw(proc, direct->tid);
+	call->net_raw = caller_of(proc, direct->tid).caps & CAP_BIT(NET_RAW);
 	if (call->subcall == SYS_SETSOCKOPT)
 		error = set_option(proc, listener, direct, call, relay);
 	else
@@ -126,13 +139,10 @@ void socketcall_forward(int proc, int listener, const struct seccomp_call *direc
 
 static int sync_ask(int relay, struct str path, int fd)
 {
-	struct socketcall call = { 0 };
-	struct reply r;
+	struct socketcall call = { .subcall = SUBCALL_SYNC };
 
 	bytes_copy(call.value, path.p, str_head(path, sizeof call.value - 1).n);
-	r = ask_agent(relay, &call, fd);
-	reply_release(&r);
-	return r.error;
+	return socketcall_ask(relay, &call, fd);
 }
 
 void sync_forward(int proc, int listener, const struct seccomp_call *c,
@@ -203,7 +213,7 @@ static struct reply perform(const struct socketcall *call, int sock)
 	int family = (int)call->args[0], type = (int)call->args[1], protocol = (int)call->args[2];
 	struct reply r = { 0 };
 
-	if (!call->subcall)
+	if (call->subcall == SUBCALL_SYNC)
 		return (struct reply){ .error = served_sync(sock) };
 	if (call->subcall == SYS_SETSOCKOPT)
 		return (struct reply){ .error = setsockopt_i386(sock, call) };
@@ -228,7 +238,11 @@ void socketcall_serve(int conn)
 	if (fd_recv(conn, &call, sizeof call, &sock, &nfds, NULL) != sizeof call ||
 	    caps_get(&own, NULL))
 		return;
-	if (!call.subcall && sock < 0)
+	if (call.subcall == SUBCALL_MKNOD) {
+		fd_send(conn, &(int){ mknod_serve(&call, sock) }, sizeof(int), NULL, 0, NULL);
+		return;
+	}
+	if (call.subcall == SUBCALL_SYNC && sock < 0)
 		sock = open(call.value, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
 	lowered = own;
 	lowered.effective &= call.net_raw ? CAP_BIT(NET_RAW) : 0;

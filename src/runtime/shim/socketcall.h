@@ -17,13 +17,27 @@
 
 #define SOCKETCALL_VALUE_MAX 1024 /* bytes of an option's value; EINVAL above that */
 
+/* These two have a path in `value`. */
+enum { SUBCALL_MKNOD = -1, SUBCALL_SYNC = 0 };
+
+/* An agent may be of a later release than its shim, so this layout must stay. */
 struct socketcall {
-	int subcall; /* SYS_SOCKET, SYS_SOCKETPAIR, SYS_SETSOCKOPT; 0: sync the path in `value` */
+	int subcall; /* SYS_SOCKET, SYS_SOCKETPAIR, SYS_SETSOCKOPT, or one of the above */
 	int nr;      /* of the direct call */
 	uint32_t args[SOCKETCALL_ARGS];
 	bool net_raw; /* the caller has CAP_NET_RAW */
 	char value[SOCKETCALL_VALUE_MAX];
 };
+
+struct caller {
+	int64_t fsuid; /* on the machine; -1 if the thread is gone */
+	uint64_t caps; /* the effective ones */
+	uint32_t umask;
+};
+struct caller caller_of(int proc, pid_t tid);
+
+/* In the shim: sends a request that yields no descriptor. Returns 0 or an errno. Blocks. */
+int socketcall_ask(int relay, const struct socketcall *call, int fd);
 
 /* In the shim: has the agent make the call, and answers the caller. `direct` and the first three
  * members of `call` are from seccomp_call_unpack(). A descriptor sent to `relay` must reach
