@@ -164,8 +164,9 @@ export const removeButton = (node) => actionButton('Remove', {
   },
   async run(v, progress) {
     const query = `?progress=1&force=${!!v.force}`;
-    for await (const /** @type {Removal} */ line of
-      jsonLines(await request(pathOf(node) + query, { method: 'DELETE' }))) {
+    /** @type {AsyncIterable<Removal>} */
+    const answer = jsonLines(await request(pathOf(node) + query, { method: 'DELETE' }));
+    for await (const line of answer) {
       if (line.error) throw new Error(line.error);
       if (line.progress) {
         progress(line.progress);

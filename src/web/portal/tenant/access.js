@@ -17,7 +17,7 @@ import { AccessKeys } from './access-keys.js';
 const PATHS = { user: '/my/users', role: '/my/roles', policy: '/my/policies' };
 
 /**
- * @param {keyof PATHS} kind @param {{id: string} | undefined} old @param {Field[]} fields
+ * @param {keyof typeof PATHS} kind @param {{id: string} | undefined} old @param {Field[]} fields
  * @param {(values: Values) => object} body
  */
 function saveButton(kind, old, fields, body) {
@@ -31,7 +31,7 @@ function saveButton(kind, old, fields, body) {
   });
 }
 
-/** @param {keyof PATHS} kind @param {string} id @param {string} name */
+/** @param {keyof typeof PATHS} kind @param {string} id @param {string} name */
 const removeButton = (kind, id, name) => deleteButton(`${kind} ${name}`,
   'The access that it gives ends at once.', sh`npx triton rbac ${kind} -d ${name}`,
   () => remove(`${PATHS[kind]}/${id}`), `delete${kind}`);
