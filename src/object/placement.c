@@ -3,6 +3,7 @@
 #include "base/find.h"
 #include "model/node/group.h"
 #include "model/node/node_kind.h"
+#include "model/node/node_ssh.h"
 
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n)
 {
@@ -23,6 +24,7 @@ struct holder *holders_add(struct arena *a, struct holders *all, const struct no
 		.up = !lost,
 		.failing = n->shutdown,
 		.draining = str_is(n->availability, "drain"),
+		.retiring = pairs_get(&n->labels, STR(LABEL_RETIRING)) != NULL,
 		.worker = !node_is_manager(n),
 	};
 	return &all->v[all->n++];
@@ -87,6 +89,20 @@ static bool shares_rack(const struct holders *all, const struct strs *ids, const
 	return false;
 }
 
+/* While only one node is active, a drained one takes the second copy. No write waits for that,
+ * since it may be switched off at any time. */
+static const struct holder *reserve_pick(const struct holders *all, struct str group,
+                                         const struct strs *have, const struct strs *skip)
+{
+	if (!have->n || placement_possible(all, group, 2) > 1)
+		return NULL;
+	for (const struct holder *h = all->v; h < all->v + all->n; h++)
+		if (h->up && h->draining && !h->failing && !h->retiring && !is_foreign(h, group) &&
+		    !strs_has(have, h->id) && !strs_has(skip, h->id))
+			return h;
+	return NULL;
+}
+
 const struct holder *placement_pick(const struct holders *all, struct str group,
                                     const struct strs *have, const struct strs *skip,
                                     struct str preferred, uint64_t random)
@@ -111,7 +127,7 @@ const struct holder *placement_pick(const struct holders *all, struct str group,
 		if ((random >> 16) % total < weight)
 			best = h;
 	}
-	return best;
+	return best ?: reserve_pick(all, group, have, skip);
 }
 
 bool placement_may_drop(const struct holders *all, const struct blob_copies *c, struct str id)
@@ -172,6 +188,8 @@ struct verdict placement_judge(const struct holders *all, const struct blob_copi
 {
 	int64_t possible = placement_possible(all, c->group, c->wanted), known = 0, staying = 0;
 	struct verdict v = { .surplus = surplus_of(all, c) };
+	const struct holder *next;
+	bool is_alone;
 
 	if (c->holders.n && holder_is_bucket(c->holders.v[0])) /* which keeps its own copies */
 		return (struct verdict){ .health = BLOB_HEALTHY, .readable = 1 };
@@ -186,8 +204,11 @@ struct verdict placement_judge(const struct holders *all, const struct blob_copi
 		v.health = v.readable < possible ? BLOB_DEGRADED : BLOB_HEALTHY;
 	else
 		v.health = known ? BLOB_UNAVAILABLE : BLOB_LOST;
-	v.needs_copy = staying < possible &&
-	               placement_pick(all, c->group, &c->holders, &c->holders, STR_NONE, 0);
+	is_alone = v.readable == 1 && c->wanted > 1;
+	next = staying < possible || is_alone
+	               ? placement_pick(all, c->group, &c->holders, &c->holders, STR_NONE, 0)
+	               : NULL;
+	v.needs_copy = next && (next->draining ? is_alone : staying < possible);
 	v.repairer = repairer_of(all, v.readable ? &c->holders : &c->suspects);
 	return v;
 }

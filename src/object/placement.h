@@ -11,7 +11,7 @@ struct holder {
 	struct str only_for; /* a worker's group; one that no account has while it changes groups */
 	int64_t free;        /* bytes */
 	enum disk_pressure pressure;
-	bool up, draining;
+	bool up, draining, retiring;
 	bool worker;  /* it keeps copies, but looks after none */
 	bool overdue; /* down for so long that its copies are replaced */
 	bool failing; /* did not respond a moment ago, or is shutting down */
@@ -29,7 +29,8 @@ bool holder_is_first_up(const struct holders *all,
 int64_t placement_possible(const struct holders *all, struct str group, int64_t wanted);
 
 /* The holder for one more copy beside `have`, or NULL. In order of importance: not one of `skip`,
- * not failing, in another rack, `preferred`, at random by free space. */
+ * not failing, in another rack, `preferred`, at random by free space. A drained node is taken
+ * only for a further copy, and while at most one is active. */
 const struct holder *placement_pick(const struct holders *all, struct str group,
                                     const struct strs *have, const struct strs *skip,
                                     struct str preferred, uint64_t random);

@@ -223,6 +223,19 @@ test_versions_locks_and_lifecycle_rules_hold_on_every_node() {
 	s3_intact "$kept" f
 }
 
+test_a_drained_node_has_the_second_copy_while_one_node_is_active() {
+	manta_begin
+	random_file f 200000
+	admin node drain n2
+	admin node drain n3
+	put f
+	admin status --wait
+	is "$(admin storage status --json | jq -c '[.nodes[].only_copies]')" "[0,0,0]"
+	manta /ann/stor/f -f -X DELETE
+	admin node activate n2
+	admin node activate n3
+}
+
 test_a_flipped_bit_is_never_served_and_is_repaired() {
 	local copies
 	manta_begin

@@ -149,7 +149,7 @@ TEST(repair_settles_and_never_drops_a_needed_copy)
 		struct holder v[6];
 		struct holders all = { v, 1 + below(6) };
 		struct blob_copies c = { .wanted = 1 + below(4) };
-		int64_t usable = 0;
+		int64_t usable = 0, up = 0, active = 0;
 		struct verdict now;
 
 		for (size_t i = 0; i < all.n; i++) {
@@ -157,6 +157,8 @@ TEST(repair_settles_and_never_drops_a_needed_copy)
 			v[i].draining = !below(4);
 			v[i].overdue = !v[i].up;
 			usable += v[i].up && !v[i].draining;
+			up += v[i].up;
+			active += !v[i].draining;
 			if (below(2))
 				strs_add(&a, &c.holders, v[i].id);
 		}
@@ -176,6 +178,8 @@ TEST(repair_settles_and_never_drops_a_needed_copy)
 			c.holders = next;
 		}
 		CHECK(now.readable >= (usable < c.wanted ? usable : c.wanted));
+		if (now.readable && active <= 1 && up > 1 && c.wanted > 1)
+			CHECK(now.readable > 1);
 	}
 }
 
