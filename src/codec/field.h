@@ -20,7 +20,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-enum field_kind {
+enum field_kind : uint8_t {
 	F_END, F_STR, F_STRS, F_PAIRS, F_BOOL, F_I64, F_U64, F_I32, F_U32, F_DOUBLE, F_OBJ, F_LIST, F_MAP, F_RAW,
 	F_TIME,                                       /* int64 ns; RFC 3339 in JSON */
 	F_UNKNOWN,                                    /* where rec_decode keeps tags it does not know */
@@ -37,14 +37,15 @@ enum field_flag {
 	FIELD_EMPTY_MARK = 128,                       /* F_BOOL after a FIELD_NULL_EMPTY list: in JSON the empty list is [], not null */
 };
 
+/* Every role relocates all tables, and so has its own copy of them: keep this small. */
 struct field {
 	uint32_t        tag;                          /* 1..; 0: not in records (JSON only) */
 	enum field_kind kind;
-	size_t          off;
-	size_t          size;                         /* of the member; of one element for F_LIST and F_MAP */
+	uint8_t         flags;
+	uint16_t        json_n;                       /* bytes of `json`; 0: not counted */
+	uint32_t        off;
+	uint32_t        size;                         /* of the member; of one element for F_LIST and F_MAP */
 	const char     *json;                         /* exact case for encoding; decoding ignores ASCII case */
-	unsigned        flags;
-	unsigned        json_n;                       /* bytes of `json`; 0: not counted */
 	const struct field *sub;                      /* F_OBJ, F_LIST, F_MAP */
 };
 
