@@ -110,7 +110,7 @@ int admin_finish(struct admin *c, const char *command, int rc, const struct err 
 	return rc || unwritten;
 }
 
-static int unreachable(struct admin *c, const struct err *why, struct err *e)
+static int not_reached(struct admin *c, const struct err *why, struct err *e)
 {
 	if (c->as && strstr(why->msg, TLS_UNKNOWN_CA))
 		return err_set(e, why->code, "%s (account %s; if the CA has been rotated, run `triton setup` with the new fingerprint)", why->msg, c->as);
@@ -170,7 +170,7 @@ int admin_open(struct admin *c, const char *method, struct str target, struct st
 		return -1;
 	if (managers_connect(c, &why) ||
 	    http_request(&c->http, method, target, headers_of(c, body.n ? "Content-Type: application/json\r\n" : ""), body, &head, &why))
-		return unreachable(c, &why, e);
+		return not_reached(c, &why, e);
 	tell_old(c, &head);
 	if (head.status < 400)
 		return 0;
@@ -189,7 +189,7 @@ int admin_upload(struct admin *c, const char *method, struct str target, const s
 		return -1;
 	if (managers_connect(c, &why) ||
 	    http_request_fd(&c->http, method, target, headers_of(c, "Content-Type: application/octet-stream\r\n"), body, &head, &why))
-		return unreachable(c, &why, e);
+		return not_reached(c, &why, e);
 	tell_old(c, &head);
 	return head.status >= 400 ? refused(c, head.status, e) : 0;
 }

@@ -157,7 +157,7 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 }
 
 /* The way to the holder failed, which says nothing about its files. */
-static int unreachable(struct str holder, struct err *e)
+static int bucket_unreachable(struct str holder, struct err *e)
 {
 	set_failing(holder, true);
 	e->code = EAGAIN;
@@ -167,12 +167,13 @@ static int unreachable(struct str holder, struct err *e)
 static int read_response(struct blob_session *s, int seconds, struct err *e)
 {
 	if (frame_wait(s->fd, seconds * 1000, e) || frame_read(s->fd, s->frame, 0, 0, e))
-		return unreachable(s->holder, e);
+		return bucket_unreachable(s->holder, e);
 	set_failing(s->holder, false);
 	if (frame_type(s->frame) == FRAME_OK)
 		return 0;
 	ipc_err_decode(frame_payload(s->frame), e);
-	return holder_is_bucket(s->holder) && e->code == EAGAIN ? unreachable(s->holder, e) : -1;
+	return holder_is_bucket(s->holder) && e->code == EAGAIN ? bucket_unreachable(s->holder, e)
+	                                                        : -1;
 }
 
 int blob_response(struct blob_session *s, struct err *e)
@@ -189,11 +190,11 @@ int blob_request(struct api *api, struct blob_session *s, struct str holder, enu
 	budget_rest();
 	blob_session_close(s);
 	if (!pool_take(s, holder) && session_connect(api, s, holder, (struct bucket){ 0 }, e))
-		return unreachable(holder, e);
+		return bucket_unreachable(holder, e);
 	s->busy = true;
 	frame_make(s->frame, type, rec_encode_arena(&a, blob_request_fields, q), 0);
 	if (frame_write(s->fd, s->frame, e))
-		return unreachable(holder, e);
+		return bucket_unreachable(holder, e);
 	rc = read_response(
 		s, type == FRAME_GET || type == FRAME_PUT ? response_seconds(holder) : DISK_S, e);
 	s->busy = rc && e->code == EAGAIN;
