@@ -102,20 +102,20 @@ test_streams_end_with_their_session_or_rank() {
 		web "$3" -N -m 60 -H "X-Auth-Token: $2" -D "$TMP/$1" >/dev/null || true
 		touch "$TMP/$1.ended"
 	}
-	account_create deputy ed25519
-	setup_account deputy
-	on_node account operator deputy on
+	account_create second ed25519
+	setup_account second
+	on_node account operator second on
 	leaving=$(token_of me) staying=$(token_of me)
 	follow leaving "$leaving" /--docker/events &
 	follow staying "$staying" /--docker/events &
-	follow deputy "$(token_of deputy)" /--docker/events &
-	for name in leaving staying deputy; do wait_for 10 grep -q ' 200 ' "$TMP/$name"; done
-	on_node account operator deputy off
+	follow second "$(token_of second)" /--docker/events &
+	for name in leaving staying second; do wait_for 10 grep -q ' 200 ' "$TMP/$name"; done
+	on_node account operator second off
 	is "$(status_with "$leaving" /--portal/session -X DELETE)" 204
-	wait_for 10 ls "$TMP"/{leaving,deputy}.ended
+	wait_for 10 ls "$TMP"/{leaving,second}.ended
 	[ ! -e "$TMP/staying.ended" ] || fail "another session of the key lost its stream"
 	is "$(status_with "$staying" /--portal/session -X DELETE)" 204
-	on_node account rm deputy
+	on_node account rm second
 	wait
 }
 

@@ -6,7 +6,7 @@ const assert = require('assert').strict;
 const { spawn } = require('child_process');
 const crypto = require('crypto');
 const fs = require('fs');
-const { one, rows, run, sdc, triton } = require('./npm-clients');
+const { one, rows, run, sdc, smartdc, triton } = require('./npm-clients');
 
 const [stranger, rootfs, runDir] = process.argv.slice(2);
 const env = process.env;
@@ -113,7 +113,7 @@ async function tagsAndMetadata() {
   is(hosts.map(host => host.split('.')[0]), [id, 'web', 'shop']);
   docker('exec web sh -c', `for host in ${hosts.join(' ')}; do ping -c 1 $host ||` +
     '{ sleep 3; ping -c 1 $host; } || exit; done');
-  is(run('node', [require.resolve('smartdc/bin/sdc-getmachinetag'), '--tag', 'role', id]), 'front');
+  is(smartdc('sdc-getmachinetag', ['--tag', 'role', id]), 'front');
 
   await triton('instance metadata set -w web size=big root_pw=secret');
   await triton('instance metadata delete -f -w web color');
@@ -363,8 +363,8 @@ async function otherCommands() {
     return;
   const { id, nics: [{ mac, network }] } = await one('instance get box');
   const image = sdc(`createimagefrommachine --machine ${id} --name other --imageVersion 1`).id;
-  const rule = JSON.parse(run('node', [require.resolve('smartdc/bin/sdc-createfirewallrule'),
-    '--rule', 'FROM any TO all vms ALLOW tcp PORT 22'])).id;
+  const rule = JSON.parse(smartdc('sdc-createfirewallrule',
+    ['--rule', 'FROM any TO all vms ALLOW tcp PORT 22'])).id;
   const failures = [];
   for (const row of `sdc-getaccount | ann
     sdc-updateaccount --city Rome | Rome
@@ -427,7 +427,7 @@ async function otherCommands() {
     const [name, ...args] = line.split(' ');
     try {
       assert.match(name.startsWith('sdc-') ?
-        run('node', [require.resolve(`smartdc/bin/${name}`), ...args]) : await triton(line),
+        smartdc(name, args) : await triton(line),
       new RegExp(pattern));
     } catch (error) {
       console.error(line, error.message.slice(0, 400));

@@ -5,10 +5,12 @@ const { execFileSync } = require('child_process');
 const { CLI } = require('triton/lib/cli');
 
 const run = (program, args) => execFileSync(program, args, { stdio: 'pipe' }).toString().trim();
+const smartdc = (name, args) => run('node',
+  ['--require', require.resolve('./removed-util'), require.resolve(`smartdc/bin/${name}`), ...args]);
 
 function sdc(line) {
   const [name, ...args] = line.split(' ');
-  return JSON.parse(run('node', [require.resolve(`smartdc/bin/sdc-${name}`), ...args]) || 'null');
+  return JSON.parse(smartdc(`sdc-${name}`, args) || 'null');
 }
 
 async function triton(line, ...more) {
@@ -28,4 +30,4 @@ async function triton(line, ...more) {
 const rows = async line => (await triton(`${line} -j`)).split('\n').filter(Boolean).map(JSON.parse);
 const one = async line => (await rows(line)).pop();
 
-module.exports = { one, rows, run, sdc, triton };
+module.exports = { one, rows, run, sdc, smartdc, triton };

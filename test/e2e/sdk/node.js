@@ -31,7 +31,7 @@ const until = async (what, holds) => {
 			return;
 	assert.fail(what + " did not come");
 };
-const progress = (s) => new Promise((ok, bad) => docker.modem.followProgress(s, (e, all) => (e ? bad(e) : ok(all))));
+const progress = (s) => new Promise((ok, bad) => docker.followProgress(s, (e, all) => (e ? bad(e) : ok(all))));
 
 // The two parts of a stream that has frames.
 async function parts(stream) {
@@ -165,6 +165,7 @@ async function images() {
 	await i.remove();
 	await docker.getImage("rode/made:1").remove();
 	await refused(docker.pull("127.0.0.1:9/no/such:1"), 500, "127.0.0.1:9");
+	await refused(docker.pullAll("127.0.0.1:9/no/such"), 500, "127.0.0.1:9");
 }
 
 async function networks() {
@@ -249,8 +250,7 @@ async function absent() {
 	await docker.swarmLeave({});
 	assert.deepEqual(await docker.listPlugins(), []);
 	const plugin = docker.getPlugin("x", "x");
-	await refused(plugin.inspect(), 405, "not allowed");    // the library asks for /plugins/x
-	for (const name of ["remove", "enable", "disable", "push", "configure", "upgrade"])
+	for (const name of ["inspect", "remove", "enable", "disable", "push", "configure", "upgrade"])
 		await refused(plugin[name]({}), 404, "plugin");
 	for (const call of [() => docker.createPlugin({ name: "x" }), () => plugin.privileges(), () => plugin.pull({})])
 		await refused(call(), 501, "plugins are not supported");
