@@ -179,3 +179,30 @@ test_they_stop_after_their_dependents_whatever_stops_them() {
 	is "$(ann network ls -qf name=^order_)$(ann ps -aqf name=^order_)" ""
 	is "$(ann run --rm -v order_jobs:/jobs bb:1 cat /jobs/log | xargs)" "up 0 up 0 up 0"
 }
+
+# The database takes 2 s to listen. At the default interval, its health check would take 30 s.
+test_they_start_after_their_dependencies_when_they_have_moved() {
+	local to began
+	people_begin
+	project_begin late <<-'END'
+		services:
+		  db:
+		    <<: *idle
+		    command: sh -c 'echo up >/data/index.html; sleep 2; exec httpd -f -h /data'
+		    healthcheck: {test: busybox wget -qO- 127.0.0.1, start_period: 3s, start_interval: 1s}
+		    volumes: [data:/data]
+		  migrate: {<<: *idle, command: busybox true, depends_on: {db: {condition: service_healthy}}}
+		  web:
+		    <<: *idle
+		    depends_on: {migrate: {condition: service_completed_successfully}}
+		    volumes: [pages:/pages]
+		    command: sh -c 'busybox timeout 1 wget -qO- db >>/pages/log || echo down >>/pages/log; exec sleep 900'
+		volumes: {data: {}, pages: {}}
+	END
+	by owner deploy --yes
+	[ "$(homes late)" = n3 ] && to=n2 || to=n3
+	began=$SECONDS
+	by owner volume move late_data $to
+	until_is 20 "up up" inside late_web 'echo $(cat /pages/log)'
+	((SECONDS - began < 28)) || fail "it has waited for the interval of the health check"
+}

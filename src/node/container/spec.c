@@ -430,6 +430,8 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 	s->health = c->config.healthcheck;
 	if (c->task.id.n && route_labels_present(&c->config.labels)) /* requests may be waiting for it */
 		s->health_eager_ms = MAX(route_labels_timeout_s(&c->config), DOOR_HOLD_S) * 1000;
+	else if (c->task.id.n && c->start_gen == c->held_gen) /* after a move, its dependents wait for it */
+		s->health_eager_ms = DOOR_HOLD_S * 1000;
 	mounts(a, c, s);
 	secret_mounts_add(a, c, s);
 	spec_limits(a, c, s);

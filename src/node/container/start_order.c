@@ -1,8 +1,11 @@
 /* After a migration, Compose services start in the order of their depends_on. Otherwise one that
- * exits without its database, and has no restart policy, would not survive a drain. */
+ * exits without its database, and has no restart policy, would not survive a drain, and a project's
+ * site would answer with errors where the door could hold its requests. */
 #include "node/volume/transfer.h"
 
 #include "base/clock.h"
+#include "base/find.h"
+#include "sched/stop_order.h"
 #include "store/service/service.h"
 
 #include <stdlib.h>
@@ -36,16 +39,36 @@ static bool waits_for(const struct container *c, const struct container *other)
 	return false;
 }
 
+/* A project keeps no conditions, so as in its deploy, a task waits for any health check. */
+static bool task_waits_for(struct arena *a, struct services all, const struct container *c,
+                           const struct container *other)
+{
+	const struct service *needed = FIND_BY(&all, id, other->task.service);
+	struct services dependents;
+
+	if (!needed || other->want != WANT_RUNNING ||
+	    (other->gen >= other->held_gen && !str_is(other->health, "starting")))
+		return false;
+	dependents = stop_order_dependents(a, all, needed);
+	return FIND_BY(&dependents, id, c->task.service) != NULL;
+}
+
 static bool waits_for_member(struct view_txn *t, const struct container *c,
                              const struct migration *m)
 {
+	struct services services = { 0 };
+	auto_arena lasting = ARENA_INIT;
+
+	if (c->task.id.n && view_list(t, &lasting, key_prefix(&lasting, KEY_SERVICE, c->account),
+	                              service_fields, sizeof *services.v, &services, NULL))
+		return false;
 	for (size_t i = 0; i < m->containers.n; i++) {
 		auto_arena a = ARENA_INIT;
 		struct str key = key_make(&a, KEY_CONTAINER, c->account, m->containers.v[i].key);
 		struct container other = { 0 };
 
 		if (view_get(t, &a, key, container_fields, &other, NULL) == 1 &&
-		    waits_for(c, &other))
+		    (c->task.id.n ? task_waits_for(&a, services, c, &other) : waits_for(c, &other)))
 			return true;
 	}
 	return false;
@@ -58,7 +81,8 @@ bool start_order_waits(struct local *l, struct view_txn *t)
 	auto_arena a = ARENA_INIT;
 
 	if (c->start_gen != c->held_gen || c->gen >= c->start_gen ||
-	    !label(c, LABEL_DEPENDS_ON).n || llabs(clock_wall_ns() - c->finished.ns) > WAIT_MAX_NS)
+	    (!c->task.id.n && !label(c, LABEL_DEPENDS_ON).n) ||
+	    llabs(clock_wall_ns() - c->finished.ns) > WAIT_MAX_NS)
 		return false;
 	if (l->start_timer.slot)
 		return true;
