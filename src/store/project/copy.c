@@ -158,6 +158,16 @@ static int volumes_rescue(struct command_env *c, struct project_record *p,
 		if (volume_rescue(c, p, it->key, from, e))
 			return -1;
 		p->has_volume |= volume_holds_binds(it->key);
+		from->label = STR_NONE;
+	}
+	/* What the copy does not mount is offered by itself from now on. Under the label, it would
+	 * pass for the project's data. */
+	for (struct removed_volume *it = left.v; it < left.v + left.n; it++) {
+		if (!it->label.n)
+			continue;
+		it->label = STR_NONE;
+		if (txn_put(c->t, removed_volume_key(c->a, it), removed_volume_fields, it, e))
+			return -1;
 	}
 	return project_save(c, p, e);
 }

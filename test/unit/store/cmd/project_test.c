@@ -9,6 +9,7 @@
 #include "model/project/operation.h"
 #include "model/project/project.h"
 #include "model/volume/binds.h"
+#include "model/volume/removed_volume.h"
 #include "object/tree.h"
 
 static struct fixture f;
@@ -186,6 +187,44 @@ static int copy_as(struct str user, const char *label)
 	return RUN(&f, CMD_AS_USER, user_command,
 	           { CMD_PROJECT_COPY, rec_encode_arena(&f.a, project_copy_fields, &q),
 	             .user = user });
+}
+
+static struct str lost_writes_leave(const char *volume, const char *id)
+{
+	struct pair label = { STR(LABEL_STACK), STR("p1") };
+	const struct removed_volume it = {
+		STR("node1"),
+		str_of(id),
+		STR(REASON_LOST),
+		{ str_of(volume), STR("alice"), STR("node1"), .labels = { &label, 1 } },
+		.label = STR(LOST_WRITES_LABEL "1"),
+		.unsaved = true,
+		.set_aside.ns = 1,
+	};
+
+	record_store(removed_volume_key(&f.a, &it), removed_volume_fields, &it);
+	return removed_volume_key(&f.a, &it);
+}
+
+TEST(project_rescue_is_not_offered_again_for_a_volume_that_it_has_left)
+{
+	struct pair volume = { STR("p2_data"), STR("data") };
+	struct removed_volume left = { 0 };
+	struct str key;
+
+	saved_project_begin(STR("listed"));
+	lost_writes_leave("data", "aaaaaaaaaaaa");
+	key = lost_writes_leave("unmounted", "bbbbbbbbbbbb");
+	REQUIRE_OK(lock("p2"), f.e);
+	REQUIRE_OK(RUN(&f, CMD_PROJECT_COPY, project_copy,
+	               { STR("p2"),
+	                 STR("me"),
+	                 { STR("p1"), .snapshot = STR(LOST_WRITES_LABEL "1") },
+	                 { &volume, 1 } }),
+	           f.e);
+	REQUIRE(fixture_get(&f, key, removed_volume_fields, &left));
+	CHECK(left.unsaved && !left.label.n);
+	fixture_close(&f);
 }
 
 TEST(project_copy_takes_only_the_snapshots_of_its_source)
