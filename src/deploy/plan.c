@@ -373,6 +373,9 @@ static void snapshots_plan(struct arena *a, const struct stack *s, struct plan *
 			(!step->present && (json_first(s->services) || json_first(s->containers)));
 	for (const struct step *step = plan->steps.v; step < end && wanted; step++)
 		spec_snapshots_add(a, s, step->spec, &plan->snapshots);
+	/* A restore brings back the present release, which may mount other volumes. */
+	for (const struct step *step = plan->steps.v; step < end && wanted; step++)
+		spec_snapshots_add(a, s, json_at(step->present, "Spec"), &plan->snapshots);
 }
 
 struct strs plan_inherited_volumes(struct arena *a, const struct stack *s, const char *project,

@@ -291,6 +291,20 @@ TEST(plan_runs_an_unchanged_migration_on_another_volume)
 	          ACTION_RUN);
 }
 
+TEST(plan_snapshots_the_volume_that_only_the_present_release_mounts)
+{
+	auto_arena a = ARENA_INIT;
+	struct world w = { .a = &a, .services = json_make(&a, "{}") };
+	const struct stack stack = { .services = w.services,
+		                     .volumes = json_make(&a, "[{'Name':'old'},{'Name':'new'}]") };
+	struct plan plan;
+
+	JSON_EACH (spec, shop_of(&a, "old"))
+		service_set(&w, spec, "running");
+	plan = release_plan(&a, &stack, shop_of(&a, "new"), false);
+	CHECK_STR(strs_join(&a, &plan.snapshots, ' '), "new old");
+}
+
 TEST(release_that_is_too_large_or_of_another_project_is_refused)
 {
 	auto_arena a = ARENA_INIT;
