@@ -103,7 +103,7 @@ int failover_replicate(struct run *r, struct err *e)
 {
 	bool on = r->request.failover;
 
-	r->op.progress.has_begun |= json_has(r->dc.history, "record/failover") != on;
+	r->op.progress.has_begun |= r->dc.history.state.record.failover != on;
 	return run_report(r, e) ?: failover_set(r, on, e) ?: on ? standbys_await(r, e) : 0;
 }
 

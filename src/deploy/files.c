@@ -119,11 +119,10 @@ static int backward(struct run *r, const struct operation_checkout *failed, cons
 /* The specs must go back all the same, or the failed version would start when the data is back. */
 static bool is_out_of_reach(const struct run *r)
 {
-	const struct json *history = r->dc.history;
+	const struct deploy_state *state = &r->dc.history.state;
 
-	return json_member(json_at(history, "lost_volumes"),
-	                   r->dc.stack.bound_volume ?: BIND_TREE) &&
-	       (!json_has(history, "record/failover") ||
+	return pairs_get(&state->lost_volumes, str_of(r->dc.stack.bound_volume ?: BIND_TREE)) &&
+	       (!state->record.failover ||
 	        (r->outage_ms && clock_mono_ms() - r->outage_ms > FAILOVER_MS));
 }
 

@@ -2,6 +2,7 @@
 #include "deploy/run.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "deploy/tree.h"
 #include "model/volume/binds.h"
 
@@ -21,16 +22,16 @@ static struct json *json_of(struct arena *a, const struct field *f, const void *
 
 static bool change_has_begun(const struct run *r)
 {
-	return json_has(r->dc.history, "change/has_begun");
+	return r->dc.history.state.change.has_begun;
 }
 
 static void release_note(struct run *r)
 {
-	struct str target = project_target(&r->dc, "/deploy?brief=1");
+	struct deploy_state now;
 	struct err unknown;
 
-	r->op.progress.release =
-		json_int(remote_get(&r->dc, r->dc.a, target, &unknown), "record/current");
+	deploy_state_read(&r->dc, r->dc.a, "?brief=1", &now, &unknown);
+	r->op.progress.release = now.record.current;
 }
 
 /* --- before anything changes --- */
@@ -133,7 +134,7 @@ int snapshot_save(struct run *r, struct err *e)
 {
 	const char *label = arena_cstr(r->dc.a, r->request.deploy.snapshot);
 	bool is_listed = r->is_resumed &&
-	                 json_find(json_at(r->dc.history, "record/snapshots"), "label", label);
+	                 FIND_BY(&r->dc.history.state.record.snapshots, label, str_of(label));
 
 	if (!is_listed &&
 	    (snapshots_take(r, r->request.volumes, label, e) ||
@@ -195,7 +196,7 @@ static int deploy_record_end(struct run *r, bool succeeded, struct err *e)
 	struct remote *dc = &r->dc;
 	bool changed =
 		succeeded &&
-		release_plan(dc->a, &dc->stack, json_at(dc->history, "current"), true).changes;
+		release_plan(dc->a, &dc->stack, dc->history.current, true).changes;
 
 	if (!change_has_begun(r))
 		return 0;
@@ -269,11 +270,11 @@ int phase_remove(struct run *r, struct err *e)
 static int copy_remove(struct run *r, struct err *e)
 {
 	struct remote *dc = &r->dc;
+	const struct project_origin *origin = &dc->history.state.record.copy_of;
 	struct strs volumes = { 0 };
 	const struct json *shown;
 
-	if (!r->request.copy.of.project.n || !json_has(dc->history, "record/copy_of/project") ||
-	    json_has(dc->history, "record/copy_of/filled"))
+	if (!r->request.copy.of.project.n || !origin->project.n || origin->filled)
 		return 0;
 	if (run_report(r, e) || !(shown = remote_get(dc, dc->a, project_target(dc, ""), e)))
 		return -1;
@@ -309,7 +310,7 @@ static bool needs_its_container(const struct run *r, const struct json *containe
 	JSON_EACH (spec, r->goal)
 		if (compose_container_is_of(container, spec))
 			return !spec_is_job(spec) &&
-			       !json_member(json_at(r->dc.history, "current"), spec->name);
+			       !json_member(r->dc.history.current, spec->name);
 	return false;
 }
 
@@ -317,7 +318,7 @@ static int services_return(struct run *r, struct err *e)
 {
 	struct remote *dc = &r->dc;
 
-	if (steps_run(r, json_int(dc->history, "record/current"), true, e))
+	if (steps_run(r, dc->history.state.record.current, true, e))
 		return -1;
 	JSON_EACH (container, dc->stack.containers) {
 		const char *id = json_text(container, "Id");
@@ -369,7 +370,7 @@ int phase_go_back(struct run *r, struct err *e)
 		return rc;
 	if (!p->has_begun && !change_has_begun(r))
 		return copy_remove(r, e) ?: PHASE_GONE_BACK;
-	if (!json_has(dc->history, "record/current") && !json_first(dc->stack.containers) &&
+	if (!dc->history.state.record.current && !json_first(dc->stack.containers) &&
 	    !r->op.cancelled_by.n && !p->steps.n)
 		return first_deploy_leave(r, e);
 	rc = change_has_begun(r) ? services_return(r, &why) : 0;

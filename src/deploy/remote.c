@@ -17,17 +17,20 @@
 
 /* --- requests --- */
 
-static struct json *request(struct remote *dc, struct arena *a, const char *method,
-                            struct str target, struct str body, int stall_ms, struct err *e)
+static int request(struct remote *dc, struct arena *a, const char *method, struct str target,
+                   struct str body, int stall_ms, struct str *answer, struct err *e)
 {
-	struct str answer;
 	int rc;
 
 	dc->http->answer_ms = stall_ms;
-	rc = dc->open(dc, method, target, body, e)
-	             ?: http_body(dc->http, a, ANSWER_MAX, &answer, e);
+	rc = dc->open(dc, method, target, body, e) ?: http_body(dc->http, a, ANSWER_MAX, answer, e);
 	dc->http->answer_ms = 0;
-	return rc ? NULL : json_parse(a, answer.n ? answer : STR("null"), e);
+	return rc;
+}
+
+static struct json *tree_of(struct arena *a, struct str answer, struct err *e)
+{
+	return json_parse(a, answer.n ? answer : STR("null"), e);
 }
 
 bool remote_is_outage(const struct err *e)
@@ -37,34 +40,56 @@ bool remote_is_outage(const struct err *e)
 	       e->code == ENETUNREACH;
 }
 
-struct json *remote_get(struct remote *dc, struct arena *a, struct str target, struct err *e)
+static int text_get(struct remote *dc, struct arena *a, struct str target, struct str *answer,
+                    struct err *e)
 {
 	int64_t until_ms = clock_mono_ms() + OUTAGE_MS;
-	struct json *answer;
 
-	while (!(answer = request(dc, a, "GET", target, STR_NONE, 0, e))) {
+	while (request(dc, a, "GET", target, STR_NONE, 0, answer, e)) {
 		if (e->code == EIO || !dc->is_patient || clock_mono_ms() > until_ms)
-			return NULL;
+			return -1;
 		http_client_release(dc->http);
 		if (!dc->pause)
 			clock_sleep_ms(RETRY_MS);
 		else if (dc->pause(dc, RETRY_MS, e))
-			return NULL;
+			return -1;
 	}
 	dc->is_patient = true;
-	return answer;
+	return 0;
+}
+
+static int record_get(struct remote *dc, struct arena *a, struct str target, const struct field *f,
+                      void *out, struct err *e)
+{
+	struct str answer;
+
+	return text_get(dc, a, target, &answer, e) ?: json_decode(a, answer, f, out, e);
+}
+
+struct json *remote_get(struct remote *dc, struct arena *a, struct str target, struct err *e)
+{
+	struct str answer;
+
+	return text_get(dc, a, target, &answer, e) ? NULL : tree_of(a, answer, e);
 }
 
 struct json *remote_send(struct remote *dc, const char *method, struct str target,
                          const struct json *body, struct err *e)
 {
-	return request(dc, dc->a, method, target, body ? json_print(dc->a, body) : STR_NONE,
-	               CHANGE_MS, e);
+	struct str text = body ? json_print(dc->a, body) : STR_NONE, answer;
+
+	if (request(dc, dc->a, method, target, text, CHANGE_MS, &answer, e))
+		return NULL;
+	return tree_of(dc->a, answer, e);
 }
 
 struct json *remote_probe(struct remote *dc, struct arena *a, struct str target, struct err *e)
 {
-	return request(dc, a, "GET", target, STR_NONE, PROBE_MS, e);
+	struct str answer;
+
+	if (request(dc, a, "GET", target, STR_NONE, PROBE_MS, &answer, e))
+		return NULL;
+	return tree_of(a, answer, e);
 }
 
 struct str target_of(struct arena *a, const char *prefix, const char *word, const char *suffix)
@@ -181,74 +206,113 @@ int stack_read(struct remote *dc, struct err *e)
 
 /* --- its record --- */
 
-/* Adds "specs" by name to the data center's answer, which may be NULL. */
-static struct json *release_index(struct remote *dc, struct json *release)
+int deploy_state_read(struct remote *dc, struct arena *a, const char *query,
+                      struct deploy_state *out, struct err *e)
 {
-	struct json *specs =
-		release ? json_set(dc->a, release, "specs", json_make(dc->a, "{}")) : NULL;
+	struct str target = target_of(a, "/triton/v1/projects/", dc->project,
+	                              arena_printf(a, "/deploy%s", query).p);
+	struct deploy_state state = { 0 };
+	int rc = record_get(dc, a, target, deploy_state_fields, &state, e);
 
-	JSON_EACH (spec, json_at(release, "services"))
+	*out = rc ? (struct deploy_state){ 0 } : state;
+	return rc;
+}
+
+/* Returns NULL if it is absent. The decoder has checked its syntax. */
+static struct json *raw_tree(struct arena *a, struct raw value)
+{
+	return value.json.n ? json_at(json_parse(a, value.json, NULL), "") : NULL;
+}
+
+/* With an empty `target`, it is release 0. */
+static int release_get(struct remote *dc, struct str target, struct kept_release *out,
+                       struct err *e)
+{
+	struct release_shown {
+		struct strs lost;
+		struct raw inputs, services;
+	} shown = { 0 };
+	static const struct field fields[] = {
+		FIELD(0, release_shown, lost, "lost", 0),
+		FIELD(0, release_shown, inputs, "inputs", 0),
+		FIELD(0, release_shown, services, "services", 0),
+		FIELD_END,
+	};
+
+	*out = (struct kept_release){ 0 };
+	if (target.n && record_get(dc, dc->a, target, fields, &shown, e))
+		return -1;
+	*out = (struct kept_release){ json_make(dc->a, "{}"), raw_tree(dc->a, shown.inputs),
+		                      shown.lost };
+	JSON_EACH (spec, raw_tree(dc->a, shown.services))
 		spec_networks_name(dc->a, dc->stack.networks,
-		                   json_set(dc->a, specs, json_text(spec, "Name"), spec));
-	if (specs)
-		untouched_hide(dc, dc->a, specs);
-	return release;
+		                   json_set(dc->a, out->specs, json_text(spec, "Name"), spec));
+	untouched_hide(dc, dc->a, out->specs);
+	return 0;
 }
 
-struct json *release_read(struct remote *dc, int64_t number, struct err *e)
+int release_read(struct remote *dc, int64_t number, struct kept_release *out, struct err *e)
 {
-	return release_index(dc, number ? remote_get(dc, dc->a, release_target(dc, number, ""), e)
-	                                : json_make(dc->a, "{}"));
+	return release_get(dc, number ? release_target(dc, number, "") : STR_NONE, out, e);
 }
 
-static int former_read(struct remote *dc, struct json *history, struct err *e)
+static int datacenter_refuse(struct remote *dc, struct err *e)
 {
-	struct json *former = remote_get(dc, dc->a, project_target(dc, "/releases/former"), e);
-
-	json_set(dc->a, history, "former", json_at(release_index(dc, former), "specs"));
-	return former ? 0 : -1;
-}
-
-static struct json *datacenter_refuse(struct remote *dc, struct err *e)
-{
-	return err_set_null(e, ENOTSUP,
-	                    "the data center runs a release before 0.8.0; upgrade it with `triton "
-	                    "install`, or fetch its own client: " MSG_CLIENT_DOWNLOAD,
-	                    STR_ARG(dc->cloudapi));
+	return err_set(e, ENOTSUP,
+	               "the data center runs a release before 0.8.0; upgrade it with `triton "
+	               "install`, or fetch its own client: " MSG_CLIENT_DOWNLOAD,
+	               STR_ARG(dc->cloudapi));
 }
 
 /* An operation may delete the releases that the record names, before they are read. */
-static struct json *history_try(struct remote *dc, int retries, struct err *e)
+static int history_try(struct remote *dc, int retries, struct history *out, struct err *e)
 {
-	struct json *history = remote_get(dc, dc->a, project_target(dc, "/deploy"), e), *current;
+	struct kept_release current, former = { 0 };
+	struct history h = { .is_read = true };
+	const struct project_record *p = &h.state.record;
 
-	if (!history && !strstr(e->msg, MSG_NO_SUCH_PAGE))
-		return NULL;
-	if (!json_has(history, "has_operations"))
+	if (deploy_state_read(dc, dc->a, "", &h.state, e) && !strstr(e->msg, MSG_NO_SUCH_PAGE))
+		return -1;
+	if (!h.state.has_operations)
 		return datacenter_refuse(dc, e);
-	if (!(current = release_read(dc, json_int(history, "record/current"), e)) ||
-	    (json_has(history, "record/has_former_release") && former_read(dc, history, e)))
-		return retries && e->code == EIO ? history_try(dc, retries - 1, e) : NULL;
-	json_set(dc->a, history, "inputs",
-	         json_at(history, "record/last_inputs") ?: json_at(current, "inputs"));
-	json_set(dc->a, history, "current", json_at(current, "specs"));
-	return history;
+	if (deploy_state_operation(dc->a, &h.state, &h.last, e))
+		return -1;
+	if (release_read(dc, p->current, &current, e) ||
+	    (p->has_former_release &&
+	     release_get(dc, project_target(dc, "/releases/former"), &former, e)))
+		return retries && e->code == EIO ? history_try(dc, retries - 1, out, e) : -1;
+	h.current = current.specs;
+	h.former = former.specs;
+	h.inputs = raw_tree(dc->a, p->last_inputs) ?: current.inputs;
+	*out = h;
+	return 0;
 }
 
-struct json *history_read(struct remote *dc, struct err *e)
+int history_read(struct remote *dc, struct history *out, struct err *e)
 {
-	return history_try(dc, 2, e);
+	*out = (struct history){ 0 };
+	return history_try(dc, 2, out, e);
+}
+
+const struct release_entry *history_release(const struct history *h, int64_t number)
+{
+	for (size_t i = 0; i < h->state.record.releases.n; i++)
+		if (h->state.record.releases.v[i].number == number)
+			return &h->state.record.releases.v[i];
+	return NULL;
 }
 
 int remote_read(struct remote *dc, struct err *e)
 {
-	if (stack_read(dc, e) || !(dc->history = history_read(dc, e)))
+	const struct project_record *p = &dc->history.state.record;
+
+	if (stack_read(dc, e) || history_read(dc, &dc->history, e))
 		return -1;
-	dc->stack.released = json_at(dc->history, "former") ?: json_at(dc->history, "current");
-	if (json_has(dc->history, "record/has_volume"))
+	dc->stack.released = dc->history.former ?: dc->history.current;
+	if (p->has_volume)
 		dc->stack.bound_volume = project_volume_name(dc->a, str_of(dc->project)).p;
-	if (json_has(dc->history, "record/folder"))
-		dc->stack.folder = dc->origin = json_text(dc->history, "record/folder");
+	if (p->folder.n)
+		dc->stack.folder = dc->origin = arena_cstr(dc->a, p->folder);
 	return 0;
 }
 

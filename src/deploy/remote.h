@@ -5,7 +5,25 @@
 #define DEPLOY_REMOTE_H
 
 #include "deploy/plan.h"
+#include "deploy/state.h"
 #include "volume/sync/connection.h"
+
+/* A release that the data center keeps. Release 0 has no services. */
+struct kept_release {
+	struct json *specs;  /* by name */
+	struct json *inputs; /* of its deploy (tool/deploy/inputs.c), or NULL */
+	struct strs lost;    /* the services that lack an image */
+};
+
+/* The project's record, and what that leads to. All is zero until it has been read. */
+struct history {
+	bool is_read;
+	struct deploy_state state;
+	struct operation last; /* the head of state.operation; number 0: there is none */
+	struct json *current;  /* the specs of the current release */
+	struct json *former;   /* those of the last one, if its services have been removed */
+	struct json *inputs;   /* of the last deploy, or NULL */
+};
 
 struct remote {
 	struct arena *a;
@@ -21,12 +39,7 @@ struct remote {
 	struct str cloudapi;   /* its URL, for advice */
 	struct strs untouched; /* services whose profiles are not named, which it does not see */
 	struct stack stack;
-	/* The answer of GET .../deploy, and:
-	 *
-	 *     current    the specs of the current release
-	 *     former     those of the last one, if its services have been removed
-	 *     inputs     of the last deploy (tool/deploy/inputs.c) */
-	struct json *history;
+	struct history history;
 
 	struct sync_stream tree;
 	const char *origin; /* the project's directory in the tree, if Compose has used it */
@@ -56,9 +69,12 @@ int remote_read(struct remote *dc, struct err *e);
 int stack_read(struct remote *dc, struct err *e);
 struct json *services_read_all(struct remote *dc, struct arena *a, struct err *e);
 int services_refresh(struct remote *dc, struct err *e);
-struct json *history_read(struct remote *dc, struct err *e);
-/* Has "inputs", "lost" and "specs". Release 0 has no services. */
-struct json *release_read(struct remote *dc, int64_t number, struct err *e);
+/* `query` is empty, or begins with its question mark. These three zero `out` if they fail. */
+int deploy_state_read(struct remote *dc, struct arena *a, const char *query,
+                      struct deploy_state *out, struct err *e);
+int history_read(struct remote *dc, struct history *out, struct err *e);
+int release_read(struct remote *dc, int64_t number, struct kept_release *out, struct err *e);
+const struct release_entry *history_release(const struct history *h, int64_t number); /* or NULL */
 /* The last `tail` lines that a task has printed, or with "all" every one. */
 int task_output_read(struct remote *dc, struct arena *a, const char *task, const char *tail,
                      struct strs *lines, struct err *e);

@@ -62,10 +62,9 @@ static int service_stop(struct run *r, const struct json *service, struct err *e
 {
 	struct remote *dc = &r->dc;
 	const struct json *spec = json_at(service, "Spec");
-	const struct json *released = json_member(json_at(dc->history, "current"), service->name);
+	const struct json *released = json_member(dc->history.current, service->name);
 	const char *apply =
-		arena_printf(dc->a, "/releases/%s/apply", json_text(dc->history, "record/current"))
-			.p;
+		arena_printf(dc->a, "/releases/%lld/apply", (long long)dc->history.state.record.current).p;
 
 	if (service_has_finished(service) ||
 	    (spec_runs_once(spec) && json_has(service, "Progress/settled")))
@@ -153,13 +152,13 @@ static int switch_await(struct run *r, struct err *e)
 /* It goes back only if the switch is known not to have happened. */
 int restore_switch_over(struct run *r, struct err *e)
 {
-	const struct json *now = r->dc.history;
+	struct history now = r->dc.history;
 	struct err unknown;
 
-	if (!json_has(now, "change/has_switched") && switch_await(r, e)) {
-		if (!(now = history_read(&r->dc, &unknown)))
+	if (!now.state.change.has_switched && switch_await(r, e)) {
+		if (history_read(&r->dc, &now, &unknown))
 			r->is_stopped = true;
-		if (!json_has(now, "change/has_switched"))
+		if (!now.state.change.has_switched)
 			return -1;
 	}
 	r->op.progress.snapshot = r->request.deploy.snapshot;

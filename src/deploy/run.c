@@ -209,7 +209,7 @@ static int phase_run(struct run *r, struct err *e)
 {
 	int64_t phase = r->op.progress.phase;
 
-	r->dc.history = NULL; /* its arena is gone */
+	r->dc.history = (struct history){ 0 }; /* its arena is gone */
 	if (r->op.term > (operation_may_go_back(r->op.kind, phase) ? TERMS_FORWARD : TERMS_MAX))
 		return err_set(e, EIO, "it was interrupted %lld times", (long long)r->op.term - 1);
 	if (is_cancelled(r) && phase != PHASE_SWITCHING)
@@ -257,7 +257,7 @@ static int phase_enter(struct run *r, int64_t phase, struct err *e)
 		steps_note(r);
 		p->steps = (struct operation_steps){ 0 };
 		p->checked_out = p->refreshed = (struct strs){ 0 };
-		if (p->has_begun && (!r->dc.history || json_has(r->dc.history, "record/current")))
+		if (p->has_begun && (!r->dc.history.is_read || r->dc.history.state.record.current))
 			run_say(r, "Going back");
 	}
 	p->phase = phase == PHASE_DONE && p->error.n ? PHASE_FAILED : phase;

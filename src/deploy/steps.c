@@ -438,16 +438,21 @@ int steps_run(struct run *r, int64_t release, bool is_undo, struct err *e)
 {
 	struct steps x = { r, &r->dc, .release = release };
 	struct operation_steps *steps = &r->op.progress.steps;
-	const struct json *specs =
-		release || is_undo ? json_at(release_read(&r->dc, release, e), "specs") : r->goal;
+	const struct json *specs = r->goal;
+	struct kept_release kept;
 
-	if (!specs || release_validate(specs, r->dc.project, e))
+	if (release || is_undo) {
+		if (release_read(&r->dc, release, &kept, e))
+			return -1;
+		specs = kept.specs;
+	}
+	if (release_validate(specs, r->dc.project, e))
 		return -1;
 	x.rollout = (struct rollout){
 		.specs = specs,
 		.is_undo = is_undo,
 		.goes_on = is_undo || run_kind(r)->exchanges_data,
-		.watches_all = !is_undo && json_has(r->dc.history, "record/first_has_failed"),
+		.watches_all = !is_undo && r->dc.history.state.record.first_has_failed,
 		.timeout_ms = r->request.timeout_ms,
 	};
 	if (!steps->n)

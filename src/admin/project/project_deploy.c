@@ -12,6 +12,7 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "codec/json_format.h"
+#include "deploy/state.h"
 #include "model/account/rbac.h"
 #include "model/volume/binds.h"
 #include "model/volume/volume_restore.h"
@@ -33,35 +34,6 @@ int admin_project_named(struct req *r, struct str *name, struct err *e)
 }
 
 /* --- reading --- */
-
-struct deploy_state {
-	bool supported, has_operations; /* by these a client knows that it fits */
-	bool has_tree, has_users;
-	bool locked;
-	struct raw operation;      /* the one that runs, or the last; without its log */
-	struct pairs lost_volumes; /* each with the name of its node */
-	struct project_record record;
-	struct project_change change;
-	struct str folder_obstacle;
-};
-static const struct field change_fields[] = {
-	FIELD(0, project_change, has_begun, "has_begun", 0),
-	FIELD(0, project_change, has_switched, "has_switched", 0),
-	FIELD_END,
-};
-static const struct field deploy_state_fields[] = {
-	FIELD(0, deploy_state, supported, "supported", 0),
-	FIELD(0, deploy_state, has_tree, "has_tree", 0),
-	FIELD(0, deploy_state, has_users, "has_users", 0),
-	FIELD(0, deploy_state, has_operations, "has_operations", 0),
-	FIELD(0, deploy_state, locked, "locked", 0),
-	FIELD(0, deploy_state, operation, "operation", FIELD_OMIT_EMPTY),
-	FIELD(0, deploy_state, lost_volumes, "lost_volumes", FIELD_OMIT_EMPTY),
-	FIELD_OBJ(0, deploy_state, record, "record", 0, project_record_fields),
-	FIELD_OBJ(0, deploy_state, change, "change", 0, change_fields),
-	FIELD(0, deploy_state, folder_obstacle, "folder_obstacle", FIELD_OMIT_EMPTY),
-	FIELD_END,
-};
 
 /* As project_folder_check(), which cannot see the files whose place the folder would take. */
 static int folder_check(struct req *r, struct str project, struct str folder, struct err *e)
@@ -109,11 +81,13 @@ static int details_read(struct req *r, struct view_txn *t, struct str name,
                         struct deploy_state *out, struct err *e)
 {
 	struct object_tree state = object_tree_of(t, &r->arena);
+	struct project_change change;
 	struct operation op;
 
-	if (project_change_get(state, &out->record, &out->change, e) ||
+	if (project_change_get(state, &out->record, &change, e) ||
 	    operation_get(state, who(r)->login, name, 0, operation_head_fields, &op, e) < 0)
 		return -1;
+	out->change = (struct deploy_change){ change.has_begun, change.has_switched };
 	if (op.number)
 		out->operation.json = operation_describe(r, t, &op, 0);
 	return lost_volumes_read(r, t, &out->lost_volumes, e);

@@ -102,14 +102,14 @@ void lost_volumes_refuse(struct deploy *d, const struct json *release)
 	JSON_EACH (spec, release) {
 		JSON_EACH (mount, json_at(spec, CONTAINER "Mounts")) {
 			const char *volume = volume_behind(&d->dc.stack, mount);
-			const struct json *node =
-				json_member(json_at(d->dc.history, "lost_volumes"), volume);
+			const struct str *node =
+				pairs_get(&d->dc.history.state.lost_volumes, str_of(volume));
 
 			if (node && !json_at(spec, "Mode/Global"))
 				refuse(&d->findings,
-				       "%s: its volume %s is on node %s, which is lost; "
+				       "%s: its volume %s is on node %.*s, which is lost; "
 				       "`triton status` says how to go on",
-				       spec_key(spec), volume, node->text);
+				       spec_key(spec), volume, STR_ARG(*node));
 		}
 	}
 }

@@ -198,8 +198,8 @@ static struct plan plan_make(struct deploy *d, const struct json *release, const
 	subset_plan(d, &plan);
 	if (d->no_snapshot || d->project.is_copy) /* a snapshot would be in the backups */
 		plan.snapshots.n = 0;
-	plan.changes |= d->rollback ? d->release != json_int(d->dc.history, "record/current")
-	                            : !json_has(d->dc.history, "record/current");
+	plan.changes |= d->rollback ? d->release != d->dc.history.state.record.current
+	                            : !d->dc.history.state.record.current;
 	return plan;
 }
 
@@ -244,15 +244,15 @@ static int apply(struct deploy *d, const struct json *release, struct result *r,
 /* The folder is what runs, so the failure of another one is no problem any more. */
 static int unchanged_verify(struct deploy *d, struct err *e)
 {
-	const struct json *last = json_at(d->dc.history, "operation");
+	const struct operation *last = &d->dc.history.last;
 
 	lock_release(d);
 	if (d->served)
 		return err_set(e, EBUSY, "%s runs that release already", d->project.name);
 	if (sites_verify_here(d, e))
 		return -1;
-	if (last && !json_is(last, "phase", "done") && !json_has(last, "dismissed"))
-		operation_mark(d, json_int(last, "number"), "dismissed", &(struct err){ 0 });
+	if (last->number && last->progress.phase != PHASE_DONE && !last->dismissed)
+		operation_mark(d, last->number, "dismissed", &(struct err){ 0 });
 	d->addresses = show_addresses(d);
 	return 0;
 }

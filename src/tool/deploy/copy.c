@@ -9,14 +9,14 @@
 #include <errno.h>
 
 /* The same command can run for each push to a branch. */
-static int repeat_check(struct deploy *d, const struct json *origin, const char *source,
+static int repeat_check(struct deploy *d, const struct project_origin *origin, const char *source,
                         struct err *e)
 {
 	const char *name = d->project.name;
 
-	if (!json_is(origin, "project", source) ||
-	    d->project.online != json_has(origin, "online") ||
-	    (d->copy.label && !json_is(origin, "snapshot", d->copy.label)))
+	if (!str_is(origin->project, source) ||
+	    d->project.online != origin->online ||
+	    (d->copy.label && !str_is(origin->snapshot, d->copy.label)))
 		return err_set(e, EEXIST,
 		               "%s exists, and is not the copy that these flags describe; choose "
 		               "another name with -p, or deploy it without --from",
@@ -36,15 +36,16 @@ static const struct json *labelled_data(const struct deploy *d)
 /* Its database has the password that the source's env file gave it. */
 static int source_survey(struct deploy *d, const char *source, struct err *e)
 {
-	const struct json *history;
+	struct history history;
+	bool is_read;
 
 	d->dc.project = source;
 	d->copy.source = remote_get(&d->dc, d->a, project_target(&d->dc, ""), e);
-	history = d->copy.source ? history_read(&d->dc, e) : NULL;
+	is_read = d->copy.source && history_read(&d->dc, &history, e) == 0;
 	d->dc.project = d->project.name;
-	if (!history)
+	if (!is_read)
 		return -1;
-	if (!json_has(history, "record/releases"))
+	if (!history.state.record.releases.n)
 		return err_set(e, EINVAL,
 		               "%s has no releases yet; deploy it once before you copy it", source);
 	if (json_at(labelled_data(d), "reachable") && !json_has(labelled_data(d), "reachable"))
@@ -55,13 +56,13 @@ static int source_survey(struct deploy *d, const char *source, struct err *e)
 	if (d->copy.label && !labelled_data(d))
 		return err_set(e, ENOENT, "%s has no snapshot %s; see `triton project show %s`",
 		               source, d->copy.label, source);
-	json_set(d->a, d->dc.history, "inputs", json_at(history, "inputs"));
+	d->dc.history.inputs = history.inputs;
 	return 0;
 }
 
 int copy_survey(struct deploy *d, struct err *e)
 {
-	const struct json *origin = json_at(d->dc.history, "record/copy_of");
+	const struct project_origin *origin = &d->dc.history.state.record.copy_of;
 	struct str source, label;
 
 	if (!d->copy.from)
@@ -71,7 +72,7 @@ int copy_survey(struct deploy *d, struct err *e)
 	source = arena_str(d->a, source);
 	if (!project_name_is_valid(source) || str_is(source, d->project.name))
 		return err_set(e, EINVAL, "--from takes another project's name, or PROJECT@LABEL");
-	if (json_has(origin, "filled") || json_first(d->dc.stack.services) ||
+	if (origin->filled || json_first(d->dc.stack.services) ||
 	    json_first(d->dc.stack.containers))
 		return repeat_check(d, origin, source.p, e);
 	return source_survey(d, source.p, e);
@@ -110,7 +111,7 @@ static void passwords_note(struct deploy *d, const struct json *spec)
 
 bool copy_has_lost_writes(const struct deploy *d)
 {
-	return str_starts(str_of(json_text(d->dc.history, "record/copy_of/snapshot")),
+	return str_starts(d->dc.history.state.record.copy_of.snapshot,
 	                  STR(LOST_WRITES_LABEL));
 }
 

@@ -34,7 +34,7 @@ void copy_password_choose(struct deploy *d)
 			       d->project.name);
 		return;
 	}
-	if (d->copy.is_public || (!d->copy.from && json_has(d->dc.history, "inputs/" PUBLIC))) {
+	if (d->copy.is_public || (!d->copy.from && json_has(d->dc.history.inputs, PUBLIC))) {
 		json_set(d->a, d->inputs, PUBLIC, json_make(d->a, "true"));
 		return;
 	}

@@ -88,7 +88,7 @@ struct deploy {
 
 static inline bool deploy_has_tree(const struct deploy *d) /* an operator's account has none */
 {
-	return json_has(d->dc.history, "has_tree");
+	return d->dc.history.state.has_tree;
 }
 
 int deploy_run(struct deploy *d, struct err *e); /* command.c: all of it, once its flags are read */

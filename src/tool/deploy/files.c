@@ -463,7 +463,7 @@ static int version_compare(struct deploy *d, const char *live, const char *versi
 	*f = (struct folder){ .live = live,
 		              .version = version,
 		              .rules = { .prune = d->prune, .folder = d->folder_id } };
-	if (!json_has(d->dc.history, "record/operation"))
+	if (!d->dc.history.state.record.operation)
 		f->present = stack_version_at(d->a, &d->dc.stack, live);
 	ARENA_APPEND(d->a, &d->checkouts, f);
 	if (tree_open(d, e) || folder_read_version(&d->dc, f, e))

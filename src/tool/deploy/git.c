@@ -27,12 +27,13 @@ const char *git_commit(struct deploy *d)
 /* A shallow clone lacks older commits anyway, so it gets no note. */
 void stale_checkout_note(struct deploy *d)
 {
-	const char *number = json_text(d->dc.history, "record/current");
-	const struct json *live =
-		json_find(json_at(d->dc.history, "record/releases"), "number", number);
+	const struct release_entry *live =
+		history_release(&d->dc.history, d->dc.history.state.record.current);
 	struct str commit, dirty, said;
 
-	str_cut(str_of(json_text(live, "commit")), '-', &commit, &dirty);
+	if (!live)
+		return;
+	str_cut(live->commit, '-', &commit, &dirty);
 	commit = arena_str(d->a, commit);
 	if (d->without_folder || !commit.n || !str_is_hex(commit, commit.n) ||
 	    git_read(d->a,
@@ -44,10 +45,9 @@ void stale_checkout_note(struct deploy *d)
 	         STR(""), &said);
 	if (str_starts(said, STR("false")))
 		note(&d->findings,
-		     "this checkout lacks commit %.7s, which %s has deployed as release %s; to "
-		     "keep its "
-		     "changes, pull or merge first",
-		     commit.p, json_text(live, "author"), number);
+		     "this checkout lacks commit %.7s, which %.*s has deployed as release %lld; "
+		     "to keep its changes, pull or merge first",
+		     commit.p, STR_ARG(live->author), (long long)live->number);
 }
 
 static struct file_row *row_next(struct folder *f, struct str *names)

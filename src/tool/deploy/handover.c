@@ -73,9 +73,9 @@ static void services_end_show(struct deploy *d, const struct json *op)
 		return;
 	if (json_is(op, "phase", "done"))
 		d->addresses = show_addresses(d);
-	else if (!restores && json_has(op, "release") && json_has(d->dc.history, "record/previous"))
-		deploy_say(d, "To return to release %s: triton deploy --rollback -p %s",
-		           json_text(d->dc.history, "record/previous"), name);
+	else if (!restores && json_has(op, "release") && d->dc.history.state.record.previous)
+		deploy_say(d, "To return to release %lld: triton deploy --rollback -p %s",
+		           (long long)d->dc.history.state.record.previous, name);
 	if (!restores && !json_is(op, "phase", "done"))
 		show_snapshots(d);
 	if (restores && !json_is(op, "phase", "gone-back") && *operation_undo_label(op))
@@ -138,13 +138,12 @@ static void interruption_expect(struct deploy *d, int64_t number)
 
 int deploy_follow(struct deploy *d, int64_t number, struct err *e)
 {
-	const struct json *op = json_at(d->dc.history, "operation");
+	const struct operation *op = &d->dc.history.last;
 
 	interruption_expect(d, number);
 	lock_release(d);
-	deploy_say(d, "Operation %lld, a %s by %s, %s", (long long)number,
-	           operation_noun(operation_kind_named(str_of(json_text(op, "kind")))),
-	           json_text(op, "author"), json_has(op, "ended") ? "has ended" : "is under way");
+	deploy_say(d, "Operation %lld, a %s by %.*s, %s", (long long)number,
+	           operation_noun(op->kind), STR_ARG(op->author.login), op->ended.ns ? "has ended" : "is under way");
 	return follow(d, number, e);
 }
 

@@ -5,9 +5,9 @@
 
 #include <errno.h>
 
-static bool has_releases(const struct json *history)
+static bool has_releases(const struct history *history)
 {
-	return json_first(json_at(history, "record/releases"));
+	return history->state.record.releases.n > 0;
 }
 
 /* --- a project of 0.6.0, whose history is a config --- */
@@ -58,7 +58,7 @@ void history_take_over(struct deploy *d, struct deploy_begin *q)
 {
 	struct err damaged;
 
-	if (!has_releases(d->dc.history) && json_first(d->dc.stack.services))
+	if (!has_releases(&d->dc.history) && json_first(d->dc.stack.services))
 		specs_choose(d, config_release_before(d, &damaged), q);
 }
 
@@ -69,7 +69,7 @@ static const struct json *older_release_before(struct deploy *d, struct err *e)
 
 	if (release && specs_choose(d, release, &(struct deploy_begin){ 0 }))
 		d->release = 1;
-	else if (release && json_has(d->dc.history, "has_users"))
+	else if (release && d->dc.history.state.has_users)
 		return err_set_null(
 			e, EPERM,
 			"the data center cannot tell who wrote the version that a client "
@@ -82,14 +82,17 @@ static const struct json *older_release_before(struct deploy *d, struct err *e)
 
 static int release_check_kept(struct deploy *d, struct err *e)
 {
+	const struct project_record *p = &d->dc.history.state.record;
 	struct strs kept = { 0 };
 
-	JSON_EACH (entry, json_at(d->dc.history, "record/releases")) {
-		if (!json_has(entry, "kept"))
+	for (size_t i = 0; i < p->releases.n; i++) {
+		const struct release_entry *entry = &p->releases.v[i];
+
+		if (!entry->kept)
 			continue;
-		if (json_int(entry, "number") == d->release)
+		if (entry->number == d->release)
 			return 0;
-		strs_add(d->a, &kept, str_of(json_text(entry, "number")));
+		strs_add(d->a, &kept, arena_printf(d->a, "%lld", (long long)entry->number));
 	}
 	return err_set(e, ENOENT, "release %lld of %s is not kept; it has %s",
 	               (long long)d->release, d->project.name,
@@ -97,12 +100,12 @@ static int release_check_kept(struct deploy *d, struct err *e)
 }
 
 /* A service that is left as it is needs no image. A restore starts all but the migrations. */
-static void lost_images_refuse(struct deploy *d, const struct json *release)
+static void lost_images_refuse(struct deploy *d, const struct kept_release *release)
 {
-	JSON_EACH (name, json_at(release, "lost")) {
-		const struct json *spec = json_member(json_at(release, "specs"), name->text);
-		const struct json *now =
-			json_at(json_member(d->dc.stack.services, name->text), "Spec");
+	for (size_t i = 0; i < release->lost.n; i++) {
+		const char *name = arena_cstr(d->a, release->lost.v[i]);
+		const struct json *spec = json_member(release->specs, name);
+		const struct json *now = json_at(json_member(d->dc.stack.services, name), "Spec");
 
 		if (!now || specs_differ(d->a, now, spec) || (d->restores && !spec_runs_once(spec)))
 			refuse(&d->findings,
@@ -115,31 +118,31 @@ static void lost_images_refuse(struct deploy *d, const struct json *release)
 
 /* In the middle of a deploy, the one before is that with which it began. A rollback that is under
  * way keeps its target. */
-static int64_t number_before(const struct json *history)
+static int64_t number_before(const struct history *history)
 {
-	bool runs = json_has(history, "record/operation");
+	const struct project_record *p = &history->state.record;
+	const struct operation *op = &history->last;
 
-	if (runs && json_is(history, "operation/kind", "rollback") &&
-	    json_has(history, "operation/target"))
-		return json_int(history, "operation/target");
-	if (runs && (json_is(history, "operation/kind", "deploy") ||
-	             json_has(history, "operation/has_begun")))
-		return json_int(history, "record/current");
-	return json_int(history, "record/previous");
+	if (p->operation && op->kind == OPERATION_ROLLBACK && op->target)
+		return op->target;
+	if (p->operation && (op->kind == OPERATION_DEPLOY || op->progress.has_begun))
+		return p->current;
+	return p->previous;
 }
 
 const struct json *history_release_before(struct deploy *d, struct err *e)
 {
-	const struct json *release;
+	struct kept_release release;
 
 	if (d->release && release_check_kept(d, e))
 		return NULL;
-	if (!d->release && !has_releases(d->dc.history))
+	if (!d->release && !has_releases(&d->dc.history))
 		return older_release_before(d, e);
 	if (!d->release)
-		d->release = d->turn.release = number_before(d->dc.history);
-	release = release_read(&d->dc, d->release, e);
-	lost_images_refuse(d, release);
-	d->folder_id = (uint32_t)json_int(release, "inputs/folder");
-	return json_at(release, "specs");
+		d->release = d->turn.release = number_before(&d->dc.history);
+	if (release_read(&d->dc, d->release, &release, e))
+		return NULL;
+	lost_images_refuse(d, &release);
+	d->folder_id = (uint32_t)json_int(release.inputs, "folder");
+	return release.specs;
 }

@@ -154,7 +154,7 @@ static bool was_retagged(struct deploy *d, const struct json *service, const str
 	const struct json *present =
 		json_find(d->dc.stack.services, "Spec/" SPEC_KEY, service->name);
 
-	return image && json_has(d->dc.history, "has_users") &&
+	return image && d->dc.history.state.has_users &&
 	       !json_is(service, "pull_policy", "never") &&
 	       !strchr(json_text(image, "Pinned"), '@') &&
 	       str_starts(str_of(json_text(present, "Spec/" CONTAINER "Image")),

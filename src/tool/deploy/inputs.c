@@ -90,7 +90,7 @@ static const char *path_inside(struct deploy *d, const char *path)
 
 static const struct json *last_inputs(const struct deploy *d)
 {
-	return json_at(d->dc.history, "inputs");
+	return d->dc.history.inputs;
 }
 
 /* Returns what is wrong with one of the paths, or NULL. */
@@ -123,7 +123,7 @@ static void hosts_recall(struct deploy *d)
 	struct strs all = { 0 };
 	struct str name, target, service, port;
 
-	if (json_has(d->dc.history, "record/current") || json_at(d->dc.history, "former") ||
+	if (d->dc.history.state.record.current || d->dc.history.former ||
 	    d->copy.source)
 		return;
 	JSON_EACH (flag, json_at(last_inputs(d), "host")) {

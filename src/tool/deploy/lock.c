@@ -15,21 +15,14 @@
 #define HEARTBEAT_MS 2000
 #define WATCH_MS     200
 
-static struct json *state_read(struct deploy *d, struct arena *a, struct err *e)
+static int state_read(struct deploy *d, struct arena *a, struct deploy_state *out, struct err *e)
 {
-	return remote_get(&d->dc, a,
-	                  target_of(a, "/triton/v1/projects/", d->project.name, "/deploy?brief=1"),
-	                  e);
+	return deploy_state_read(&d->dc, a, "?brief=1", out, e);
 }
 
-static const char *holder_of(const struct json *state)
+static bool is_ours(const struct deploy *d, const struct deploy_state *state)
 {
-	return json_text(state, "record/lock_holder");
-}
-
-static bool is_ours(const struct deploy *d, const struct json *state)
-{
-	return strcmp(holder_of(state), d->lock.token) == 0;
+	return str_is(state->record.lock_holder, d->lock.token);
 }
 
 static int lock_post(struct deploy *d, const struct json *body, struct err *e)
@@ -45,11 +38,11 @@ static int queue_post(struct deploy *d, const char *wish, struct err *e)
 }
 
 /* Names the version that it has read, so it never takes the lock from somebody else. */
-static int extend(struct deploy *d, const struct json *state, struct err *e)
+static int extend(struct deploy *d, const struct deploy_state *state, struct err *e)
 {
 	return lock_post(d,
 	                 json_make(d->dc.a, "{'holder':'%s','version':%lld}", d->lock.token,
-	                           (long long)json_int(state, "record/lock_version")),
+	                           (long long)state->record.lock_version),
 	                 e);
 }
 
@@ -58,15 +51,15 @@ static int extend(struct deploy *d, const struct json *state, struct err *e)
 /* A lock that has been lost is not asked for again, since the plan may be outdated. */
 static int renew(struct deploy *d, bool has_ended, struct err *e)
 {
-	const struct json *state;
+	struct deploy_state state;
 
 	if (has_ended)
 		return queue_post(d, "leaves", e);
-	if (!(state = state_read(d, d->dc.a, e)))
+	if (state_read(d, d->dc.a, &state, e))
 		return -1;
-	d->lock.is_held |= is_ours(d, state);
-	if (is_ours(d, state))
-		return extend(d, state, e);
+	d->lock.is_held |= is_ours(d, &state);
+	if (is_ours(d, &state))
+		return extend(d, &state, e);
 	return d->lock.is_held ? 0 : queue_post(d, "waits", e);
 }
 
@@ -124,29 +117,30 @@ void lock_release(struct deploy *d)
 
 int lock_request(struct deploy *d, struct err *e)
 {
-	const struct json *state;
+	struct deploy_state state;
 	char host[64] = "the portal";
 
 	if (!d->served)
 		gethostname(host, sizeof host - 1);
 	d->lock.token = arena_printf(d->a, "%s on %s", rand_hex(d->a, 12).p, host).p;
-	if (queue_post(d, "waits", e) || !(state = state_read(d, d->a, e)))
+	if (queue_post(d, "waits", e) || state_read(d, d->a, &state, e))
 		return -1;
-	d->lock.is_held = is_ours(d, state) && !json_has(d->dc.history, "locked");
+	d->lock.is_held = is_ours(d, &state) && !d->dc.history.state.locked;
 	return d->served ? 0 : keeper_start(d, e);
 }
 
-static void waiting_say(struct deploy *d, const struct json *state, const char **said)
+static void waiting_say(struct deploy *d, const struct deploy_state *state, const char **said)
 {
-	const char *whom = !json_has(state, "locked") ? "a deploy that has come first"
-	                   : json_has(state, "record/operation")
-	                           ? holder_of(state)
-	                           : arena_printf(d->a, "another deploy (%s)", holder_of(state)).p;
+	const char *holder = arena_cstr(d->a, state->record.lock_holder);
+	const char *whom = !state->locked ? "a deploy that has come first"
+	                   : state->record.operation
+	                           ? holder
+	                           : arena_printf(d->a, "another deploy (%s)", holder).p;
 
 	if (strcmp(whom, *said) == 0)
 		return;
 	deploy_say(d, "Waiting for %s", whom);
-	*said = arena_cstr(d->a, str_of(whom));
+	*said = whom;
 }
 
 int lock_await(struct deploy *d, struct err *e)
@@ -156,22 +150,22 @@ int lock_await(struct deploy *d, struct err *e)
 
 	while (!d->lock.is_held) {
 		auto_arena a = ARENA_INIT;
-		const struct json *state = state_read(d, &a, e);
+		struct deploy_state state;
 
-		if (!state)
+		if (state_read(d, &a, &state, e))
 			return -1;
-		if ((d->lock.is_held = is_ours(d, state)))
+		if ((d->lock.is_held = is_ours(d, &state)))
 			break;
 		if (d->served)
 			return err_set(
 				e, EBUSY,
 				"something else is changing %s; try again when that has ended",
 				d->project.name);
-		if (json_has(state, "locked") || has_asked) {
-			waiting_say(d, state, &said);
-			clock_sleep_ms(json_has(state, "locked") ? WATCH_MS : 5 * WATCH_MS);
+		if (state.locked || has_asked) {
+			waiting_say(d, &state, &said);
+			clock_sleep_ms(state.locked ? WATCH_MS : 5 * WATCH_MS);
 		}
-		has_asked = !json_has(state, "locked");
+		has_asked = !state.locked;
 		if (has_asked && queue_post(d, "waits", e) && !remote_is_outage(e))
 			return -1;
 	}

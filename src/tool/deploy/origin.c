@@ -49,14 +49,13 @@ static int entry_judge(void *scan, const struct sync_message *entry, struct err 
 static int obstacle_find(struct scan *s, struct err *e)
 {
 	struct deploy *d = s->d;
-	struct str target =
-		admin_query(&d->admin, project_target(&d->dc, "/deploy"), "folder", d->dc.origin);
-	const struct json *state = remote_get(&d->dc, d->a, target, e);
+	struct str query = admin_query(&d->admin, STR(""), "folder", d->dc.origin);
+	struct deploy_state state;
 
-	if (!state)
+	if (deploy_state_read(&d->dc, d->a, arena_cstr(d->a, query), &state, e))
 		return -1;
-	if (json_has(state, "folder_obstacle")) {
-		s->obstacle = json_text(state, "folder_obstacle");
+	if (state.folder_obstacle.n) {
+		s->obstacle = arena_cstr(d->a, state.folder_obstacle);
 		return 0;
 	}
 	return tree_list(&d->dc, (struct sync_message){ .path = str_of(d->dc.origin) }, entry_judge,

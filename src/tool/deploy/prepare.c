@@ -10,7 +10,7 @@
 
 bool deploy_needs_proof(struct deploy *d)
 {
-	return json_has(d->dc.history, "has_users") &&
+	return d->dc.history.state.has_users &&
 	       (!deploy_has_tree(d) ||
 	        str_contains(json_print(d->a, d->project.compose), DOCKER_SOCKET));
 }

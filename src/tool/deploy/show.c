@@ -2,6 +2,7 @@
 #include "tool/deploy/deploy.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "model/door/door.h"
 #include "model/volume/binds.h"
 #include "tool/request.h"
@@ -170,7 +171,7 @@ void show_public(struct deploy *d, const struct plan *plan)
 /* A removed service gets its names back only if the file still has it. */
 static void former_hosts_note(struct deploy *d, const struct plan *plan)
 {
-	const struct json *former = json_at(d->dc.history, "record/hosts");
+	struct strs former = d->dc.history.state.record.hosts;
 	bool creates = false;
 
 	for (const struct step *step = plan->steps.v; step < plan->steps.v + plan->steps.n;
@@ -179,11 +180,11 @@ static void former_hosts_note(struct deploy *d, const struct plan *plan)
 			return;
 		creates |= step->action == ACTION_CREATE;
 	}
-	if (creates && json_first(former))
+	if (creates && former.n)
 		note(&d->findings,
 		     "%s led to a service that was removed, and will lead nowhere; add --host "
-		     "%s=SERVICE",
-		     words_join(d->a, words_of(d->a, former)), json_first(former)->text);
+		     "%.*s=SERVICE",
+		     words_join(d->a, former), STR_ARG(former.v[0]));
 }
 
 /* The door holds only the requests that it sends to a service itself. */
@@ -257,15 +258,13 @@ static void tree_note(struct deploy *d, const struct plan *plan)
 
 static const char *release_describe(struct deploy *d)
 {
-	const char *number = arena_printf(d->a, "%lld", (long long)d->release).p;
-	const struct json *entry =
-		json_find(json_at(d->dc.history, "record/releases"), "number", number);
+	const struct release_entry *entry = history_release(&d->dc.history, d->release);
 
 	if (!entry)
 		return "the deploy before";
-	return arena_printf(d->a, "release %s%s%.7s", number,
-	                    json_has(entry, "commit") ? " of commit " : "",
-	                    json_text(entry, "commit"))
+	return arena_printf(d->a, "release %lld%s%.*s", (long long)entry->number,
+	                    entry->commit.n ? " of commit " : "",
+	                    STR_ARG(str_head(entry->commit, 7)))
 	        .p;
 }
 
@@ -332,8 +331,9 @@ void show_snapshots(struct deploy *d)
 	const char *label = json_text(d->operation, "snapshot");
 	struct plan present =
 		release_plan(d->a, &d->dc.stack, release_of_stack(d->a, &d->dc.stack), true);
-	bool has_release = json_int(
-		json_find(json_at(d->dc.history, "record/snapshots"), "label", label), "release");
+	const struct project_snapshot *listed =
+		FIND_BY(&d->dc.history.state.record.snapshots, label, str_of(label));
+	bool has_release = listed && listed->release;
 	struct strs paths = shared_paths(d, &present);
 	struct str volume, name;
 
@@ -494,7 +494,7 @@ void show_json(struct deploy *d, const struct plan *plan, const char *outcome,
 	json_set(a, all, "password", d->copy.password ? json_string(a, d->copy.password) : NULL);
 	json_set(a, all, "release",
 	         json_number(a, json_int(d->operation, "release")
-	                                ?: json_int(d->dc.history, "record/current")));
+	                                ?: d->dc.history.state.record.current));
 	json_set(a, all, "operation", json_at(d->operation, "number"));
 	for (size_t i = 0; i < plan->steps.n; i++) {
 		const struct step *step = &plan->steps.v[i];

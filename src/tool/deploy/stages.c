@@ -75,9 +75,9 @@ int deploy_project_read(struct deploy *d, struct err *e)
 	d->dc.cloudapi = cloudapi_of(&d->admin);
 	if (remote_read(&d->dc, e))
 		return -1;
-	d->project.is_copy = d->copy.from || json_has(d->dc.history, "record/copy_of/project");
+	d->project.is_copy = d->copy.from || d->dc.history.state.record.copy_of.project.n;
 	if (!d->copy.from)
-		d->project.online = json_has(d->dc.history, "record/copy_of/online");
+		d->project.online = d->dc.history.state.record.copy_of.online;
 	return 0;
 }
 
@@ -97,8 +97,8 @@ static int folder_read(struct deploy *d, struct err *e)
 	if (deploy_project_read(d, unread ? &unknown : e))
 		return -1;
 	if (d->without_folder)
-		return unread && !json_has(d->dc.history, "inputs/file") &&
-		                       !json_has(d->dc.history, "inputs/env-file")
+		return unread && !json_has(d->dc.history.inputs, "file") &&
+		                       !json_has(d->dc.history.inputs, "env-file")
 		               ? err_wrap(e, "name the project with -p")
 		               : 0;
 	if (copy_survey(d, e))
@@ -153,13 +153,11 @@ int deploy_attempts(struct deploy *d, int (*attempt)(void *ctx, struct err *e), 
 
 int deploy_queue(struct deploy *d, struct err *e)
 {
-	const struct json *history = d->dc.history;
+	const struct deploy_state *state = &d->dc.history.state;
 
 	if (!d->turn.attempts)
-		d->turn.known = json_int(history, "operation/number") -
-		                json_has(history, "record/operation");
-	if (d->dry_run || d->lock.token ||
-	    !(json_has(history, "locked") || json_has(history, "record/waiting")))
+		d->turn.known = d->dc.history.last.number - (state->record.operation != 0);
+	if (d->dry_run || d->lock.token || !(state->locked || state->record.waiting.n))
 		return 0;
 	return lock_request(d, e);
 }
@@ -168,16 +166,16 @@ int deploy_queue(struct deploy *d, struct err *e)
  * it. */
 int64_t deploy_repeats(const struct deploy *d)
 {
-	const struct json *op = json_at(d->dc.history, "operation");
-	bool is_unknown = json_is(op, "kind", "rollback") && json_is(op, "phase", "done") &&
-	                  !json_has(op, "watched") && !d->to &&
-	                  json_is(op, "target", json_text(d->dc.history, "record/current"));
+	const struct operation *op = &d->dc.history.last;
+	bool is_rollback = op->kind == OPERATION_ROLLBACK;
+	bool is_unknown = is_rollback && op->progress.phase == PHASE_DONE && !op->watched &&
+	                  !d->to && op->target == d->dc.history.state.record.current;
 
-	if (d->dry_run || !d->fingerprint.n || json_has(op, "cancelled_by") ||
-	    !(str_is(d->fingerprint, json_text(op, "fingerprint")) ||
-	      (str_is(d->fingerprint, "rollback") && json_is(op, "kind", "rollback"))))
+	if (d->dry_run || !d->fingerprint.n || op->cancelled_by.n ||
+	    !(str_eq(d->fingerprint, op->fingerprint) ||
+	      (str_is(d->fingerprint, "rollback") && is_rollback)))
 		return 0;
-	return json_int(op, "number") > d->turn.known || is_unknown ? json_int(op, "number") : 0;
+	return op->number > d->turn.known || is_unknown ? op->number : 0;
 }
 
 static int refuse_outdated(struct deploy *d, struct err *e)
@@ -212,16 +210,22 @@ static int confirm(struct deploy *d, const char *question, struct err *e)
 	return answer ? 0 : err_set(e, ECANCELED, "nothing has changed");
 }
 
-static bool history_is_same(const struct json *was, const struct json *now)
+/* Of a release's entry, only `kept` ever changes. */
+static bool history_is_same(const struct history *was, const struct history *now)
 {
-	static const char *const compared[] = { "record/releases", "record/current",
-		                                "record/has_volume", "record/operation",
-		                                "operation/number" };
+	const struct project_record *x = &was->state.record, *y = &now->state.record;
 
-	for (size_t i = 0; i < sizeof compared / sizeof *compared; i++)
-		if (!json_alike(json_at(now, compared[i]), json_at(was, compared[i])))
+	if (x->releases.n != y->releases.n)
+		return false;
+	for (size_t i = 0; i < x->releases.n; i++) {
+		const struct release_entry *one = &x->releases.v[i], *other = &y->releases.v[i];
+
+		if (one->number != other->number || one->created.ns != other->created.ns ||
+		    one->kept != other->kept)
 			return false;
-	return true;
+	}
+	return x->current == y->current && x->has_volume == y->has_volume &&
+	       x->operation == y->operation && was->last.number == now->last.number;
 }
 
 /* A number of replicas may follow the load. */
@@ -229,12 +233,12 @@ static int plan_verify(struct deploy *d, struct err *e)
 {
 	struct remote *dc = &d->dc;
 	const struct json *was = dc->stack.services;
-	struct json *history = history_read(dc, e);
+	struct history history;
 	bool same;
 
-	if (!history || stack_read(dc, e))
+	if (history_read(dc, &history, e) || stack_read(dc, e))
 		return -1;
-	same = history_is_same(dc->history, history) &&
+	same = history_is_same(&dc->history, &history) &&
 	       json_count(was) == json_count(dc->stack.services);
 	JSON_EACH (service, dc->stack.services)
 		same &= json_alike(json_at(service, "Spec/TaskTemplate"),

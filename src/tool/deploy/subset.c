@@ -63,7 +63,7 @@ static void hosts_take_up(struct deploy *d)
 {
 	struct strs all = { 0 };
 
-	JSON_EACH (flag, d->copy.source ? NULL : json_at(d->dc.history, "inputs/later-host")) {
+	JSON_EACH (flag, d->copy.source ? NULL : json_at(d->dc.history.inputs, "later-host")) {
 		const char *key = service_of_flag(d->a, str_of(flag->text));
 
 		if (json_member(json_at(d->project.compose, "services"), key) &&
@@ -119,7 +119,7 @@ int subset_choose(struct deploy *d, struct err *e)
 	if (services_choose(d, e))
 		return -1;
 	hosts_put_off(d);
-	d->project.keeps_hosts = json_has(d->dc.history, "record/hosts");
+	d->project.keeps_hosts = d->dc.history.state.record.hosts.n;
 	d->subset.left_out = json_make(d->a, "{}");
 	JSON_EACH (spec, stack_last_specs(d->a, &d->dc.stack)) {
 		if (project_deploys(&d->project, spec_key(spec)))

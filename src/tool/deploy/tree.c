@@ -100,7 +100,7 @@ static int own_entry_note(void *deploy, const struct sync_message *entry, struct
 	(void)e;
 	d->tree.has_project = true;
 	if (str_is(entry->path, "/origin") && S_ISLNK(entry->mode) && !d->dc.stack.folder &&
-	    !json_has(d->dc.history, "record/copy_of/project"))
+	    !d->dc.history.state.record.copy_of.project.n)
 		d->dc.origin = arena_cstr(d->a, entry->data);
 	return 0;
 }

@@ -25,7 +25,7 @@ bool project_wants_volume(const struct deploy *d)
 bool project_leaves_tree(const struct deploy *d)
 {
 	return project_wants_volume(d) && (d->tree.has_project || d->dc.stack.folder) &&
-	       !json_has(d->dc.history, "record/has_volume");
+	       !d->dc.history.state.record.has_volume;
 }
 
 /* The service that has the most to say about where the volume may be. */
@@ -76,7 +76,7 @@ static int volume_ensure(struct deploy *d, const struct json *release, struct er
 		writer_of(d, release), e);
 	struct volume_restore move = { 0 };
 
-	if (!answer && (e->code != EIO || json_has(d->dc.history, "record/has_volume")))
+	if (!answer && (e->code != EIO || d->dc.history.state.record.has_volume))
 		return -1;
 	if (!answer)
 		move.error = str_of(e->msg);
@@ -218,7 +218,7 @@ int files_upload(struct deploy *d, const struct json *release, struct operation_
                  struct err *e)
 {
 	bool has_origin = d->dc.origin && !d->without_folder;
-	bool has_moved = json_has(d->dc.history, "record/folder");
+	bool has_moved = d->dc.history.state.record.folder.n;
 
 	if (project_wants_volume(d) && d->copy.source)
 		q->copy_writer.json = json_print(d->a, writer_of(d, release));

@@ -22,7 +22,7 @@ static int release_choose(struct restore *r, struct err *e)
 	const struct json *releases = json_at(r->c->shown, "releases");
 	struct deploy *d = r->d;
 
-	if (!json_has(d->dc.history, "record/current"))
+	if (!d->dc.history.state.record.current)
 		return err_set(
 			e, ENOENT,
 			"%s has no services; deploy it, and then restore its data with --to N",

@@ -81,7 +81,7 @@ int project_snapshot(struct project_call *c, struct err *e)
 	copy_snapshot_note(d, c->shown);
 	if ((go = project_plan_confirm(c, NULL, e)) <= 0)
 		return go;
-	if (!json_has(d->dc.history, "record/current"))
+	if (!d->dc.history.state.record.current)
 		return err_set(e, EBUSY, "%s runs no release; finish a deploy of it first", name);
 	q = deploy_request(d);
 	q.deploy.snapshot = str_of(c->label);

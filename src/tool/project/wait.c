@@ -5,7 +5,7 @@
 
 static int operation_find(struct project_call *c, struct err *e)
 {
-	return json_at(c->deploy.dc.history, "operation") ? 0 : project_shown_read(c, e);
+	return c->deploy.dc.history.last.number ? 0 : project_shown_read(c, e);
 }
 
 int project_wait(struct project_call *c, struct err *e)
@@ -14,8 +14,8 @@ int project_wait(struct project_call *c, struct err *e)
 
 	if (operation_find(c, e))
 		return -1;
-	if (json_at(d->dc.history, "operation"))
-		return deploy_follow(d, json_int(d->dc.history, "operation/number"), e);
+	if (d->dc.history.last.number)
+		return deploy_follow(d, d->dc.history.last.number, e);
 	RESULT_SET(c, "outcome", "'unchanged'");
 	deploy_say(d, "%s has had no operation", d->project.name);
 	return 0;
@@ -31,7 +31,7 @@ int project_cancel(struct project_call *c, struct err *e)
 		               "cancel has no plan; `triton project show` lists the steps");
 	if (operation_find(c, e))
 		return -1;
-	if (!(number = json_int(d->dc.history, "record/operation")))
+	if (!(number = d->dc.history.state.record.operation))
 		return err_set(e, ENOENT,
 		               "no operation of %s runs; `triton deploy --rollback` returns to the "
 		               "release before",

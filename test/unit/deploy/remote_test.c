@@ -52,17 +52,71 @@ static int stop_waiting(struct remote *dc, int ms, struct err *why)
 	return err_set(why, ECANCELED, "no longer wanted");
 }
 
-static struct json *history_after(const struct turn *script, size_t count)
+static const struct history *history_after(const struct turn *script, size_t count)
 {
 	struct http_client http = { .host = STR("dc"), .port = 80, .dial = dial };
 	struct remote dc = { &a, "shop", &http, open_next, .pause = stop_waiting };
-	struct json *history;
+	static struct history history;
+	int rc;
 
 	turns = script;
 	turns_left = count;
-	history = history_read(&dc, &e);
+	rc = history_read(&dc, &history, &e);
 	CHECK_INT(turns_left, 0);
-	return history;
+	CHECK(history.is_read == (rc == 0));
+	return rc ? NULL : &history;
+}
+
+/* That release sends "deploying" in place of "change". */
+TEST(the_answers_of_0_8_0_are_decoded)
+{
+	const struct turn script[] = {
+		{ "/deploy",
+		  .body = json_format(
+			  &a,
+			  "{'supported':true,'has_tree':true,'has_operations':true,'locked':true,"
+			  "'operation':{'number':7,'kind':'rollback','phase':'rolling-out',"
+			  "'author':'ann','target':2,'has_begun':true,'steps':[],'log':[]},"
+			  "'lost_volumes':{'shop_data':'n2'},'deploying':{'holder':'x','goal':null},"
+			  "'record':{'hosts':[],'current':3,'previous':2,'operation':7,"
+			  "'has_former_release':true,'copy_of':{'project':'','online':false},"
+			  "'releases':[{'number':3,'created':'2027-01-02T03:04:05Z','kept':true}]}}").p },
+		{ "/3", .body = json_format(&a, "{'lost':[],'inputs':{'folder':9},"
+		                                "'services':[{'Name':'shop_web'}]}").p },
+		{ "/former", .body = json_format(&a, "{'lost':[],'inputs':null,'services':[]}").p },
+	};
+	const struct history *h = history_after(script, 3);
+
+	REQUIRE(h);
+	CHECK(h->state.has_tree && h->state.locked && !h->state.change.has_begun);
+	CHECK(str_is(pairs_value(&h->state.lost_volumes, "shop_data"), "n2"));
+	CHECK(history_release(h, 3) && history_release(h, 3)->kept && !history_release(h, 2));
+	CHECK(h->last.number == 7 && h->last.kind == OPERATION_ROLLBACK && h->last.target == 2);
+	CHECK(h->last.progress.phase == PHASE_ROLLING_OUT && h->last.progress.has_begun);
+	CHECK(str_is(h->last.author.login, "ann") && !h->last.ended.ns);
+	CHECK(json_member(h->current, "shop_web") && h->former && !json_first(h->former));
+	CHECK_INT(json_int(h->inputs, "folder"), 9);
+}
+
+TEST(an_operation_is_read_as_the_api_writes_it)
+{
+	const struct operation op = { .number = 4,
+		                      .kind = OPERATION_RESTORE,
+		                      .fingerprint = STR("f00d"),
+		                      .ended.ns = 1800000000000000000,
+		                      .cancelled_by = STR("joe"),
+		                      .watched = true,
+		                      .dismissed = true,
+		                      .progress.phase = PHASE_GONE_BACK };
+	struct deploy_state state = { 0 };
+	struct operation got;
+
+	CHECK(deploy_state_operation(&a, &state, &got, &e) == 0 && !got.number && !got.kind);
+	state.operation.json = operation_json(&a, &op, (struct operation_view){ 0 });
+	REQUIRE(deploy_state_operation(&a, &state, &got, &e) == 0);
+	CHECK(got.number == 4 && got.kind == op.kind && got.progress.phase == PHASE_GONE_BACK);
+	CHECK(got.ended.ns == op.ended.ns && got.watched && got.dismissed);
+	CHECK(str_is(got.fingerprint, "f00d") && str_is(got.cancelled_by, "joe"));
 }
 
 TEST(a_removal_may_end_between_the_record_and_its_release)
@@ -70,9 +124,9 @@ TEST(a_removal_may_end_between_the_record_and_its_release)
 	const struct turn script[] = { { "/deploy", .body = DEPLOYED },
 		                       { "/3", .code = EIO },
 		                       { "/deploy", .body = REMOVED } };
-	const struct json *history = history_after(script, 3);
+	const struct history *history = history_after(script, 3);
 
-	CHECK(history && !json_has(history, "record"));
+	CHECK(history && !history->state.record.current);
 }
 
 TEST(a_release_that_stays_unreadable_is_an_error)
