@@ -121,25 +121,6 @@ static bool needs_data(const struct problem *p)
 	       str_is(p->kind, "volume") || str_is(p->kind, "objects") || str_is(p->kind, "images");
 }
 
-/* The commands of a remedy must reach the account that has the problem. Only its owner has the
- * files to sync. */
-static struct str text_for_operator(struct arena *a, const struct problem *p)
-{
-	static const struct {
-		const char *command, *flag;
-	} flags[] = {
-		{ "triton volume ", "--account" },
-		{ "triton sync ", "--as" },
-		{ "triton deploy ", "--act-as" },
-		{ "triton project ", "--act-as" },
-	};
-	struct str text = p->text;
-
-	for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
-		text = remedy_add_flag(a, text, flags[i].command, flags[i].flag, p->account);
-	return text;
-}
-
 void problem_report(struct problem_search *s, struct problem p)
 {
 	if ((s->account.n && !str_eq(s->account, p.account)) || problem_is_of_paused_backups(s, &p))
@@ -156,7 +137,7 @@ void problem_report(struct problem_search *s, struct problem p)
 		p.wait = WAIT_LONG;
 	if (has_room(s, p.account)) {
 		if (!s->account.n)
-			p.text = text_for_operator(s->lasting, &p);
+			p.text = remedy_text_for(s->lasting, p.text, p.account);
 		append(s, p);
 		s->kept++;
 	} else {

@@ -4,6 +4,7 @@
 #include "api/handler.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
+#include "model/remedy.h"
 #include "model/volume/removed_volume.h"
 #include "store/project/failover.h"
 #include "store/view_records.h"
@@ -126,11 +127,8 @@ static void recovery_add(struct reader *x, struct loss *l)
 	if (!offer.n)
 		offer = str_is(l->effect, EFFECT_STOPPED) ? STR("To start it again:")
 		                                          : STR("To get its last snapshot back:");
-	if (str_starts(l->recovery, STR("triton ")) && !str_eq(l->account, who(x->r)->login))
-		l->recovery = arena_printf(
-			a, "%.*s --%s %.*s", STR_ARG(l->recovery),
-			str_starts(l->recovery, STR("triton deploy ")) ? "act-as" : "account",
-			STR_ARG(l->account));
+	if (!str_eq(l->account, who(x->r)->login))
+		l->recovery = remedy_command(a, (struct remedy){ l->recovery, l->account });
 	if (l->recovery.n)
 		l->text = arena_printf(a, "%.*s. %s `%.*s`", STR_ARG(l->text), offer.p,
 		                       STR_ARG(l->recovery));
