@@ -295,14 +295,18 @@ bool rollout_prepare(struct operation_step *s, const struct json *spec, const st
 	return s->is_sent;
 }
 
-/* Scaling gives it another version too. */
-bool step_has_arrived(struct arena *a, const struct operation_step *s, const struct json *spec,
-                      const struct json *service)
+/* Scaling gives it another version too. So does the planner when it rolls the failed version back,
+ * so on the way back only a rollback to another spec shows that `spec` has been tried. */
+bool step_has_arrived(const struct rollout *r, const struct operation_step *s,
+                      const struct json *spec, const struct json *service)
 {
 	if (s->action == ACTION_REMOVE)
 		return !service;
-	return service && json_int(service, "Version/Index") != s->version &&
-	       (is_rolled_back(service) || !specs_differ(a, json_at(service, "Spec"), spec));
+	if (!service || json_int(service, "Version/Index") == s->version)
+		return false;
+	if (specs_differ(r->a, json_at(service, "Spec"), spec))
+		return is_rolled_back(service);
+	return !(r->is_undo && is_rolled_back(service));
 }
 
 void rollout_watch(struct rollout *r, struct operation_step *s)

@@ -61,8 +61,8 @@ bool rollout_skips(const struct rollout *r, const struct operation_step *s,
 bool rollout_prepare(struct operation_step *s, const struct json *spec, const struct json *service,
                      bool refreshed);
 /* For a step that is SENDING: whether an earlier driver has sent `spec` after all. */
-bool step_has_arrived(struct arena *a, const struct operation_step *s, const struct json *spec,
-                      const struct json *service);
+bool step_has_arrived(const struct rollout *r, const struct operation_step *s,
+                      const struct json *spec, const struct json *service);
 void rollout_watch(struct rollout *r, struct operation_step *s); /* once it has been sent, or not */
 
 bool rollout_awaits(const struct rollout *r, const struct operation_step *s);

@@ -183,7 +183,7 @@ static int step_begin(struct steps *x, struct operation_step *s, const struct js
 		if (s->is_sent && run_report(x->run, e))
 			return -1;
 	}
-	if (s->is_sent && !(is_resumed && step_has_arrived(x->dc->a, s, spec, service)) &&
+	if (s->is_sent && !(is_resumed && step_has_arrived(&x->rollout, s, spec, service)) &&
 	    step_send(x, s, spec, service, e))
 		return -1;
 	x->rollout.now_ms = clock_mono_ms();

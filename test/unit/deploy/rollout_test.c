@@ -135,7 +135,7 @@ static bool step_begin(struct world *w, struct operation_step *s)
 	}
 	if ((is_resumed || rollout_prepare(s, spec, service, false)) && test_rand() % 8 == 0)
 		return false;
-	if (s->is_sent && !(is_resumed && step_has_arrived(w->a, s, spec, service))) {
+	if (s->is_sent && !(is_resumed && step_has_arrived(&w->r, s, spec, service))) {
 		sending_check(w, s, spec);
 		CHECK(++w->sent[i] <= 1 + s->is_last);
 		w->ready_ms[i] = w->r.now_ms + TICK_MS * (int64_t)(1 + test_rand() % 5);
@@ -304,4 +304,24 @@ TEST(release_that_is_too_large_or_of_another_project_is_refused)
 	for (int i = 0; i < OPERATION_SERVICES_MAX; i++)
 		json_set(&a, release, arena_printf(&a, "p_%d", i).p, json_make(&a, "{}"));
 	CHECK_ERR(release_validate(release, "p", &e), e, "at most 500 services");
+}
+
+/* A driver has noted that it sends the old spec, and has died before it did. */
+TEST(the_planners_rollback_is_not_taken_for_the_way_back)
+{
+	auto_arena a = ARENA_INIT;
+	const struct rollout back = { .a = &a, .is_undo = true }, forward = { .a = &a };
+	const struct operation_step s = { .action = ACTION_UPDATE, .version = 4 };
+	struct json *old = spec_draw(&a, 0, "old", false), *new = spec_draw(&a, 0, "new", false);
+	struct json *service = json_make(
+		&a, "{'Version':{'Index':5},'UpdateStatus':{'State':'rollback_completed'}}");
+
+	json_set(&a, service, "Spec", old);
+	CHECK(!step_has_arrived(&back, &s, old, service));
+	CHECK(step_has_arrived(&forward, &s, new, service));
+	json_set(&a, service, "Spec", new);
+	CHECK(step_has_arrived(&back, &s, old, service));
+	json_set(&a, service, "Spec", old);
+	json_set(&a, service, "UpdateStatus", NULL);
+	CHECK(step_has_arrived(&back, &s, old, service));
 }
