@@ -130,6 +130,7 @@ int deploy_record_begin(struct run *r, struct err *e)
 	return 0;
 }
 
+/* Once it is listed, a cancellation comes too late. */
 int snapshot_save(struct run *r, struct err *e)
 {
 	const char *label = arena_cstr(r->dc.a, r->request.deploy.snapshot);
@@ -137,7 +138,7 @@ int snapshot_save(struct run *r, struct err *e)
 	                 FIND_BY(&r->dc.history.state.record.snapshots, label, str_of(label));
 
 	if (!is_listed &&
-	    (snapshots_take(r, r->request.volumes, label, e) ||
+	    (run_pause(r, 0, e) || snapshots_take(r, r->request.volumes, label, e) ||
 	     !run_post(r, "/snapshots", json_make(r->dc.a, "{'label':'%s'}", label), e)))
 		return -1;
 	r->op.progress.snapshot = run_keep(r, str_of(label));
@@ -195,8 +196,7 @@ static int deploy_record_end(struct run *r, bool succeeded, struct err *e)
 {
 	struct remote *dc = &r->dc;
 	bool changed =
-		succeeded &&
-		release_plan(dc->a, &dc->stack, dc->history.current, true).changes;
+		succeeded && release_plan(dc->a, &dc->stack, dc->history.current, true).changes;
 
 	if (!change_has_begun(r))
 		return 0;

@@ -20,8 +20,10 @@ static const struct run_kind kinds[OPERATION_KINDS] = {
 	[OPERATION_DEPLOY] = { .save = phase_save },
 	[OPERATION_ROLLBACK] = { .save = phase_save, .returns = true },
 	[OPERATION_RESTORE] = { restore_save, restore_go_back, .returns = true,
-	                        .exchanges_data = true },
-	[OPERATION_SNAPSHOT] = { .save = snapshot_save, .go_back = snapshot_go_back },
+	                        .exchanges_data = true, .deciding_phase = PHASE_SWITCHING },
+	[OPERATION_SNAPSHOT] = { .save = snapshot_save,
+	                         .go_back = snapshot_go_back,
+	                         .deciding_phase = PHASE_SAVING },
 	[OPERATION_FAILOVER] = { .go_back = failover_go_back },
 };
 
@@ -204,7 +206,13 @@ static phase_fn *const phases[PHASE_DONE] = {
 	[PHASE_GOING_BACK] = phase_go_back,
 };
 
-/* A restore that is cancelled may have switched already, which only that phase finds out. */
+/* A restore may have switched already, and a snapshot may be listed. Only the phase itself finds
+ * that out, so it decides whether a cancellation comes in time. */
+static bool may_be_too_late(const struct run *r)
+{
+	return r->op.progress.phase == run_kind(r)->deciding_phase;
+}
+
 static int phase_run(struct run *r, struct err *e)
 {
 	int64_t phase = r->op.progress.phase;
@@ -212,11 +220,16 @@ static int phase_run(struct run *r, struct err *e)
 	r->dc.history = (struct history){ 0 }; /* its arena is gone */
 	if (r->op.term > (operation_may_go_back(r->op.kind, phase) ? TERMS_FORWARD : TERMS_MAX))
 		return err_set(e, EIO, "it was interrupted %lld times", (long long)r->op.term - 1);
-	if (is_cancelled(r) && phase != PHASE_SWITCHING)
+	if (is_cancelled(r) && !may_be_too_late(r))
 		return refuse_cancelled(r, e);
 	r->dc.stack = (struct stack){ 0 };
 	r->dc.origin = r->request.origin.n ? arena_cstr(r->dc.a, r->request.origin) : NULL;
-	return remote_read(&r->dc, e) ?: phases[phase](r, e);
+	if (remote_read(&r->dc, e) == 0)
+		return phases[phase](r, e);
+	/* The cancellation has only cut the wait for an answer short. */
+	if (e->code == ECANCELED && may_be_too_late(r))
+		return err_set(e, EAGAIN, "the data center does not answer");
+	return -1;
 }
 
 /* The services of a restore start whatever has failed, since they wait for their volumes. */

@@ -58,6 +58,7 @@ struct run_kind {
 	bool returns; /* to the specs of a release */
 	/* It stops all services and exchanges their data. From then on, it must get to its end. */
 	bool exchanges_data;
+	int64_t deciding_phase; /* whose last request cannot be undone, or 0 */
 };
 const struct run_kind *run_kind(const struct run *r);
 
