@@ -63,8 +63,9 @@ static int service_stop(struct run *r, const struct json *service, struct err *e
 	struct remote *dc = &r->dc;
 	const struct json *spec = json_at(service, "Spec");
 	const struct json *released = json_member(dc->history.current, service->name);
-	const char *apply =
-		arena_printf(dc->a, "/releases/%lld/apply", (long long)dc->history.state.record.current).p;
+	const char *apply = arena_printf(dc->a, "/releases/%lld/apply",
+	                                 (long long)dc->history.state.record.current)
+	                            .p;
 
 	if (service_has_finished(service) ||
 	    (spec_runs_once(spec) && json_has(service, "Progress/settled")))

@@ -14,8 +14,7 @@ static int repeat_check(struct deploy *d, const struct project_origin *origin, c
 {
 	const char *name = d->project.name;
 
-	if (!str_is(origin->project, source) ||
-	    d->project.online != origin->online ||
+	if (!str_is(origin->project, source) || d->project.online != origin->online ||
 	    (d->copy.label && !str_is(origin->snapshot, d->copy.label)))
 		return err_set(e, EEXIST,
 		               "%s exists, and is not the copy that these flags describe; choose "
@@ -111,8 +110,7 @@ static void passwords_note(struct deploy *d, const struct json *spec)
 
 bool copy_has_lost_writes(const struct deploy *d)
 {
-	return str_starts(d->dc.history.state.record.copy_of.snapshot,
-	                  STR(LOST_WRITES_LABEL));
+	return str_starts(d->dc.history.state.record.copy_of.snapshot, STR(LOST_WRITES_LABEL));
 }
 
 void copy_plan(struct deploy *d, const struct json *release)

@@ -143,7 +143,8 @@ int deploy_follow(struct deploy *d, int64_t number, struct err *e)
 	interruption_expect(d, number);
 	lock_release(d);
 	deploy_say(d, "Operation %lld, a %s by %.*s, %s", (long long)number,
-	           operation_noun(op->kind), STR_ARG(op->author.login), op->ended.ns ? "has ended" : "is under way");
+	           operation_noun(op->kind), STR_ARG(op->author.login),
+	           op->ended.ns ? "has ended" : "is under way");
 	return follow(d, number, e);
 }
 

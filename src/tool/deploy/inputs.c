@@ -123,8 +123,7 @@ static void hosts_recall(struct deploy *d)
 	struct strs all = { 0 };
 	struct str name, target, service, port;
 
-	if (d->dc.history.state.record.current || d->dc.history.former ||
-	    d->copy.source)
+	if (d->dc.history.state.record.current || d->dc.history.former || d->copy.source)
 		return;
 	JSON_EACH (flag, json_at(last_inputs(d), "host")) {
 		str_cut(str_of(flag->text), '=', &name, &target);

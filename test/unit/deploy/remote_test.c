@@ -70,21 +70,20 @@ static const struct history *history_after(const struct turn *script, size_t cou
 /* That release sends "deploying" in place of "change". */
 TEST(the_answers_of_0_8_0_are_decoded)
 {
-	const struct turn script[] = {
-		{ "/deploy",
-		  .body = json_format(
-			  &a,
-			  "{'supported':true,'has_tree':true,'has_operations':true,'locked':true,"
-			  "'operation':{'number':7,'kind':'rollback','phase':'rolling-out',"
-			  "'author':'ann','target':2,'has_begun':true,'steps':[],'log':[]},"
-			  "'lost_volumes':{'shop_data':'n2'},'deploying':{'holder':'x','goal':null},"
-			  "'record':{'hosts':[],'current':3,'previous':2,'operation':7,"
-			  "'has_former_release':true,'copy_of':{'project':'','online':false},"
-			  "'releases':[{'number':3,'created':'2027-01-02T03:04:05Z','kept':true}]}}").p },
-		{ "/3", .body = json_format(&a, "{'lost':[],'inputs':{'folder':9},"
-		                                "'services':[{'Name':'shop_web'}]}").p },
-		{ "/former", .body = json_format(&a, "{'lost':[],'inputs':null,'services':[]}").p },
-	};
+	struct str state = json_format(
+		&a, "{'supported':true,'has_tree':true,'has_operations':true,'locked':true,"
+		    "'operation':{'number':7,'kind':'rollback','phase':'rolling-out',"
+		    "'author':'ann','target':2,'has_begun':true,'steps':[],'log':[]},"
+		    "'lost_volumes':{'shop_data':'n2'},'deploying':{'holder':'x','goal':null},"
+		    "'record':{'hosts':[],'current':3,'previous':2,'operation':7,"
+		    "'has_former_release':true,'copy_of':{'project':'','online':false},"
+		    "'releases':[{'number':3,'created':'2027-01-02T03:04:05Z','kept':true}]}}");
+	struct str current = json_format(
+		&a, "{'lost':[],'inputs':{'folder':9},'services':[{'Name':'shop_web'}]}");
+	struct str former = json_format(&a, "{'lost':[],'inputs':null,'services':[]}");
+	const struct turn script[] = { { "/deploy", .body = state.p },
+		                       { "/3", .body = current.p },
+		                       { "/former", .body = former.p } };
 	const struct history *h = history_after(script, 3);
 
 	REQUIRE(h);

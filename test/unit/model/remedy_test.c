@@ -40,7 +40,8 @@ TEST(a_remedy_names_its_account_with_the_flag_of_its_command)
 	const struct remedy own = { .command = STR("triton volume undelete 1") };
 	auto_arena a = ARENA_INIT;
 
-	CHECK_STR(for_ann(&a, "triton volume undelete 1"), "triton volume undelete 1 --account ann");
+	CHECK_STR(for_ann(&a, "triton volume undelete 1"),
+	          "triton volume undelete 1 --account ann");
 	CHECK_STR(for_ann(&a, "triton deploy -p a --from b"),
 	          "triton deploy -p a --from b --act-as ann");
 	CHECK_STR(for_ann(&a, "docker start db"), "docker start db");
