@@ -235,7 +235,7 @@ $B/unit: $(UNITS) $B/libtriton.a | $(VENDOR)
 SIM_SMALL := -DLOG_SEGMENT_BYTES=16384 -DINFLIGHT_MAX=6 -DPACE_BURST=1 -DUNPACED_NODES=3 -DFEED_STEP_BYTES=1024 -DREPEAT_BYTES_PER_MS=5 -DCHUNK_BYTES=2048 -DSNAPSHOT_PIECE=4096 -DRESERVE_STEP=65536 -DRESERVE_LEAST=65536
 
 # API handlers run there without other roles or a client (test/sim/year_api.c).
-SIM_WRAP := -Wl,--wrap=ipc_call,--wrap=api_wait,--wrap=reply,--wrap=reply_text
+SIM_WRAP := -Wl,--wrap=ipc_call,--wrap=api_wait,--wrap=reply,--wrap=reply_text,--wrap=http_body
 
 build/sim: $(SIM:%.c=build/simobj/%.o) build/libtriton.a | $(VENDOR)
 	$(call say,link,$@)

@@ -189,12 +189,12 @@ struct pairs year_scan(struct str prefix)
 	return all;
 }
 
-static void year_get(struct str key, const struct field *f, void *out)
+void year_get(struct arena *a, struct str key, const struct field *f, void *out)
 {
 	auto_view t = { 0 };
 
 	must(view_begin(year.view, &t, &year.e));
-	must(view_get(&t, &year.tick, key, f, out, &year.e));
+	must(view_get(&t, a, key, f, out, &year.e));
 }
 
 struct container container_with(struct str id)
@@ -216,7 +216,7 @@ struct volume volume_named(struct str name)
 {
 	struct volume v = { 0 };
 
-	year_get(key_make(&year.tick, KEY_VOLUME, STR(OWNER), name), volume_fields, &v);
+	year_get(&year.tick, key_make(&year.tick, KEY_VOLUME, STR(OWNER), name), volume_fields, &v);
 	return v;
 }
 
@@ -224,7 +224,7 @@ struct node node_of(const struct host *h)
 {
 	struct node n = { 0 };
 
-	year_get(key_make(&year.tick, KEY_NODE, h->id), node_fields, &n);
+	year_get(&year.tick, key_make(&year.tick, KEY_NODE, h->id), node_fields, &n);
 	return n;
 }
 
@@ -519,6 +519,13 @@ static void run_with_full_disk(const void *unused)
 	check_disks();
 }
 
+static void run_with_operations(const void *unused)
+{
+	(void)unused;
+	world_begin("with operations");
+	check_deploys();
+}
+
 bool year_run_seed(uint64_t seed)
 {
 	arena_keep_blocks(true);
@@ -531,6 +538,8 @@ bool year_run_seed(uint64_t seed)
 	if (seed % 4 == 3 && !passes_in_child(run_with_tenants, NULL))
 		return false;
 	if (seed % 8 == 1 && !passes_in_child(run_with_full_disk, NULL))
+		return false;
+	if (seed % 6 == 3 && !passes_in_child(run_with_operations, NULL))
 		return false;
 	return passes_with_and_without_sleep() && replays_pass();
 }

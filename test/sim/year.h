@@ -4,6 +4,7 @@
  *
  *   year.c            the state and its copies, time, and one run
  *   year_api.c        the program's API handlers, connected to that state
+ *   year_driver.c     the drivers of operations, which run deploy/run.h and die
  *   year_leader.c     the scheduler role
  *   year_node.c       the node role and the doors
  *   year_transfers.c  the drivers of moves, snapshots and restores
@@ -16,6 +17,8 @@
  *
  *   year_check.c      limits always hold, services spread, and removed ones leave nothing
  *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
+ *   year_deploys.c    in a history of its own, each operation ends, leaves one whole release, and
+ *                     does nothing twice
  *   year_disks.c      whoever fills a disk pays for it, and a small account loses nothing
  *   year_failovers.c  a project's volumes fail over and go back together, or not at all
  *   year_groups.c     work stays in its account's group of nodes, and follows it into another
@@ -23,6 +26,7 @@
  *                     is lost without its owner's command has a loss record
  *   year_neighbours.c in a history of its own, tenants get the memory that they have reserved,
  *                     and pay only for what happened
+ *   year_operations.c one operation of a project runs at a time, and only its driver is obeyed
  *   year_projects.c   releases never change, and the kept ones can be run again
  *   year_promises.c   while the status has no problem, everything survives what it promises to
  *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
@@ -198,6 +202,8 @@ void year_list(const char *prefix, const struct field *f, size_t size, void *lis
 #define READ_ALL(key, type, out) year_list(key "/", type##_fields, sizeof(struct type), &(out))
 struct pairs year_scan(struct str prefix); /* the keys come without the prefix */
 
+void year_get(struct arena *a, struct str key, const struct field *f, void *out); /* if it exists */
+
 /* These return a zeroed record, or NULL, for what does not exist. */
 struct container container_with(struct str id);
 struct volume volume_named(struct str name);
@@ -217,7 +223,20 @@ void request_end(struct req **r);
  * `option` that of its query; both may be empty. */
 bool api_handle(const char *login, endpoint_fn *handler, struct str name, struct pair option);
 
+/* Sends a request to the listener of operations, with one more header line, and returns its status.
+ * http_body() then gives the body of the answer, and year.e has the message of a refusal. */
+int api_request(const char *method, struct str target, struct str header, struct str body);
+
 struct problems status_problems(void); /* what `triton status` shows to an operator */
+
+/* --- year_driver.c --- */
+
+struct driven {
+	struct operation op;  /* as it has ended */
+	int64_t cancelled_in; /* the phase in which a cancellation was accepted, or 0 */
+};
+/* With `is_cancelled`, its owner cancels it at a drawn moment, unless it has ended by then. */
+struct driven operation_drive_to_end(struct str project, int64_t number, bool is_cancelled);
 
 /* --- year_leader.c --- */
 
@@ -327,6 +346,11 @@ void check_volumes(void); /* none with wanted data has gone since the last call 
 void check_data_of_sleepers(void);
 struct outcome data_outcome(void);
 void check_same_data(struct outcome with_sleep, struct outcome without);
+
+/* --- year_deploys.c --- */
+
+void deploys_see_start(const struct container *c);
+void check_deploys(void); /* in an empty data center */
 
 /* --- year_disks.c --- */
 

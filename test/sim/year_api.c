@@ -2,8 +2,13 @@
  * Makefile) gives them the functions below in place of other roles, time and a client. */
 #include "sim/year.h"
 
+#include "admin/admin.h"
 #include "api/problem/list.h"
+#include "base/budget.h"
 #include "codec/rec.h"
+#include "docker/docker.h"
+#include "http/client.h"
+#include "http/private.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -72,7 +77,54 @@ struct problems status_problems(void)
 	return kept;
 }
 
-/* --- what the handlers call --- */
+/* --- whole requests --- */
+
+static struct buf answer = BUF_INIT(SIZE_MAX); /* to the last one, with its head */
+
+static ssize_t answer_write(struct conn *c, const void *p, size_t n, struct err *e)
+{
+	(void)c, (void)e;
+	buf_add(&answer, p, n);
+	return (ssize_t)n;
+}
+
+static int answer_flush(struct conn *c, struct err *e)
+{
+	(void)c, (void)e;
+	return 0;
+}
+
+/* The whole request waits in the server's buffer, so nothing reads from the connection. */
+int api_request(const char *method, struct str target, struct str header, struct str body)
+{
+	static const struct conn_ops ops = { .write = answer_write, .flush = answer_flush };
+	static struct listener operation = { .endpoints = docker_endpoints,
+		                             .more_endpoints = admin_endpoints,
+		                             .authorize = authorize_operation,
+		                             .ctx = &api };
+	struct conn conn = { .ops = &ops, .fd = -1 };
+	auto_request r = request_begin(OWNER);
+	struct err e = { 0 };
+
+	r->conn = &conn;
+	r->listener = &operation;
+	r->in = (struct buf)BUF_INIT(SIZE_MAX);
+	buf_printf(&r->in,
+	           "%s %.*s HTTP/1.1\r\nHost: node\r\n%.*s\r\nContent-Type: application/json\r\n"
+	           "Content-Length: %zu\r\n\r\n%.*s",
+	           method, STR_ARG(target), STR_ARG(header), body.n, STR_ARG(body));
+	answer.n = 0;
+	if (request_read(r, &e) == 1) {
+		request_body_begin(r);
+		request_answer(r, &e);
+	}
+	budget_end();
+	buf_release(&r->in);
+	year.e = e;
+	return r->status;
+}
+
+/* --- what the handlers and the drivers call --- */
 
 static int run_command(struct arena *a, const struct command_call *q, struct command_done *done,
                        struct err *e)
@@ -119,9 +171,24 @@ int __wrap_api_wait(struct req *r, int64_t seen, struct err *e)
 	return 0;
 }
 
+int __wrap_http_body(struct http_client *c, struct arena *a, size_t max, struct str *out,
+                     struct err *e)
+{
+	struct str all = buf_as_str(&answer), gap = STR("\r\n\r\n");
+
+	(void)c, (void)max, (void)e;
+	*out = arena_str(a, str_drop(all, (size_t)str_find_str(all, gap) + gap.n));
+	return 0;
+}
+
+/* Only a whole request has a connection, and gets its answer as text. */
+typeof(reply) __real_reply;
+typeof(reply_text) __real_reply_text;
+
 int __wrap_reply(struct req *r, int status, const struct field *f, const void *body, struct err *e)
 {
-	(void)e;
+	if (r->conn)
+		return __real_reply(r, status, f, body, e);
 	year.reply = f ? rec_encode_arena(&year.lasting, f, body) : STR_NONE;
 	r->status = status;
 	return 0;
@@ -129,8 +196,8 @@ int __wrap_reply(struct req *r, int status, const struct field *f, const void *b
 
 int __wrap_reply_text(struct req *r, int status, const char *type, struct str body, struct err *e)
 {
-	(void)type;
-	(void)body;
+	if (r->conn)
+		return __real_reply_text(r, status, type, body, e);
 	return __wrap_reply(r, status, NULL, NULL, e);
 }
 

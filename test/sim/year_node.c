@@ -74,6 +74,7 @@ static void start(const struct host *h, const struct container *c)
 	if (!r.running)
 		return;
 	reruns_see_start(c);
+	deploys_see_start(c);
 	if (c->host.auto_remove && c->exits)
 		year_fail("the command of %.*s begins a second time", STR_ARG(c->name));
 	if (str_starts(c->config.image, STR("crashing")))
