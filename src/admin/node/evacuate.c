@@ -118,12 +118,20 @@ static bool moves_any(struct evacuator *x, const struct migration *m)
 
 static void note_failure(struct evacuator *x, const struct migration *m)
 {
+	struct str why = m->error.n ? m->error : STR("it was aborted");
+
 	note_move(x, m);
 	x->out.moves.n--;
 	strs_add(&x->r->arena, &x->out.refused,
 	         arena_printf(&x->r->arena,
 	                      "%.*s: the move of %.*s has failed, and will be repeated: %.*s",
-	                      STR_ARG(m->account), STR_ARG(m->name), STR_ARG(m->error)));
+	                      STR_ARG(m->account), STR_ARG(m->name), STR_ARG(why)));
+}
+
+/* A move that somebody has aborted is not likely to fail again. */
+static bool must_rest(const struct migration *m)
+{
+	return migration_has_just_failed(m, str_is(m->state, "aborted"), agreed_now_ns());
 }
 
 static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *keys, struct err *e)
@@ -160,8 +168,7 @@ static int evacuate_all(struct evacuator *x, struct err *e)
 	for (const struct migration *m = earlier.v; m < earlier.v + earlier.n; m++)
 		if (migration_is_pending(m) && moves_any(x, m))
 			take_over(x, m);
-		else if (!x->node.n && migration_has_just_failed(m, false, agreed_now_ns()) &&
-		         moves_any(x, m))
+		else if (!x->node.n && must_rest(m) && moves_any(x, m))
 			note_failure(x, m);
 	for (size_t i = 0; i < keys.n; i++)
 		if (!map_put(&x->handled, keys.v[i], x))
