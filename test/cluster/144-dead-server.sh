@@ -78,7 +78,7 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	owner deploy --yes --host shop.example.test=web
 	has "$(site 1) $(visit /)" "version 1 Poster Shop"
 
-	has "$(owner project failover on --dry-run)" "shop_db, triton-binds.shop" "are lost" "disk limit"
+	has "$(owner project failover on --dry-run)" "shop_db, triton-binds.shop" "are lost" "as much disk as the data"
 	is "$(shown .failover)" false
 	has "$(owner project failover on --yes)" "Failover is on for shop; its standby is on n" " second"
 	is "$(shown '[.volumes[] | .node + .standby] | unique | length')" 1 "homes and standbys"
