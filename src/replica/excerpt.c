@@ -2,7 +2,7 @@
  * from the present state, and lasts only until it is sent. */
 #include "replica/parts.h"
 
-#include "store/lmdb.h"
+#include "store/scan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +13,7 @@ struct excerpt {
 	struct sight sight;
 	struct snap_writer w;
 	struct buf next; /* the key at which the next step begins */
-	size_t bytes;
 	bool is_complete;
-	struct err *e;
 };
 
 struct excerpt *excerpt_begin(struct replica *r, struct str node, size_t slot, struct err *e)
@@ -35,31 +33,34 @@ struct excerpt *excerpt_begin(struct replica *r, struct str node, size_t slot, s
 	return NULL;
 }
 
-static int record_add(void *excerpt, struct str key, struct str val)
+/* Adds the records of one step. Returns 1 if there are more, 0, or -1. */
+static int records_add(struct excerpt *x, struct err *e)
 {
-	struct excerpt *x = excerpt;
-	auto_arena a = ARENA_INIT;
+	struct str from = x->next.n ? buf_as_str(&x->next) : STR_NONE;
+	auto_scan s = scan_keys_from(&x->sight.t, STR(""), from, e);
 
-	if (x->bytes >= STEP_BYTES) {
-		x->next.n = 0;
-		buf_str(&x->next, key);
-		return 1;
+	for (size_t bytes = 0; scan_keys_next(&s); bytes += s.key.n + s.val.n) {
+		auto_arena a = ARENA_INIT;
+		struct str seen;
+
+		if (bytes >= STEP_BYTES) {
+			x->next.n = 0;
+			buf_str(&x->next, s.key);
+			return 1;
+		}
+		seen = sight_record(&x->sight, &a, s.key, s.val);
+		if (seen.p && snap_add(&x->w, s.key, seen, e))
+			return -1;
 	}
-	x->bytes += key.n + val.n;
-	val = lmdb_own_key(key) ? STR_NONE : sight_record(&x->sight, &a, key, val);
-	return val.p ? snap_add(&x->w, key, val, x->e) : 0;
+	return s.rc;
 }
 
 int excerpt_step(struct excerpt *x, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct str from = x->next.n ? arena_str(&a, buf_as_str(&x->next)) : STR_NONE;
-	int rc;
+	int more = records_add(x, e);
 
-	x->bytes = 0;
-	x->e = e;
-	if ((rc = txn_scan(&x->sight.t, STR(""), from, record_add, x, e)))
-		return rc < 0 ? -1 : 0;
+	if (more)
+		return more < 0 ? -1 : 0;
 	sight_close(&x->sight);
 	x->is_complete = snap_end(&x->w, e) == 0;
 	return x->is_complete ? 1 : -1;

@@ -3,6 +3,7 @@
 
 #include "codec/rec.h"
 #include "model/node/node_kind.h"
+#include "store/scan.h"
 
 #include <errno.h>
 
@@ -12,19 +13,20 @@
 
 struct reading { struct replica *r; struct members_node *v; size_t n, max; };
 
-static int read_one(void *ctx, struct str key, struct str val)
+static void read_some(struct reading *g, struct txn *t, struct str prefix)
 {
-	struct reading *g = ctx;
 	struct arena *a = &g->r->net.nodes_arena;
-	struct node n = { 0 };
-	struct err ignored;
+	auto_scan s = scan_keys(t, prefix, NULL);
 
-	if (g->n == g->max || rec_decode(a, val, node_fields, &n, &ignored) || n.server <= 0)
-		return 0;
-	g->v[g->n++] = (struct members_node){ .server = (uint64_t)n.server, .id = arena_str(a, n.id), .leaving = key.p[0] == 'D',
-		.worker = !node_is_manager(&n), .keyless = n.worker && n.runs_as_worker,
-		.where = n.address.n ? arena_printf(a, "%.*s %.*s", STR_ARG(n.id), STR_ARG(n.address)) : arena_str(a, n.id) };
-	return 0;
+	while (g->n < g->max && scan_keys_next(&s)) {
+		struct node n = { 0 };
+
+		if (rec_decode(a, s.val, node_fields, &n, NULL) || n.server <= 0)
+			continue;
+		g->v[g->n++] = (struct members_node){ .server = (uint64_t)n.server, .id = arena_str(a, n.id), .leaving = s.key.p[0] == 'D',
+			.worker = !node_is_manager(&n), .keyless = n.worker && n.runs_as_worker,
+			.where = n.address.n ? arena_printf(a, "%.*s %.*s", STR_ARG(n.id), STR_ARG(n.address)) : arena_str(a, n.id) };
+	}
 }
 
 /* The records, where they may have changed. Not while a batch is in flight: its transaction is the only one. */
@@ -41,8 +43,8 @@ static void nodes_read(struct replica *r)
 		g.n = 0;
 		g.max = max < NODES_MAX ? max : NODES_MAX;
 		g.v = arena_new_n(&r->net.nodes_arena, struct members_node, g.max);
-		txn_scan(&t, STR("d/"), STR_NONE, read_one, &g, &ignored);
-		txn_scan(&t, STR("D/"), STR_NONE, read_one, &g, &ignored);
+		read_some(&g, &t, STR("d/"));
+		read_some(&g, &t, STR("D/"));
 	}
 	txn_abort(&t);
 	r->net.nodes = g.v;

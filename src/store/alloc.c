@@ -119,12 +119,6 @@ static bool any_address(struct str ip)
 	return ip.n == 0 || str_is(ip, "0.0.0.0");
 }
 
-struct clash {
-	struct str mine, id;
-	size_t     prefix;
-	bool       found;
-};
-
 /* "0.0.0.0" is every address of both families, "::" every IPv6 one. */
 static bool meet(struct str a, struct str b)
 {
@@ -133,23 +127,19 @@ static bool meet(struct str a, struct str b)
 	return (str_is(a, "::") && str_find(b, ':') >= 0) || (str_is(b, "::") && str_find(a, ':') >= 0);
 }
 
-static int clash_one(void *ctx, struct str key, struct str val)
-{
-	struct clash *k = ctx;
-	struct str ip = str_drop(key, k->prefix);
-
-	k->found = !str_eq(val, k->id) ? meet(ip, k->mine) : str_eq(ip, k->mine);
-	return k->found;
-}
-
 /* A port on one address and the same port on every address exclude each other. */
 static bool port_taken(struct command_env *c, const struct published_port *p, struct str id)
 {
 	struct str prefix = arena_printf(c->a, "P/%.*s/%lld/", STR_ARG(p->proto), (long long)p->host_port);
-	struct clash k = { .prefix = prefix.n, .id = id, .mine = any_address(p->host_ip) ? STR("0.0.0.0") : p->host_ip };
+	struct str mine = any_address(p->host_ip) ? STR("0.0.0.0") : p->host_ip;
+	auto_scan s = scan_keys(c->t, prefix, NULL);
 
-	return door_port_check(c, p->proto, p->host_port, NULL) || drbd_port_check(c, p->proto, p->host_port, NULL) ||
-	       txn_scan(c->t, prefix, STR_NONE, clash_one, &k, NULL) != 0;
+	if (door_port_check(c, p->proto, p->host_port, NULL) || drbd_port_check(c, p->proto, p->host_port, NULL))
+		return true;
+	while (scan_keys_next(&s))
+		if (!str_eq(s.val, id) ? meet(s.name, mine) : str_eq(s.name, mine))
+			return true;
+	return s.rc != 0;
 }
 
 int port_check_free(struct command_env *c, const struct published_port *p, struct err *e)
@@ -194,31 +184,31 @@ static int pick_port(struct command_env *c, struct published_port *p, struct str
 	return err_set(e, EBUSY, "all ports are allocated");
 }
 
-struct published { struct str but; size_t n; };
-
-static int add_published(void *ctx, const struct container *ct, struct err *e)
+/* Adds the ports that the account's other containers publish to `n`. */
+static int add_published(struct command_env *c, const struct container *but, size_t *n, struct err *e)
 {
-	struct published *p = ctx;
+	auto_scan s = scan_containers(c, but->account, e);
+	struct container ct;
 
-	(void)e;
-	if (!str_eq(ct->id, p->but) && (ct->want == WANT_RUNNING || container_is_running(ct)))
-		p->n += ct->ports.n;
-	return 0;
+	while (SCAN_NEXT(&s, &ct))
+		if (!str_eq(ct.id, but->id) && (ct.want == WANT_RUNNING || container_is_running(&ct)))
+			*n += ct.ports.n;
+	return s.rc;
 }
 
 /* A published port is taken on every node, from everybody. */
 static int ports_left(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct published all = { .but = ct->id, .n = ct->ports.n };
+	size_t all = ct->ports.n;
 	struct account a = { 0 };
 
-	if (all.n <= PORTS_FEW)
+	if (all <= PORTS_FEW)
 		return 0;
 	if (txn_get(c->t, c->a, key_make(c->a, "a", ct->account, STR_NONE, STR_NONE), account_fields, &a, e) != 1 || a.operator_)
 		return 0;
-	if (containers_each(c, ct->account, add_published, &all, e))
+	if (add_published(c, ct, &all, e))
 		return -1;
-	return all.n <= PORTS_ACCOUNT ? 0 : err_set(e, EBUSY, "account %.*s would publish %zu ports, at most %d", STR_ARG(ct->account), all.n, PORTS_ACCOUNT);
+	return all <= PORTS_ACCOUNT ? 0 : err_set(e, EBUSY, "account %.*s would publish %zu ports, at most %d", STR_ARG(ct->account), all, PORTS_ACCOUNT);
 }
 
 /* Named ports are taken first, then those of a range, then any: a free choice must not take what the same request needs. */

@@ -4,6 +4,7 @@
 #include "sched/limits.h"
 #include "store/db.h"
 #include "store/gate/route_book.h"
+#include "store/scan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -66,33 +67,29 @@ void books_forget(struct db *db)
 	route_book_forget(db);
 }
 
-struct count { struct book *b; size_t bytes; struct err *e; };
-
-static int count_one(void *ctx, struct str key, struct str val)
-{
-	struct count *k = ctx;
-
-	if (k->bytes < BOOKS_STEP) {
-		k->bytes += key.n + val.n;
-		return holdings_add(&k->b->h, key.p[0], val, k->e);
-	}
-	memcpy(k->b->next, key.p, key.n);
-	k->b->next_n = key.n;
-	return 1;
-}
-
 /* 0: it is whole now; 1: there is more. */
 static int count_more(struct txn *t, struct str account, struct book *b, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str from = arena_str(&a, book_next(b));
-	struct count k = { b, 0, e };
+	size_t bytes = 0;
 	int rc = 0;
 
 	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
 		struct str prefix = key_prefix(&a, ((char[]){ *kind, 0 }), account, STR_NONE);
+		auto_scan s = scan_keys_from(t, prefix, str_cmp(from, prefix) > 0 ? from : prefix, e);
 
-		rc = txn_scan(t, prefix, str_cmp(from, prefix) > 0 ? from : prefix, count_one, &k, e);
+		while (rc == 0 && scan_keys_next(&s)) {
+			if (bytes < BOOKS_STEP) {
+				bytes += s.key.n + s.val.n;
+				rc = holdings_add(&b->h, s.key.p[0], s.val, e);
+			} else {
+				memcpy(b->next, s.key.p, s.key.n);
+				b->next_n = s.key.n;
+				rc = 1;
+			}
+		}
+		rc = rc ?: s.rc;
 	}
 	b->whole = rc == 0;
 	return rc;

@@ -14,35 +14,35 @@ struct str event_key(struct arena *a, int64_t revision, int64_t n)
 struct moment { struct field_time time; };
 static const struct field moment_fields[] = { FIELD(7, moment, time, "time", 0), FIELD_END }; /* of struct event */
 
-struct newest { struct arena *a; struct moment m; };
-
-static int newest_one(void *ctx, struct str key, struct str val)
+/* Reads the newest event that can be decoded. Without one, `m` keeps its zeros. */
+static int newest_read(struct txn *t, struct arena *a, struct moment *m, struct err *e)
 {
-	struct newest *n = ctx;
-	struct err ignored;
+	auto_scan s = scan_keys_below(t, STR("e/"), STR("e/~"), e);
 
-	(void)key;
-	return rec_decode(n->a, val, moment_fields, &n->m, &ignored) ? 0 : 1;
+	while (scan_keys_next(&s))
+		if (rec_decode(a, s.val, moment_fields, m, NULL) == 0)
+			break;
+	return s.rc;
 }
 
 int64_t event_newest_time(struct txn *t)
 {
 	auto_arena a = ARENA_INIT;
-	struct newest n = { .a = &a };
+	struct moment m = { 0 };
 
-	txn_scan_down(t, STR("e/"), STR("e/~"), newest_one, &n, NULL);
-	return n.m.time.ns;
+	newest_read(t, &a, &m, NULL);
+	return m.time.ns;
 }
 
 /* Each has a time of its own, later than that of the one before: a client goes on after the one it saw last. The clock may be another
  * leader's, or have been set back. One that lies further ahead than events are kept came of a wrong clock: all after it would have its time. */
 int event_time(struct command_env *c, int64_t *ns, struct err *e)
 {
-	struct newest n = { .a = c->a };
+	struct moment m = { 0 };
 
-	if (txn_scan_down(c->t, STR("e/"), STR("e/~"), newest_one, &n, e) < 0)
+	if (newest_read(c->t, c->a, &m, e))
 		return -1;
-	*ns = c->now_ns > n.m.time.ns || n.m.time.ns - c->now_ns > EVENT_KEEP_NS ? c->now_ns : n.m.time.ns + 1;
+	*ns = c->now_ns > m.time.ns || m.time.ns - c->now_ns > EVENT_KEEP_NS ? c->now_ns : m.time.ns + 1;
 	return 0;
 }
 

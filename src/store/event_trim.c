@@ -56,35 +56,40 @@ static int doomed_delete(struct trim *t, struct err *e)
 	return 0;
 }
 
-static int expire_one(void *ctx, struct str key, struct str val)
+static int doom_expired(struct trim *t, struct err *e)
 {
-	struct trim *t = ctx;
+	auto_scan s = scan_keys(t->c->t, STR(KEY_EVENT "/"), e);
+	size_t most = EXPIRE_STEP + 2 * (size_t)*t->c->event_n;
 
-	if (brief_of(t, val).time.ns >= t->c->now_ns - EVENT_KEEP_NS)
-		return 1;
-	strs_add(t->c->a, &t->doomed, arena_str(t->c->a, key));
-	return t->doomed.n >= EXPIRE_STEP + 2 * (size_t)*t->c->event_n;
+	while (t->doomed.n < most && scan_keys_next(&s) &&
+	       brief_of(t, s.val).time.ns < t->c->now_ns - EVENT_KEEP_NS)
+		strs_add(t->c->a, &t->doomed, arena_str(t->c->a, s.key));
+	return s.rc;
 }
 
-static int weigh_one(void *ctx, struct str key, struct str val)
+static int weigh_all(struct trim *t, struct err *e)
 {
-	struct trim *t = ctx;
+	auto_scan s = scan_keys(t->c->t, STR(KEY_EVENT "/"), e);
 
-	portion_add(&t->held, brief_of(t, val).account, weight_of(key, val));
-	t->weight += weight_of(key, val);
-	return 0;
+	while (scan_keys_next(&s)) {
+		portion_add(&t->held, brief_of(t, s.val).account, weight_of(s.key, s.val));
+		t->weight += weight_of(s.key, s.val);
+	}
+	return s.rc;
 }
 
-static int thin_one(void *ctx, struct str key, struct str val)
+static int doom_excess(struct trim *t, struct err *e)
 {
-	struct trim *t = ctx;
+	auto_scan s = scan_keys(t->c->t, STR(KEY_EVENT "/"), e);
 
-	if (t->weight <= EVENT_ACCOUNT_BYTES)
-		return 1;
-	t->weight -= weight_of(key, val);
-	if (portion_take_above(&t->held, brief_of(t, val).account, weight_of(key, val), t->level))
-		strs_add(t->c->a, &t->doomed, arena_str(t->c->a, key));
-	return t->doomed.n == THIN_STEP;
+	while (t->doomed.n < THIN_STEP && t->weight > EVENT_ACCOUNT_BYTES && scan_keys_next(&s)) {
+		size_t weight = weight_of(s.key, s.val);
+
+		t->weight -= weight;
+		if (portion_take_above(&t->held, brief_of(t, s.val).account, weight, t->level))
+			strs_add(t->c->a, &t->doomed, arena_str(t->c->a, s.key));
+	}
+	return s.rc;
 }
 
 /* Lets view_has_events_since() know of the gaps. */
@@ -101,11 +106,11 @@ static int gap_note(struct command_env *c, struct str key, struct err *e)
 static int thin(struct command_env *c, struct err *e)
 {
 	struct trim t = { .c = c, .by_account = records_known(c, RECORDS_0_9) };
-	int rc = txn_scan(c->t, STR(KEY_EVENT "/"), STR_NONE, weigh_one, &t, e);
+	int rc = weigh_all(&t, e);
 
 	t.level = MIN(portion_level(&t.held, EVENT_BYTES), (size_t)EVENT_ACCOUNT_BYTES);
 	if (rc == 0)
-		rc = txn_scan(c->t, STR(KEY_EVENT "/"), STR_NONE, thin_one, &t, e);
+		rc = doom_excess(&t, e);
 	map_release(&t.held);
 	if (rc < 0 || doomed_delete(&t, e) ||
 	    (t.by_account && t.doomed.n && gap_note(c, t.doomed.v[t.doomed.n - 1], e)))
@@ -113,10 +118,14 @@ static int thin(struct command_env *c, struct err *e)
 	return t.doomed.n == THIN_STEP;
 }
 
-static int count_new(void *ctx, struct str key, struct str val)
+/* Takes the weight of this batch's events off the leeway. */
+static int count_new(struct command_env *c, int64_t *leeway, struct err *e)
 {
-	*(int64_t *)ctx -= (int64_t)weight_of(key, val);
-	return 0;
+	auto_scan s = scan_keys_from(c->t, STR(KEY_EVENT "/"), event_key(c->a, c->revision, 0), e);
+
+	while (scan_keys_next(&s))
+		*leeway -= (int64_t)weight_of(s.key, s.val);
+	return s.rc;
 }
 
 int event_trim(struct command_env *c, int64_t *leeway, struct err *e)
@@ -124,10 +133,7 @@ int event_trim(struct command_env *c, int64_t *leeway, struct err *e)
 	struct trim old = { .c = c };
 	int more;
 
-	if (txn_scan(c->t, STR(KEY_EVENT "/"), STR_NONE, expire_one, &old, e) < 0 ||
-	    doomed_delete(&old, e) ||
-	    txn_scan(c->t, STR(KEY_EVENT "/"), event_key(c->a, c->revision, 0), count_new, leeway,
-	             e))
+	if (doom_expired(&old, e) || doomed_delete(&old, e) || count_new(c, leeway, e))
 		return -1;
 	if (*leeway > 0)
 		return 0;

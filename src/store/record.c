@@ -1,15 +1,9 @@
 #include "store/cmd.h"
 
-#include "codec/rec.h"
 #include "model/messages.h"
 #include "model/service/service.h"
-#include "store/db.h"
-#include "store/lmdb.h"
-#include "store/trial.h"
 
 #include <errno.h>
-
-#define SCRATCH_KEPT (64 << 10)
 
 int node_get(struct command_env *c, struct str id, struct node *out, struct err *e)
 {
@@ -95,99 +89,4 @@ int64_t number_get(struct command_env *c, struct str key, int64_t otherwise)
 int number_put(struct command_env *c, struct str key, int64_t n, struct err *e)
 {
 	return txn_put_raw(c->t, key, arena_printf(c->a, "%lld", (long long)n), e);
-}
-
-struct record_scan scan_all(struct command_env *c, struct str prefix, const struct field *f,
-                            struct err *e)
-{
-	return (struct record_scan){ .c = c, .prefix = prefix, .fields = f, .e = e };
-}
-
-struct record_scan scan_readable(struct command_env *c, struct str prefix, const struct field *f,
-                                 struct err *e)
-{
-	struct record_scan s = scan_all(c, prefix, f, e);
-
-	s.skips_damaged = true;
-	return s;
-}
-
-struct record_scan scan_copies(struct command_env *c, struct str prefix, const struct field *f,
-                               struct err *e)
-{
-	struct record_scan s = { .c = c, .fields = f, .e = e, .copies = true };
-
-	s.rc = txn_keys(c->t, c->a, prefix, SIZE_MAX, &s.keys, e);
-	return s;
-}
-
-static bool next_copy(struct record_scan *s, void *out, size_t size)
-{
-	if (s->rc || !s->keys.n)
-		return false;
-	s->key = *s->keys.v++;
-	s->keys.n--;
-	if (txn_get(s->c->t, s->c->a, s->key, s->fields, memset(out, 0, size), s->e) < 0)
-		s->rc = -1;
-	return s->rc == 0;
-}
-
-static bool next_of_trial(struct record_scan *s, struct str *val)
-{
-	struct trial *trial = s->c->t->trial;
-	struct pair next;
-	int found = s->key.p ? trial_seek(trial, s->key, TRIAL_ABOVE, &next, s->e)
-	                     : trial_seek(trial, s->prefix, TRIAL_FROM, &next, s->e);
-
-	if (found <= 0) {
-		s->rc = found;
-		return false;
-	}
-	s->key = next.key;
-	*val = next.val;
-	return str_starts(s->key, s->prefix);
-}
-
-static bool next_of_cursor(struct record_scan *s, struct str *val)
-{
-	MDB_cursor_op op = s->cursor ? MDB_NEXT : MDB_SET_RANGE;
-	MDB_val k = lmdb_val(s->prefix), v;
-	int rc = s->cursor ? 0 : mdb_cursor_open(s->c->t->mdb, s->c->t->db->dbi, &s->cursor);
-
-	rc = rc ?: mdb_cursor_get(s->cursor, &k, &v, op);
-	if (rc) {
-		s->rc = rc == MDB_NOTFOUND ? 0 : lmdb_err(s->e, rc, "scan");
-		return false;
-	}
-	s->key = str_make(k.mv_data, k.mv_size);
-	*val = str_make(v.mv_data, v.mv_size);
-	return str_starts(s->key, s->prefix);
-}
-
-bool scan_next_raw(struct record_scan *s, struct str *val)
-{
-	return s->c->t->trial ? next_of_trial(s, val) : next_of_cursor(s, val);
-}
-
-bool scan_next(struct record_scan *s, void *out, size_t size)
-{
-	struct err *e = s->skips_damaged ? NULL : s->e;
-	struct str val;
-
-	if (s->copies)
-		return next_copy(s, out, size);
-	while (s->rc == 0 && scan_next_raw(s, &val)) {
-		arena_reset(&s->scratch, SCRATCH_KEPT);
-		if (rec_decode(&s->scratch, val, s->fields, memset(out, 0, size), e) == 0)
-			return true;
-		s->rc = s->skips_damaged ? 0 : -1;
-	}
-	return false;
-}
-
-void scan_end(struct record_scan *s)
-{
-	if (s->cursor)
-		mdb_cursor_close(s->cursor);
-	arena_release(&s->scratch);
 }

@@ -8,35 +8,34 @@
 
 #include <errno.h>
 
-struct least { struct command_env *c; int64_t records; };
-
-static int least_one(void *ctx, struct str key, struct str val)
+/* Lowers `least` to the oldest format among the nodes with the prefix. */
+static int least_of(struct command_env *c, struct str prefix, int64_t *least, struct err *e)
 {
-	struct least *l = ctx;
-	struct node n = { 0 };
-	struct err ignored;
+	auto_scan s = scan_keys(c->t, prefix, e);
 
-	(void)key;
-	if (rec_decode(l->c->a, arena_str(l->c->a, val), node_fields, &n, &ignored) || n.records < RECORDS_0_8)
-		n.records = RECORDS_0_8;              /* an older one gets no link until it is upgraded */
-	if (!str_is(n.state, "lost") || n.server)     /* of a backup: it can never come back as what it was */
-		l->records = n.records < l->records ? n.records : l->records;
-	return 0;
+	while (scan_keys_next(&s)) {
+		struct node n = { 0 };
+
+		if (rec_decode(c->a, arena_str(c->a, s.val), node_fields, &n, NULL) || n.records < RECORDS_0_8)
+			n.records = RECORDS_0_8;      /* an older one gets no link until it is upgraded */
+		if (!str_is(n.state, "lost") || n.server) /* of a backup: it can never come back as what it was */
+			*least = n.records < *least ? n.records : *least;
+	}
+	return s.rc;
 }
 
 int records_raise(struct command_env *c, struct err *e)
 {
-	struct least l = { c, INT64_MAX };
+	int64_t least = INT64_MAX;
 	struct cluster all = { 0 };
 	int64_t from;
 
-	if (cluster_load(c, &all, e) || txn_scan(c->t, STR("d/"), STR_NONE, least_one, &l, e) < 0 ||
-	    txn_scan(c->t, STR("D/"), STR_NONE, least_one, &l, e) < 0)
+	if (cluster_load(c, &all, e) || least_of(c, STR("d/"), &least, e) || least_of(c, STR("D/"), &least, e))
 		return -1;
-	if (l.records == INT64_MAX || l.records <= all.records)
+	if (least == INT64_MAX || least <= all.records)
 		return 0;
 	from = all.records;
-	all.records = l.records;
+	all.records = least;
 	return cluster_save(c, &all, e) || records_upgrade(c, from, all.records, e) ? -1 : 0;
 }
 

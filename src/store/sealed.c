@@ -7,6 +7,7 @@
 #include "model/door/door.h"
 #include "model/keys.h"
 #include "model/service/secret.h"
+#include "store/scan.h"
 
 #include <errno.h>
 
@@ -104,9 +105,8 @@ struct census {
 	struct err *e;
 };
 
-static int count_one(void *ctx, struct str key, struct str val)
+static int count_one(struct census *c, struct str key, struct str val)
 {
-	struct census *c = ctx;
 	auto_arena a = ARENA_INIT;
 	struct sealed_record it;
 	int stale = is_stale(c->from, &a, key, val, c->key_id, &it, c->e);
@@ -118,6 +118,16 @@ static int count_one(void *ctx, struct str key, struct str val)
 	return 0;
 }
 
+static int count_in_txn(struct census *c, struct str prefix)
+{
+	auto_scan s = scan_keys(c->from.txn, prefix, c->e);
+
+	while (scan_keys_next(&s))
+		if (count_one(c, s.key, s.val))
+			return -1;
+	return s.rc;
+}
+
 static int count_kind(struct census *c, struct str prefix)
 {
 	struct view_scan s;
@@ -125,7 +135,7 @@ static int count_kind(struct census *c, struct str prefix)
 	int rc;
 
 	if (c->from.txn)
-		return txn_scan(c->from.txn, prefix, STR_NONE, count_one, c, c->e);
+		return count_in_txn(c, prefix);
 	rc = view_scan(c->from.view, &s, prefix, c->e);
 	while (rc == 0 && view_next(&s, &key, &val))
 		rc = count_one(c, key, val);

@@ -7,6 +7,7 @@
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
+#include "store/scan.h"
 #include "store/trial.h"
 
 #include <errno.h>
@@ -310,27 +311,17 @@ int txn_scan_down(struct txn *t, struct str prefix, struct str below, txn_scan_f
 	return scan_from(c, rc, k, v, MDB_PREV, prefix, fn, ctx, e);
 }
 
-struct keys {
-	struct arena *a;
-	struct strs  *out;
-	size_t        max;
-};
-
-static int key_add(void *ctx, struct str key, struct str val)
-{
-	struct keys *k = ctx;
-
-	(void)val;
-	strs_add(k->a, k->out, arena_str(k->a, key));
-	return k->out->n >= k->max;
-}
-
 int txn_keys(struct txn *t, struct arena *a, struct str prefix, size_t max, struct strs *out, struct err *e)
 {
-	struct keys k = { a, out, max };
+	auto_scan s = scan_keys(t, prefix, e);
 
 	*out = (struct strs){ 0 };
-	return txn_scan(t, prefix, STR_NONE, key_add, &k, e) < 0 ? -1 : 0;
+	while (scan_keys_next(&s)) {
+		strs_add(a, out, arena_str(a, s.key));
+		if (out->n >= max)
+			break;
+	}
+	return s.rc;
 }
 
 int txn_del_all(struct txn *t, struct str prefix, struct err *e)

@@ -67,24 +67,29 @@ static double decide(int times, int accounts)
 	return (double)start / 1e3 / times;
 }
 
-static int count(void *ctx, const struct container *ct, struct err *e)
+static size_t count(struct command_env *c, struct str account)
 {
-	(void)ct, (void)e;
-	++*(size_t *)ctx;
-	return 0;
+	struct err e;
+	auto_scan s = scan_containers(c, account, &e);
+	struct container ct;
+	size_t n = 0;
+
+	while (SCAN_NEXT(&s, &ct))
+		n++;
+	if (s.rc)
+		fail(&e);
+	return n;
 }
 
 static void list(void)
 {
-	size_t n = 0;
+	size_t n;
 	struct batch b;
 	int64_t start;
-	struct err e;
 
 	batch_begin(&b);
 	start = cpu_ns();
-	if (containers_each(&b.env, STR("account7"), count, &n, &e))
-		fail(&e);
+	n = count(&b.env, STR("account7"));
 	printf("the %zu containers of one account, read: %.2f ms\n", n, (double)(cpu_ns() - start) / 1e6);
 	txn_abort(&b.t);
 	arena_release(&b.a);

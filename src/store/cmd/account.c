@@ -254,32 +254,31 @@ COMMAND(cmd_account_update)
 
 /* --- keys --- */
 
-struct find_key {
-	struct command_env *c;
-	struct str          want, found;              /* SHA256: form, or a name; MD5 form */
-};
-
-static int find_key(void *ctx, struct str key, struct str val)
+/* `want` is a fingerprint in either form, or a name. `md5` is empty if the account has no such key. */
+static int find_key(struct command_env *c, struct str account, struct str want, struct str *md5, struct err *e)
 {
-	struct find_key *f = ctx;
-	struct account_key k = { 0 };
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "k", account, STR_NONE), e);
 
-	(void)key;
-	if (rec_decode(f->c->a, arena_str(f->c->a, val), account_key_fields, &k, NULL) == 0 &&
-	    (str_eq(k.sha256, f->want) || str_eq(k.name, f->want) || str_eq(k.fingerprint, f->want)))
-		f->found = k.fingerprint;
-	return f->found.n != 0;
+	*md5 = STR_NONE;
+	while (!md5->n && scan_keys_next(&s)) {
+		struct account_key k = { 0 };
+
+		if (rec_decode(c->a, arena_str(c->a, s.val), account_key_fields, &k, NULL) == 0 &&
+		    (str_eq(k.sha256, want) || str_eq(k.name, want) || str_eq(k.fingerprint, want)))
+			*md5 = k.fingerprint;
+	}
+	return s.rc;
 }
 
 /* It stays out of K/: an account must not be able to claim a stranger's key, or to learn whose it is. */
 static int self_service_key_add(struct command_env *c, const struct account_key *k, struct err *e)
 {
 	struct str key = key_make(c->a, "k", k->account, k->fingerprint, STR_NONE);
-	struct find_key f = { .c = c, .want = k->name };
+	struct str namesake;
 
-	if (txn_scan(c->t, key_prefix(c->a, "k", k->account, STR_NONE), STR_NONE, find_key, &f, e) < 0)
+	if (find_key(c, k->account, k->name, &namesake, e))
 		return -1;
-	if (f.found.n || txn_has(c->t, key))
+	if (namesake.n || txn_has(c->t, key))
 		return err_set(e, EEXIST, "the account already has this key, or one named %.*s", STR_ARG(k->name));
 	return txn_put(c->t, key, account_key_fields, k, e);
 }
@@ -322,7 +321,6 @@ COMMAND(cmd_key_add)
 COMMAND(cmd_key_rm)
 {
 	struct account_key *k = in;
-	struct find_key f = { .c = c, .want = k->fingerprint };
 	struct account a = { 0 };
 	struct str md5 = k->fingerprint;
 	struct strs have;
@@ -338,11 +336,8 @@ COMMAND(cmd_key_rm)
 		return -1;
 	if (!md5.n)
 		return err_set(e, EINVAL, "a key's fingerprint or name is needed");
-	if (!txn_has(c->t, key_make(c->a, "k", k->account, md5, STR_NONE))) {
-		if (txn_scan(c->t, key_prefix(c->a, "k", k->account, STR_NONE), STR_NONE, find_key, &f, e) < 0)
-			return -1;
-		md5 = f.found;
-	}
+	if (!txn_has(c->t, key_make(c->a, "k", k->account, md5, STR_NONE)) && find_key(c, k->account, k->fingerprint, &md5, e))
+		return -1;
 	if (!md5.n)
 		return err_set(e, ENOENT, "No such key: %.*s", STR_ARG(str_head(k->fingerprint, 100)));
 	if (txn_keys(c->t, c->a, key_prefix(c->a, "k", k->account, STR_NONE), 2, &have, e))

@@ -70,6 +70,11 @@ static int visit_one(void *ctx, struct str key, struct str val)
 	return v->failed;
 }
 
+struct record_scan scan_containers(struct command_env *c, struct str account, struct err *e)
+{
+	return scan_all(c, key_prefix(c->a, "c", account, STR_NONE), container_held_fields, e);
+}
+
 int containers_each(struct command_env *c, struct str account, container_fn fn, void *ctx, struct err *e)
 {
 	struct visit v = { .fn = fn, .ctx = ctx, .e = e };
@@ -81,31 +86,18 @@ int containers_each(struct command_env *c, struct str account, container_fn fn, 
 
 /* --- sizes --- */
 
-struct package_list {
-	struct command_env *c;
-	struct packages     all;
-};
-
-static int package_one(void *ctx, struct str key, struct str val)
-{
-	struct package_list *l = ctx;
-	struct package p = { 0 };
-
-	(void)key;
-	if (rec_decode(l->c->a, arena_str(l->c->a, val), package_fields, &p, NULL))
-		return 0;
-	l->all.v = arena_more(l->c->a, l->all.v, l->all.n, sizeof p);
-	l->all.v[l->all.n++] = p;
-	return 0;
-}
-
 int container_resources(struct command_env *c, const struct container *ct, struct resources *out, struct err *e)
 {
-	struct package_list l = { .c = c };
+	auto_scan s = scan_keys(c->t, STR("p/"), e);
+	struct packages all = { 0 };
 
-	if (txn_scan(c->t, STR("p/"), STR_NONE, package_one, &l, e) < 0)
-		return -1;
-	return sizing_resources(c->a, &l.all, ct, out, e);
+	while (scan_keys_next(&s)) {
+		struct package p = { 0 };
+
+		if (rec_decode(c->a, arena_str(c->a, s.val), package_fields, &p, NULL) == 0)
+			ARENA_APPEND(c->a, &all, p);
+	}
+	return s.rc ? -1 : sizing_resources(c->a, &all, ct, out, e);
 }
 
 /* `docker ps` shows and filters by the package; a package by its label says the memory, too. So does one that a reservation has raised, since

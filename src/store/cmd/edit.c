@@ -17,16 +17,10 @@ static int tree_get(void *txn, struct arena *a, struct str key, const struct fie
 	return txn_get(txn, a, key, f, out, e);
 }
 
-static int take_first(void *out, struct str key, struct str val)
-{
-	*(struct pair *)out = (struct pair){ key, val };
-	return 1;
-}
-
 static int tree_first(void *txn, struct str prefix, struct str from, struct pair *out,
                       struct err *e)
 {
-	return txn_scan(txn, prefix, from, take_first, out, e);
+	return scan_first(txn, prefix, from, out, e);
 }
 
 struct edit edit_of(struct command_env *c, struct str login)

@@ -66,11 +66,15 @@ static int newest_first(const void *x, const void *y)
 	return (a->created < b->created) - (a->created > b->created);
 }
 
-static int count_one(void *ctx, struct str key, struct str val)
+/* Returns 1, 0 or -1. */
+static int are_many(struct command_env *c, struct str prefix, struct err *e)
 {
-	(void)key;
-	(void)val;
-	return ++*(size_t *)ctx >= EXECS_KEPT + EXECS_SLACK;
+	auto_scan s = scan_keys(c->t, prefix, e);
+
+	for (size_t count = 0; scan_keys_next(&s);)
+		if (++count >= EXECS_KEPT + EXECS_SLACK)
+			return 1;
+	return s.rc;
 }
 
 static int idle_list(struct command_env *c, struct str prefix, struct idles *out, struct err *e)
@@ -89,8 +93,7 @@ static int trim(struct command_env *c, struct str account, struct err *e)
 {
 	struct str prefix = key_prefix(c->a, "x", account, STR_NONE);
 	struct idles idle = { 0 };
-	size_t count = 0;
-	int many = txn_scan(c->t, prefix, STR_NONE, count_one, &count, e);
+	int many = are_many(c, prefix, e);
 
 	if (many < 0 || (many && idle_list(c, prefix, &idle, e)))
 		return -1;
@@ -173,18 +176,19 @@ COMMAND(cmd_exec_report)
 	return ends ? exec_event(c, &ct, &x, "exec_die", e) : 0;
 }
 
-struct of_container { struct command_env *c; struct str id; struct strs keys; };
-
-static int of_container(void *ctx, struct str key, struct str val)
+static int keys_of_container(struct command_env *c, const struct container *ct, struct strs *keys, struct err *e)
 {
 	static const struct field only[] = { FIELD(3, exec, container, "container", 0), FIELD_END };
-	struct of_container *o = ctx;
-	struct exec x = { 0 };
-	auto_arena a = ARENA_INIT;
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "x", ct->account, STR_NONE), e);
 
-	if (rec_decode_one(&a, val, only, &x, NULL) == 0 && str_eq(x.container, o->id))
-		strs_add(o->c->a, &o->keys, arena_str(o->c->a, key));
-	return 0;
+	while (scan_keys_next(&s)) {
+		struct exec x = { 0 };
+		auto_arena a = ARENA_INIT;
+
+		if (rec_decode_one(&a, s.val, only, &x, NULL) == 0 && str_eq(x.container, ct->id))
+			strs_add(c->a, keys, arena_str(c->a, s.key));
+	}
+	return s.rc;
 }
 
 /* Of a container that went by itself (--rm) somebody may be about to ask for the exit code of one that ended with it: what was started
@@ -209,13 +213,13 @@ static int drop_or_end(struct command_env *c, const struct container *ct, struct
 
 int execs_drop(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct of_container o = { .c = c, .id = ct->id };
+	struct strs keys = { 0 };
 	size_t room = ENDED_BYTES;
 
-	if (txn_scan(c->t, key_prefix(c->a, "x", ct->account, STR_NONE), STR_NONE, of_container, &o, e) < 0)
+	if (keys_of_container(c, ct, &keys, e))
 		return -1;
-	for (size_t i = 0; i < o.keys.n; i++)
-		if (drop_or_end(c, ct, o.keys.v[i], &room, e))
+	for (size_t i = 0; i < keys.n; i++)
+		if (drop_or_end(c, ct, keys.v[i], &room, e))
 			return -1;
 	return 0;
 }

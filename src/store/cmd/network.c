@@ -19,14 +19,6 @@
 #define NETWORKS_ACCOUNT 1000                         /* each takes a namespace and an uplink of the nodes', and no package counts that */
 #define SHOWN(s)  STR_ARG(str_head(s, 64))
 
-struct list {
-	struct command_env *c;
-	struct network     *v;
-	size_t              n;
-	struct err         *e;
-	bool                failed;
-};
-
 static const struct field listed_fields[] = {
 	FIELD(2,  network, name,    "name",    0),
 	FIELD(5,  network, subnet,  "subnet",  0),
@@ -34,80 +26,61 @@ static const struct field listed_fields[] = {
 	FIELD_END
 };
 
-static int list_one(void *ctx, struct str key, struct str val)
-{
-	struct list *l = ctx;
-	struct network one = { 0 };
-	auto_arena a = ARENA_INIT;
-
-	(void)key;
-	l->v = arena_more(l->c->a, l->v, l->n, sizeof one);
-	l->failed = rec_decode(&a, val, listed_fields, &one, l->e) != 0;
-	if (!l->failed)
-		rec_copy(l->c->a, listed_fields, &l->v[l->n++], &one);
-	return l->failed;
-}
-
 static int network_list(struct command_env *c, struct str account, struct network **v, size_t *n, struct err *e)
 {
-	struct list l = { .c = c, .e = e };
+	auto_scan s = scan_all(c, key_prefix(c->a, "N", account, STR_NONE), listed_fields, e);
+	LIST_OF(struct network) all = { 0 };
+	struct network one;
 
-	if (txn_scan(c->t, key_prefix(c->a, "N", account, STR_NONE), STR_NONE, list_one, &l, e) < 0 || l.failed)
+	while (SCAN_NEXT(&s, &one)) {
+		all.v = arena_more(c->a, all.v, all.n, sizeof one);
+		rec_copy(c->a, listed_fields, &all.v[all.n++], &one);
+	}
+	if (s.rc)
 		return -1;
-	*v = l.v;
-	*n = l.n;
+	*v = all.v;
+	*n = all.n;
 	return 0;
 }
 
-struct search {
-	struct command_env *c;
-	struct str          wish, key;
-	size_t              prefix, hits;             /* prefix: of keys, before the id */
-};
-
 /* The name is at the beginning of a record, and no more is read: a create looks for each of its networks. */
-static int search_one(void *ctx, struct str key, struct str val)
-{
-	static const struct field only[] = { FIELD(2, network, name, "name", 0), FIELD_END };
-	struct search *s = ctx;
-	struct str id = str_drop(key, s->prefix);
-	struct network n = { 0 };
-	bool exact = str_eq(id, s->wish) || (rec_decode_one(s->c->a, val, only, &n, NULL) == 0 && str_eq(n.name, s->wish));
-
-	if (!exact && !str_starts(id, s->wish))
-		return 0;
-	s->key = arena_str(s->c->a, key);
-	s->hits = exact ? 1 : s->hits + 1;
-	return exact;
-}
-
 int network_find(struct command_env *c, struct str account, struct str name, struct network *out, struct err *e)
 {
-	struct str prefix = key_prefix(c->a, "N", account, STR_NONE);
-	struct search s = { .c = c, .wish = name.n && !str_is(name, "default") ? name : STR("bridge"), .prefix = prefix.n };
+	static const struct field only[] = { FIELD(2, network, name, "name", 0), FIELD_END };
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "N", account, STR_NONE), e);
+	struct str wish = name.n && !str_is(name, "default") ? name : STR("bridge"), key = STR_NONE;
+	size_t hits = 0;
 
-	if (txn_scan(c->t, prefix, STR_NONE, search_one, &s, e) < 0)
+	for (bool exact = false; !exact && scan_keys_next(&s);) {
+		struct network n = { 0 };
+
+		exact = str_eq(s.name, wish) || (rec_decode_one(c->a, s.val, only, &n, NULL) == 0 && str_eq(n.name, wish));
+		if (!exact && !str_starts(s.name, wish))
+			continue;
+		key = arena_str(c->a, s.key);
+		hits = exact ? 1 : hits + 1;
+	}
+	if (s.rc)
 		return -1;
-	if (s.hits > 1)
-		return err_set(e, EINVAL, "network %.*s is ambiguous (%zu matches found on ID prefix)", STR_ARG(name), s.hits);
-	if (!s.hits)
+	if (hits > 1)
+		return err_set(e, EINVAL, "network %.*s is ambiguous (%zu matches found on ID prefix)", STR_ARG(name), hits);
+	if (!hits)
 		return err_set(e, ENOENT, "network %.*s not found", STR_ARG(str_head(name, 128)));
-	return txn_get(c->t, c->a, s.key, network_fields, out, e) == 1 ? 0 : -1;
+	return txn_get(c->t, c->a, key, network_fields, out, e) == 1 ? 0 : -1;
 }
 
 struct used_vnis { int64_t from; bool used[VNI_STEP]; };
 
-static int vni_one(void *ctx, struct str key, struct str val)
+static int vnis_mark(struct command_env *c, struct used_vnis *u, struct err *e)
 {
 	static const struct field only[] = { FIELD(7, network, vni, "vni", 0), FIELD_END };
-	struct used_vnis *u = ctx;
-	struct network n = { 0 };
-	auto_arena a = ARENA_INIT;
+	auto_scan s = scan_readable(c, STR("N/"), only, e);
+	struct network n;
 
-	(void)key;
-	if (rec_decode(&a, val, only, &n, NULL) == 0 && n.vni >= u->from && n.vni < u->from + VNI_STEP)
-		u->used[n.vni - u->from] = true;
-	return 0;
+	while (SCAN_NEXT(&s, &n))
+		if (n.vni >= u->from && n.vni < u->from + VNI_STEP)
+			u->used[n.vni - u->from] = true;
+	return s.rc;
 }
 
 /* One that was never given, while there are such; then the next whose network is gone, or an account that makes and removes networks
@@ -119,7 +92,7 @@ static int choose_vni(struct command_env *c, int64_t *next, int64_t *vni, struct
 	for (int64_t end = *next + VNI_COUNT; *next < end;) {
 		struct used_vnis u = { .from = VNI_FIRST + (*next - VNI_FIRST) % VNI_COUNT };
 
-		if (*next > VNI_LAST && txn_scan(c->t, STR("N/"), STR_NONE, vni_one, &u, e) < 0)
+		if (*next > VNI_LAST && vnis_mark(c, &u, e))
 			return -1;
 		for (int i = 0; i < VNI_STEP && u.from + i <= VNI_LAST; i++) {
 			++*next;
@@ -373,15 +346,21 @@ COMMAND(cmd_network_create)
 }
 
 /* Docker's rule: containers that do not run do not hold a network. */
-static int does_not_hold(void *ctx, const struct container *ct, struct err *e)
+static int containers_check_network(struct command_env *c, const struct network *n, struct err *e)
 {
-	const struct network *n = ctx;
-	bool used = (container_is_running(ct) || ct->want == WANT_RUNNING) && container_endpoint(ct, n->id);
+	auto_scan s = scan_containers(c, c->account, e);
+	struct container ct;
 
-	for (size_t i = 0; i < ct->leaving.n; i++)
-		used |= str_eq(ct->leaving.v[i].network_id, n->id);
-	return !used ? 0 : err_set(e, EPERM, "error while removing network: network %.*s has active endpoints (name:\"%.*s\" id:\"%.12s\")",
-	                           STR_ARG(n->name), STR_ARG(ct->name), ct->id.p);
+	while (SCAN_NEXT(&s, &ct)) {
+		bool used = (container_is_running(&ct) || ct.want == WANT_RUNNING) && container_endpoint(&ct, n->id);
+
+		for (size_t i = 0; i < ct.leaving.n; i++)
+			used |= str_eq(ct.leaving.v[i].network_id, n->id);
+		if (used)
+			return err_set(e, EPERM, "error while removing network: network %.*s has active endpoints (name:\"%.*s\" id:\"%.12s\")",
+			               STR_ARG(n->name), STR_ARG(ct.name), ct.id.p);
+	}
+	return s.rc;
 }
 
 int network_drop(struct command_env *c, const struct network *n, struct err *e)
@@ -406,7 +385,7 @@ COMMAND(cmd_network_remove)
 		return -1;
 	if (n.builtin)
 		return err_set(e, EPERM, "%.*s is a pre-defined network and cannot be removed", STR_ARG(n.name));
-	return services_check_network(c, &n, e) || containers_each(c, c->account, does_not_hold, &n, e) || releases_check_network(c, &n, e) ||
+	return services_check_network(c, &n, e) || containers_check_network(c, &n, e) || releases_check_network(c, &n, e) ||
 	       network_drop(c, &n, e) ? -1 : 0;
 }
 

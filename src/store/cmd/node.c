@@ -247,33 +247,32 @@ static int paused(struct command_env *c, struct container *ct, bool on, struct e
 
 /* --- the end of a container --- */
 
-struct own_volumes { struct str id; struct map names; };
-
-static int spare_shared(void *ctx, const struct container *ct, struct err *e)    /* --volumes-from */
+static int spare_shared(struct command_env *c, const struct container *owner, struct map *names, struct err *e)    /* --volumes-from */
 {
-	struct own_volumes *own = ctx;
+	auto_scan s = scan_containers(c, owner->account, e);
+	struct container ct;
 
-	(void)e;
-	for (size_t i = 0; i < ct->mounts.n && !str_eq(ct->id, own->id); i++)
-		map_del(&own->names, ct->mounts.v[i].name);
-	return 0;
+	while (SCAN_NEXT(&s, &ct))
+		for (size_t i = 0; i < ct.mounts.n && !str_eq(ct.id, owner->id); i++)
+			map_del(names, ct.mounts.v[i].name);
+	return s.rc;
 }
 
 static int drop_volumes(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct own_volumes own = { .id = ct->id };
+	struct map own = { 0 };
 	int rc;
 
 	if (!ct->remove_volumes && !ct->host.auto_remove)
 		return 0;
 	for (size_t i = 0; i < ct->mounts.n; i++)
 		if (ct->mounts.v[i].anonymous || ct->mounts.v[i].inherited)
-			map_put(&own.names, ct->mounts.v[i].name, &own);
-	rc = own.names.n ? containers_each(c, ct->account, spare_shared, &own, e) : 0;
+			map_put(&own, ct->mounts.v[i].name, &own);
+	rc = own.n ? spare_shared(c, ct, &own, e) : 0;
 	for (size_t i = 0; rc == 0 && i < ct->mounts.n; i++)
-		if (map_del(&own.names, ct->mounts.v[i].name))
+		if (map_del(&own, ct->mounts.v[i].name))
 			rc = volume_discard(c, ct->account, ct->mounts.v[i].name, e);
-	map_release(&own.names);
+	map_release(&own);
 	return rc;
 }
 

@@ -161,19 +161,20 @@ COMMAND(cmd_node_state)
 
 /* --- removal --- */
 
-struct volumes { struct command_env *c; struct str node; struct pairs found; }; /* account -> name */
-
-static int volume_one(void *ctx, struct str key, struct str val)
+/* `found` maps account -> name. */
+static int volumes_on(struct command_env *c, struct str node, struct pairs *found, struct err *e)
 {
 	static const struct field only[] = { FIELD(3, volume, node, "node", 0), FIELD_END };
-	struct volumes *v = ctx;
-	struct volume one = { 0 };
-	struct arena *a = v->c->a;
-	struct str account, name;
+	auto_scan s = scan_keys(c->t, STR("v/"), e);
 
-	if (rec_decode_one(a, val, only, &one, NULL) == 0 && str_eq(one.node, v->node) && str_cut(arena_str(a, str_drop(key, 2)), '/', &account, &name))
-		pairs_add(a, &v->found, account, name);
-	return 0;
+	while (scan_keys_next(&s)) {
+		struct volume one = { 0 };
+		struct str account, name;
+
+		if (rec_decode_one(c->a, s.val, only, &one, NULL) == 0 && str_eq(one.node, node) && str_cut(arena_str(c->a, s.name), '/', &account, &name))
+			pairs_add(c->a, found, account, name);
+	}
+	return s.rc;
 }
 
 /* 0: all are gone; 1: there are more. */
@@ -217,7 +218,7 @@ COMMAND(cmd_node_remove)
 {
 	struct node_update *q = in;
 	struct containers all;
-	struct volumes v = { .c = c, .node = q->id };
+	struct pairs volumes = { 0 };
 	struct node n = { 0 };
 	int more;
 
@@ -225,15 +226,15 @@ COMMAND(cmd_node_remove)
 		return rescue_some(c, q, result, e);
 	if (operators_only(c, e) || node_load(c, q->id, &n, e) || drbd_volumes_forget_node(c, n.id, q->force || str_is(n.state, "lost"), e) ||
 	    containers_on(c, n.id, &all, e) ||
-	    txn_scan(c->t, STR("v/"), STR_NONE, volume_one, &v, e) < 0)
+	    volumes_on(c, q->id, &volumes, e))
 		return -1;
 	if (q->force && node_check_no_namesake(c, &n, e))
 		return -1;
 	if (str_eq(n.id, c->node))
 		return err_set(e, EBUSY, "node %.*s cannot remove itself; ask another node, and leave this one on until that has answered", STR_ARG(n.name));
-	if ((all.n || v.found.n) && !str_is(n.state, "lost") && !q->force)
+	if ((all.n || volumes.n) && !str_is(n.state, "lost") && !q->force)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it with --move-data first, or remove it and them with --force",
-		               STR_ARG(n.name), all.n, v.found.n);
+		               STR_ARG(n.name), all.n, volumes.n);
 	if (!q->force && !strs_has(&q->given_up, STR(GIVEN_UP_OBJECTS)) && blobs_check_removal(c, &n, e))
 		return -1;
 	if (!q->force && node_check_last_copies(c, &n, e))
@@ -244,7 +245,7 @@ COMMAND(cmd_node_remove)
 	if (!more && !q->force)
 		more = node_check_protected(c, &n, q, &all, e);
 	if (!more)
-		more = forget_some(c, &all, &v.found, e);
+		more = forget_some(c, &all, &volumes, e);
 	if (!more)
 		more = failover_forget_node(c, n.id, e);
 	if (!more)
@@ -309,9 +310,7 @@ int container_relocate(struct command_env *c, struct container *ct, struct err *
 	return event_container(c, ct, "move", &at, e);
 }
 
-struct shares { struct txn *t; struct str account, mode; bool found; };
-
-static int shares_one(void *ctx, struct str key, struct str id)
+static bool shares(struct txn *t, struct str account, struct str id, struct str mode)
 {
 	static const struct field modes[] = {
 		FIELD(4,  host_config, network_mode, "NetworkMode", 0),
@@ -320,24 +319,23 @@ static int shares_one(void *ctx, struct str key, struct str id)
 		FIELD_END
 	};
 	static const struct field only[] = { FIELD_OBJ(7, container, host, "host", 0, modes), FIELD(20, container, want, "want", 0), FIELD_END };
-	struct shares *s = ctx;
 	struct container ct = { 0 };
 	auto_arena a = ARENA_INIT;
 
-	(void)key;
-	s->found = txn_get(s->t, &a, key_make(&a, "c", s->account, id, STR_NONE), only, &ct, NULL) == 1 && ct.want == WANT_RUNNING &&
-		(str_eq(ct.host.network_mode, s->mode) || str_eq(ct.host.ipc_mode, s->mode) || str_eq(ct.host.pid_mode, s->mode));
-	return s->found;
+	return txn_get(t, &a, key_make(&a, "c", account, id, STR_NONE), only, &ct, NULL) == 1 && ct.want == WANT_RUNNING &&
+		(str_eq(ct.host.network_mode, mode) || str_eq(ct.host.ipc_mode, mode) || str_eq(ct.host.pid_mode, mode));
 }
 
 /* Who shares its namespaces stays, and could never start again without it. Those are on its node. */
 static int is_alone(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct shares s = { .t = c->t, .account = ct->account, .mode = arena_printf(c->a, "container:%.*s", STR_ARG(ct->id)) };
+	struct str mode = arena_printf(c->a, "container:%.*s", STR_ARG(ct->id));
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "u", ct->node, STR_NONE), e);
 
-	if (txn_scan(c->t, key_prefix(c->a, "u", ct->node, STR_NONE), STR_NONE, shares_one, &s, e) < 0)
-		return -1;
-	return s.found ? err_set(e, EPERM, "container %.*s cannot move: another one shares its namespaces", STR_ARG(ct->id)) : 0;
+	while (scan_keys_next(&s))
+		if (shares(c->t, ct->account, s.val, mode))
+			return err_set(e, EPERM, "container %.*s cannot move: another one shares its namespaces", STR_ARG(ct->id));
+	return s.rc;
 }
 
 COMMAND(cmd_container_move)

@@ -164,12 +164,11 @@ int removed_trim(struct command_env *c, struct str account, struct err *e)
 
 static bool has_too_many(struct command_env *c, struct str account)
 {
-	auto_scan s = scan_all(c, key_prefix(c->a, KEY_REMOVED, account), NULL, NULL);
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, KEY_REMOVED, account), NULL);
 	size_t count = 0, bytes = 0;
-	struct str record;
 
-	for (; scan_next_raw(&s, &record); count++)
-		bytes += record.n;
+	for (; scan_keys_next(&s); count++)
+		bytes += s.val.n;
 	return count >= REMOVED_MAX || bytes >= REMOVED_BYTES_MAX;
 }
 

@@ -83,19 +83,19 @@ static int revision_add(struct command_env *c, const struct secret_put *q, struc
 	               secret_data_fields, &(struct secret_data){ q->bytes }, e);
 }
 
-static int weigh(void *ctx, struct str key, struct str val)
+static int weigh(struct command_env *c, const char *kind, size_t *bytes, struct err *e)
 {
-	(void)key;
-	*(size_t *)ctx += val.n > TXN_WEIGHT_MIN ? val.n : TXN_WEIGHT_MIN;
-	return 0;
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, kind, c->account), e);
+
+	while (scan_keys_next(&s))
+		*bytes += s.val.n > TXN_WEIGHT_MIN ? s.val.n : TXN_WEIGHT_MIN;
+	return s.rc;
 }
 
 static int held_bytes(struct command_env *c, size_t *bytes, struct err *e)
 {
 	*bytes = 0;
-	return txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account), STR_NONE, weigh, bytes, e)
-	               ?: txn_scan(c->t, key_prefix(c->a, KEY_SECRET_DATA, c->account), STR_NONE,
-	                           weigh, bytes, e);
+	return weigh(c, KEY_SECRET, bytes, e) ?: weigh(c, KEY_SECRET_DATA, bytes, e);
 }
 
 /* Its name has the hash of its bytes, and its labels say which project's rules protect it. */

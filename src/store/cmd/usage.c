@@ -84,10 +84,14 @@ static int hours_to_days(struct command_env *c, size_t most, struct err *e)
 	return 0;
 }
 
-static int newest_day(void *ctx, struct str key, struct str val)
+static int newest_day(struct command_env *c, int64_t *ns, struct err *e)
 {
-	(void)val;
-	return clock_parse_until(str_head(str_drop(key, 2), USAGE_DAY), ctx);
+	auto_scan s = scan_keys_below(c->t, STR("y/"), STR("y/~"), e);
+
+	while (scan_keys_next(&s))
+		if (clock_parse_until(str_head(s.name, USAGE_DAY), ns))
+			break;
+	return s.rc;
 }
 
 /* Counted from the newest day there is, if that is earlier: a leader's clock that is years ahead for a minute must not end them all. */
@@ -97,7 +101,7 @@ static int days_forget(struct command_env *c, size_t most, struct err *e)
 	struct str before;
 	struct strs keys;
 
-	if (txn_scan_down(c->t, STR("y/"), STR("y/~"), newest_day, &newest, e) < 0 || txn_keys(c->t, c->a, STR("y/"), most, &keys, e))
+	if (newest_day(c, &newest, e) || txn_keys(c->t, c->a, STR("y/"), most, &keys, e))
 		return -1;
 	before = str_head(usage_hour(c->a, (newest < c->now_ns ? newest : c->now_ns) - 24 * USAGE_DAYS_KEPT * HOUR_NS), USAGE_DAY);
 	for (size_t i = 0; i < keys.n && str_cmp(str_head(str_drop(keys.v[i], 2), USAGE_DAY), before) < 0; i++)

@@ -220,15 +220,17 @@ COMMAND(cmd_volume_create)
 	return 0;
 }
 
-static int does_not_mount(void *ctx, const struct container *ct, struct err *e)
+static int check_unmounted(struct command_env *c, const struct strs *names, struct err *e)
 {
-	const struct strs *names = ctx;
+	auto_scan s = scan_containers(c, c->account, e);
+	struct container ct;
 
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (str_is(ct->mounts.v[i].type, "volume") && strs_has(names, ct->mounts.v[i].name))
-			return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]%s", STR_ARG(ct->mounts.v[i].name), STR_ARG(ct->id),
-			               ct->task.dormant ? "; its service sleeps or waits for its next run" : "");
-	return 0;
+	while (SCAN_NEXT(&s, &ct))
+		for (size_t i = 0; i < ct.mounts.n; i++)
+			if (str_is(ct.mounts.v[i].type, "volume") && strs_has(names, ct.mounts.v[i].name))
+				return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]%s", STR_ARG(ct.mounts.v[i].name), STR_ARG(ct.id),
+				               ct.task.dormant ? "; its service sleeps or waits for its next run" : "");
+	return s.rc;
 }
 
 COMMAND(cmd_volume_remove)
@@ -243,7 +245,7 @@ COMMAND(cmd_volume_remove)
 	for (size_t i = 0; i < all.n; i++)
 		strs_add(c->a, &names, all.v[i].name);
 	strs_add(c->a, &names, v.name);
-	if (containers_each(c, c->account, does_not_mount, &names, e))
+	if (check_unmounted(c, &names, e))
 		return -1;
 	for (size_t i = 0; i < names.n; i++)
 		if (volume_drop(c, c->account, names.v[i], e))

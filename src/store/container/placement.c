@@ -146,30 +146,19 @@ int place_former_gone(struct command_env *c, struct container *ct, struct err *e
 	return before.former.memory ? place_resize(c, &before, ct, e) : 0;
 }
 
-struct on_node { struct command_env *c; struct str node; struct containers *out; };
-
-static int on_node_one(void *ctx, struct str key, struct str val)
-{
-	struct on_node *r = ctx;
-	struct containers *f = r->out;
-	struct container ct = { 0 };
-	auto_arena a = ARENA_INIT;
-
-	(void)key;
-	if (rec_decode(&a, val, container_place_fields, &ct, NULL) || !str_eq(ct.node, r->node) ||
-	    rec_decode(&a, val, container_fields, &ct, NULL))
-		return 0;
-	f->v = arena_more(r->c->a, f->v, f->n, sizeof(ct));
-	rec_copy(r->c->a, container_fields, &f->v[f->n++], &ct);
-	return 0;
-}
-
 int containers_on(struct command_env *c, struct str node, struct containers *out, struct err *e)
 {
-	struct on_node r = { .c = c, .node = node, .out = out };
+	auto_scan s = scan_readable(c, STR("c/"), container_place_fields, e);
+	struct container ct;
 
 	*out = (struct containers){ 0 };
-	return txn_scan(c->t, STR("c/"), STR_NONE, on_node_one, &r, e) < 0 ? -1 : 0;
+	while (SCAN_NEXT(&s, &ct)) {
+		if (!str_eq(ct.node, node) || rec_decode(&s.scratch, s.val, container_fields, &ct, NULL))
+			continue;
+		out->v = arena_more(c->a, out->v, out->n, sizeof(ct));
+		rec_copy(c->a, container_fields, &out->v[out->n++], &ct);
+	}
+	return s.rc;
 }
 
 /* A state that was written before there were books. */
@@ -388,24 +377,24 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 	return 0;
 }
 
-static int affinity_one(void *ctx, struct str key, struct str val)
+static int affinities_gather(struct search *s, struct str account, struct err *e)
 {
-	struct search *s = ctx;
-	struct container ct = { 0 };
-	auto_arena a = ARENA_INIT;
-	size_t named;
+	auto_scan all = scan_all(s->c, key_prefix(s->c->a, "c", account, STR_NONE), container_affinity_fields, e);
+	struct container ct;
 
-	(void)key;
-	s->failed = rec_decode(&a, val, container_affinity_fields, &ct, s->e) != 0;
-	if (s->failed || str_eq(ct.id, s->id))
-		return s->failed;
-	named = map_count(&s->named, ct.node);
-	for (size_t i = 0; i < s->naffinities; i++)
-		if (!(named >> i & 1) && rule_names(s->affinities[i].rule, &ct)) {
-			map_count_set(&s->named, ct.node, named |= 1u << i);
-			strs_add(s->c->a, &s->affinities[i].nodes, arena_str(s->c->a, ct.node));
-		}
-	return 0;
+	while (SCAN_NEXT(&all, &ct)) {
+		size_t named;
+
+		if (str_eq(ct.id, s->id))
+			continue;
+		named = map_count(&s->named, ct.node);
+		for (size_t i = 0; i < s->naffinities; i++)
+			if (!(named >> i & 1) && rule_names(s->affinities[i].rule, &ct)) {
+				map_count_set(&s->named, ct.node, named |= 1u << i);
+				strs_add(s->c->a, &s->affinities[i].nodes, arena_str(s->c->a, ct.node));
+			}
+	}
+	return all.rc;
 }
 
 static int affinities(struct search *s, const struct container *ct, struct err *e)
@@ -422,21 +411,24 @@ static int affinities(struct search *s, const struct container *ct, struct err *
 		s->affinities[i].rule = &rules.v[i];
 		s->choice.liking_counts |= rules.v[i].soft;
 	}
-	if (txn_scan(s->c->t, key_prefix(s->c->a, "c", ct->account, STR_NONE), STR_NONE, affinity_one, s, e) < 0)
+	if (affinities_gather(s, ct->account, e))
 		s->failed = true;
 	map_release(&s->named);
 	return s->failed ? -1 : rules_spent(&rules, LABEL_AFFINITIES, e);
 }
 
-static int sibling_one(void *ctx, struct str key, struct str val)
+static int siblings_gather(struct search *s, struct str account, struct err *e)
 {
-	struct search *s = ctx;
-	ptrdiff_t slash = str_rfind(key, '/');
+	auto_scan all = scan_keys(s->c->t, key_prefix(s->c->a, "S", account, STR_NONE), e);
 
-	s->siblings = arena_more(s->c->a, s->siblings, s->nsiblings, sizeof(*s->siblings));
-	s->siblings[s->nsiblings].node = str_drop(key, (size_t)slash + 1); /* nothing is written while we search */
-	str_to_i64(val, &s->siblings[s->nsiblings++].n);
-	return 0;
+	while (scan_keys_next(&all)) {
+		ptrdiff_t slash = str_rfind(all.key, '/');
+
+		s->siblings = arena_more(s->c->a, s->siblings, s->nsiblings, sizeof(*s->siblings));
+		s->siblings[s->nsiblings].node = str_drop(all.key, (size_t)slash + 1); /* nothing is written while we search */
+		str_to_i64(all.val, &s->siblings[s->nsiblings++].n);
+	}
+	return all.rc;
 }
 
 static int sibling_cmp(const void *a, const void *b)
@@ -612,10 +604,15 @@ static int offer(struct search *s, struct str id)
 	return s->failed || place_done(&s->choice, s->in_full);
 }
 
-static int offer_key(void *ctx, struct str key, struct str val)
+/* Offers the nodes from the key `from` on, or those below it, until the choice is made. */
+static int offer_by_room(struct search *s, struct str from, bool down, struct err *e)
 {
-	(void)val;
-	return offer(ctx, str_drop(key, 23));         /* F/<20 digits>/ */
+	auto_scan all = down ? scan_keys_below(s->c->t, STR("F/"), from, e) : scan_keys_from(s->c->t, STR("F/"), from, e);
+
+	while (scan_keys_next(&all))
+		if (offer(s, str_drop(all.key, 23)))  /* F/<20 digits>/ */
+			break;
+	return all.rc || s->failed ? -1 : 0;
 }
 
 static bool is_tied_by_node_volume(const struct search *s)
@@ -633,13 +630,11 @@ static bool would_take_with_volume(const struct search *s, const struct node_roo
 	return why(&moved, n, &liking) == PLACE_OK && node_volume_check_arrival(s->c, s->tie.site->volume.name, n->node, &(struct err){ 0 }) == 0;
 }
 
-static int tally_one(void *ctx, struct str key, struct str val)
+static void tally_one(struct search *s, struct str val)
 {
-	struct search *s = ctx;
 	struct node_room n = { 0 };
 	int64_t liking = 0;
 
-	(void)key;
 	if (rec_decode(s->c->a, val, node_room_fields, &n, s->e))
 		s->failed = true;
 	else
@@ -649,7 +644,15 @@ static int tally_one(void *ctx, struct str key, struct str val)
 	n.drained = n.lost = false;
 	if (!s->failed && s->c->placement && (!s->closed.n || place_lost(s->c, s->closed)) && why(s, &n, &liking) == PLACE_OK)
 		s->closed = n.node;
-	return s->failed;
+}
+
+static int tally_all(struct search *s, struct err *e)
+{
+	auto_scan all = scan_keys(s->c->t, STR("R/"), e);
+
+	while (!s->failed && scan_keys_next(&all))
+		tally_one(s, all.val);
+	return all.rc || s->failed ? -1 : 0;
 }
 
 /* --- looking at all --- */
@@ -679,12 +682,12 @@ static int walk(struct search *s, struct err *e)
 			offer(s, only->v[i]);
 	if (only)
 		return s->failed ? -1 : 0;
-	if (txn_scan(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed)
+	if (offer_by_room(s, from, false, e))
 		return -1;
 	if (s->choice.found && s->choice.in_full && !s->choice.liking_counts && !s->overcommits)
 		return 0;
 	s->in_full = false;
-	return txn_scan_down(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed ? -1 : 0;
+	return offer_by_room(s, from, true, e);
 }
 
 static int offer_put_off(struct search *s)
@@ -803,7 +806,7 @@ static int choose(struct command_env *c, struct container *ct, const struct cont
 	if ((ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e)) || image_choice_load(c, ct, &s.images, e))
 		return -1;
 	if (pins(&s, ct, e) || nodes_lacking_address(c, ct, &s.lacks_address, e) || constraints_of(c->a, ct, &s.constraints, e) || affinities(&s, ct, e) ||
-	    txn_scan(c->t, key_prefix(c->a, "S", ct->account, STR_NONE), STR_NONE, sibling_one, &s, e) < 0)
+	    siblings_gather(&s, ct->account, e))
 		return -1;
 	for (size_t i = 0; i < s.constraints.n; i++)
 		s.choice.liking_counts |= s.constraints.v[i].soft;
@@ -815,7 +818,7 @@ static int choose(struct command_env *c, struct container *ct, const struct cont
 	    rules_spent(&s.constraints, LABEL_CONSTRAINTS, e))
 		return -1;
 	if (!s.choice.found) {
-		if (txn_scan(c->t, STR("R/"), STR_NONE, tally_one, &s, e) < 0 || s.failed)
+		if (tally_all(&s, e))
 			return -1;
 		place_refused(&s.tally, &s.need, e);
 		if (s.tally.n[PLACE_ARCHITECTURE])

@@ -2,6 +2,7 @@
 
 #include "base/rand.h"
 #include "codec/rec.h"
+#include "store/scan.h"
 
 struct collector {
 	struct changes *all;
@@ -80,16 +81,10 @@ static int former_get(void *ctx, struct arena *a, struct str key, const struct f
 	          : txn_get(all->t, a, key, f, out, e);
 }
 
-static int take_first(void *out, struct str key, struct str val)
-{
-	*(struct pair *)out = (struct pair){ key, val };
-	return 1;
-}
-
 static int present_first(void *ctx, struct str prefix, struct str from, struct pair *out,
                          struct err *e)
 {
-	return txn_scan(((struct changes *)ctx)->t, prefix, from, take_first, out, e);
+	return scan_first(((struct changes *)ctx)->t, prefix, from, out, e);
 }
 
 struct object_tree changes_former_state(struct changes *all)

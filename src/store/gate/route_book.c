@@ -6,6 +6,7 @@
 #include "model/keys.h"
 #include "store/db.h"
 #include "store/gate/changes.h"
+#include "store/scan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -84,11 +85,13 @@ void route_book_forget(struct db *db)
 	db->routes = NULL;
 }
 
-static int count_one(void *book, struct str key, struct str val)
+static int count_all(struct txn *t, struct route_book *book, struct err *e)
 {
-	(void)key;
-	record_count(book, val, 1);
-	return 0;
+	auto_scan s = scan_keys(t, STR(KEY_DOOR_BACKEND "/"), e);
+
+	while (scan_keys_next(&s))
+		record_count(book, s.val, 1);
+	return s.rc;
 }
 
 /* The door's ports bound the backends, so one pass over these small records is short enough. */
@@ -99,7 +102,7 @@ static const struct route_book *book_open(struct txn *t, struct err *e)
 	t->db->routes = calloc(1, sizeof *t->db->routes);
 	if (!t->db->routes)
 		abort();
-	if (txn_scan(t, STR(KEY_DOOR_BACKEND "/"), STR_NONE, count_one, t->db->routes, e) < 0)
+	if (count_all(t, t->db->routes, e))
 		route_book_forget(t->db);
 	return t->db->routes;
 }

@@ -112,7 +112,6 @@ static bool pick_near(const struct range *r, uint32_t *ip)
 struct used {                                         /* the addresses of a range as bits */
 	const struct range *r;
 	uint8_t *bits, *rest;                         /* rest: given back a moment ago */
-	size_t   prefix;
 };
 
 static void mark(const struct used *u, uint8_t *bits, struct str text)
@@ -123,33 +122,37 @@ static void mark(const struct used *u, uint8_t *bits, struct str text)
 		bits[(ip - u->r->base) / 8] |= (uint8_t)(1 << (ip - u->r->base) % 8);
 }
 
-static int used_mark(void *ctx, struct str key, struct str val)
+static int used_mark(struct used *u, struct err *e)
 {
-	struct used *u = ctx;
+	struct command_env *c = u->r->c;
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "A", u->r->net->id, STR_NONE), e);
 
-	(void)val;
-	mark(u, u->bits, str_drop(key, u->prefix));
-	return 0;
+	while (scan_keys_next(&s))
+		mark(u, u->bits, s.name);
+	return s.rc;
 }
 
-static int rest_mark(void *ctx, struct str key, struct str val)
+static int rest_mark(struct used *u, struct err *e)
 {
-	struct used *u = ctx;
+	struct command_env *c = u->r->c;
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "q", u->r->net->id, STR_NONE), e);
 
-	if (rests(u->r->c, val))
-		mark(u, u->rest, str_drop(key, u->prefix));
-	return 0;
+	while (scan_keys_next(&s))
+		if (rests(c, s.val))
+			mark(u, u->rest, s.name);
+	return s.rc;
 }
 
-static int mac_mark(void *ctx, struct str key, struct str val)
+static int mac_mark(struct used *u, struct err *e)
 {
-	struct used *u = ctx;
+	struct command_env *c = u->r->c;
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "M", u->r->net->id, STR_NONE), e);
 	struct mac m;
 
-	(void)val;
-	if (mac_parse(str_drop(key, u->prefix), &m) && m.b[0] == 0x02 && m.b[1] == 0x42)
-		mark(u, u->bits, ip_text(u->r->c->a, (uint32_t)m.b[2] << 24 | (uint32_t)m.b[3] << 16 | (uint32_t)m.b[4] << 8 | m.b[5]));
-	return 0;
+	while (scan_keys_next(&s))
+		if (mac_parse(s.name, &m) && m.b[0] == 0x02 && m.b[1] == 0x42)
+			mark(u, u->bits, ip_text(c->a, (uint32_t)m.b[2] << 24 | (uint32_t)m.b[3] << 16 | (uint32_t)m.b[4] << 8 | m.b[5]));
+	return s.rc;
 }
 
 static bool is_marked(const uint8_t *bits, uint32_t i)
@@ -162,17 +165,14 @@ static int pick_any(const struct range *r, uint32_t *ip, struct err *e)
 {
 	struct command_env *c = r->c;
 	const struct network *n = r->net;
-	struct str prefix = key_prefix(c->a, "A", n->id, STR_NONE);
-	struct used u = { .r = r, .prefix = prefix.n, .bits = arena_alloc(c->a, r->n / 8 + 1), .rest = arena_alloc(c->a, r->n / 8 + 1) };
+	struct used u = { .r = r, .bits = arena_alloc(c->a, r->n / 8 + 1), .rest = arena_alloc(c->a, r->n / 8 + 1) };
 
 	mark(&u, u.bits, n->gateway);
 	for (size_t i = 0; i < n->reserved.n; i++)
 		mark(&u, u.bits, n->reserved.v[i]);
 	for (size_t i = 0; i < n->aux.n; i++)
 		mark(&u, u.bits, n->aux.v[i].val);
-	if (txn_scan(c->t, prefix, STR_NONE, used_mark, &u, e) < 0 ||
-	    txn_scan(c->t, key_prefix(c->a, "M", n->id, STR_NONE), STR_NONE, mac_mark, &u, e) < 0 ||
-	    txn_scan(c->t, key_prefix(c->a, "q", n->id, STR_NONE), STR_NONE, rest_mark, &u, e) < 0)
+	if (used_mark(&u, e) || mac_mark(&u, e) || rest_mark(&u, e))
 		return -1;
 	for (int resting = 0; resting < 2; resting++)
 		for (uint32_t i = 0; i < r->n; i++) {
@@ -184,29 +184,32 @@ static int pick_any(const struct range *r, uint32_t *ip, struct err *e)
 	               n->id.p);
 }
 
-struct over { struct command_env *c; struct strs keys; int looked; };
-
-static int over_one(void *ctx, struct str key, struct str val)
+/* Collects the keys whose rest is over among the first few. Returns how many it has looked at, or -1. */
+static int rested_find(const struct range *r, struct strs *keys, struct err *e)
 {
-	struct over *o = ctx;
+	struct command_env *c = r->c;
+	auto_scan s = scan_keys(c->t, key_prefix(c->a, "q", r->net->id, STR_NONE), e);
+	int looked = 0;
 
-	if (!rests(o->c, val))
-		strs_add(o->c->a, &o->keys, arena_str(o->c->a, key));
-	return ++o->looked == REST_STEP;
+	for (; looked < REST_STEP && scan_keys_next(&s); looked++)
+		if (!rests(c, s.val))
+			strs_add(c->a, keys, arena_str(c->a, s.key));
+	return s.rc ?: looked;
 }
 
 /* Those whose rest is over go, a few with each address that is given. */
 static int forget_rested(struct range *r, struct err *e)
 {
 	struct command_env *c = r->c;
-	struct over o = { .c = c };
+	struct strs keys = { 0 };
+	int looked = rested_find(r, &keys, e);
 
-	if (txn_scan(c->t, key_prefix(c->a, "q", r->net->id, STR_NONE), STR_NONE, over_one, &o, e) < 0)
+	if (looked < 0)
 		return -1;
-	for (size_t i = 0; i < o.keys.n; i++)
-		if (txn_del(c->t, o.keys.v[i], e))
+	for (size_t i = 0; i < keys.n; i++)
+		if (txn_del(c->t, keys.v[i], e))
 			return -1;
-	r->resting = o.looked > 0;
+	r->resting = looked > 0;
 	return 0;
 }
 

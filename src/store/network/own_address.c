@@ -122,8 +122,8 @@ int pool_take_next(struct command_env *c, const struct pool *p, struct str holde
 static int find_former(struct command_env *c, const struct pool *p, const struct container *ct,
                        struct str *ip, struct err *e)
 {
-	struct str identity = identity_of(c, ct), last;
-	auto_scan released = scan_all(c, last_holders(c, p), NULL, e);
+	struct str identity = identity_of(c, ct);
+	auto_scan released = scan_keys(c->t, last_holders(c, p), e);
 	struct service_copies copies;
 
 	*ip = STR("");
@@ -134,9 +134,9 @@ static int find_former(struct command_env *c, const struct pool *p, const struct
 			*ip = copies.v[i].own.ip;
 			return 0;
 		}
-	while (!ip->n && scan_next_raw(&released, &last))
-		if (str_eq(last, identity))
-			*ip = arena_str(c->a, str_drop(released.key, released.prefix.n));
+	while (!ip->n && scan_keys_next(&released))
+		if (str_eq(released.val, identity))
+			*ip = arena_str(c->a, released.name);
 	return released.rc;
 }
 

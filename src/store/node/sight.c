@@ -6,6 +6,7 @@
 #include "model/network/pool.h"
 #include "model/node/group.h"
 #include "model/object/object.h"
+#include "store/scan.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -139,20 +140,19 @@ static struct str part_of(struct str rest, int number)
 	return part;
 }
 
-static int network_note(void *sight, struct str key, struct str val)
+static void networks_note(struct sight *s)
 {
-	struct sight *s = sight;
+	auto_scan all = scan_keys(&s->t, STR(KEY_NETWORK "/"), NULL);
 
-	(void)val;
-	map_count_set(&s->networks, part_of(key, 2), is_own(s, part_of(key, 1)) ? OWN : FOREIGN);
-	return 0;
+	while (scan_keys_next(&all))
+		map_count_set(&s->networks, part_of(all.key, 2),
+		              is_own(s, part_of(all.key, 1)) ? OWN : FOREIGN);
 }
 
 static bool network_is_own(struct sight *s, struct str id)
 {
 	if (!s->networks.n)
-		txn_scan(&s->t, STR(KEY_NETWORK "/"), STR_NONE, network_note, s,
-		         &(struct err){ 0 });
+		networks_note(s);
 	return map_count(&s->networks, id) == OWN;
 }
 

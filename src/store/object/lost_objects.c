@@ -96,22 +96,17 @@ static void account_end(struct search *s)
 	s->at = (struct progress){ 0 };
 }
 
-static int visit(void *ctx, struct str key, struct str val)
+static void visit(struct search *s, struct str key, struct str val)
 {
-	struct search *s = ctx;
 	struct str account, rest, directory, name;
 	auto_arena scratch = ARENA_INIT;
 	struct object entry = { 0 };
 
-	if (s->reads++ >= READS_MAX) {
-		s->at.next_key = arena_str(s->c->a, key);
-		return 1;
-	}
 	if (!str_cut(str_drop(key, strlen(KEY_OBJECT "/")), '/', &account, &rest) ||
 	    str_is(account, EXPENDABLE_LOGIN) || !str_cut(rest, '/', &directory, &name) ||
 	    rec_decode(&scratch, val, object_fields, &entry, NULL) || !entry.blob.n ||
 	    !is_lost(s, &scratch, entry.blob))
-		return 0;
+		return;
 	if (!str_eq(account, s->at.account)) {
 		account_end(s);
 		s->at.account = arena_str(s->c->a, account);
@@ -120,7 +115,21 @@ static int visit(void *ctx, struct str key, struct str val)
 	s->at.bytes += entry.size;
 	if (s->at.names.n < NAMES_MAX && name.n <= OBJECT_NAME_MAX && str_is_utf8(name))
 		strs_add(s->c->a, &s->at.names, arena_str(s->c->a, name));
-	return 0;
+}
+
+/* Goes on where the last command has stopped. Returns 1 if there are more, 0, or -1. */
+static int visit_some(struct search *s, struct err *e)
+{
+	auto_scan all = scan_keys_from(s->c->t, STR(KEY_OBJECT "/"), s->at.next_key, e);
+
+	while (scan_keys_next(&all)) {
+		if (s->reads++ >= READS_MAX) {
+			s->at.next_key = arena_str(s->c->a, all.key);
+			return 1;
+		}
+		visit(s, all.key, all.val);
+	}
+	return all.rc;
 }
 
 int lost_objects_record(struct command_env *c, const struct node *n, struct err *e)
@@ -133,7 +142,7 @@ int lost_objects_record(struct command_env *c, const struct node *n, struct err 
 		return txn_del(c->t, key, e);
 	if (txn_get(c->t, c->a, key, progress_fields, &s.at, e) < 0)
 		return -1;
-	more = txn_scan(c->t, STR(KEY_OBJECT "/"), s.at.next_key, visit, &s, e);
+	more = visit_some(&s, e);
 	if (more == 0)
 		account_end(&s);
 	if (more < 0 || losses_record(c, &s.found, e))

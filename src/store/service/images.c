@@ -4,6 +4,7 @@
 #include "model/keys.h"
 #include "model/project/project.h"
 #include "model/service/service.h"
+#include "store/scan.h"
 #include "store/view_records.h"
 
 /* A subset of task_template_fields. */
@@ -42,13 +43,11 @@ static int add_template(struct scan *scan, const struct service *s, struct str h
 	return found < 0 ? -1 : 0;
 }
 
-static int add_service(void *ctx, struct str key, struct str val)
+static int add_service(struct scan *scan, struct str val)
 {
-	struct scan *scan = ctx;
 	auto_arena a = ARENA_INIT;
 	struct service s = { 0 };
 
-	(void)key;
 	if (rec_decode(&a, val, service_fields, &s, scan->e))
 		return -1;
 	if (s.removed)
@@ -57,13 +56,11 @@ static int add_service(void *ctx, struct str key, struct str val)
 	               ?: add_template(scan, &s, s.previous.template);
 }
 
-static int add_release(void *ctx, struct str key, struct str val)
+static int add_release(struct scan *scan, struct str val)
 {
-	struct scan *scan = ctx;
 	auto_arena a = ARENA_INIT;
 	struct release_record r = { 0 };
 
-	(void)key;
 	if (rec_decode(&a, val, release_needs_fields, &r, scan->e))
 		return -1;
 	for (size_t i = 0; i < r.images.n; i++)
@@ -77,10 +74,18 @@ int service_images_txn(struct txn *t, struct arena *a, struct str account, struc
                        struct err *e)
 {
 	struct scan scan = { .txn = t, .a = a, .out = out, .e = e };
+	auto_scan releases = scan_keys(t, key_prefix(a, KEY_RELEASE, account), e);
+	auto_scan services = scan_keys(t, key_prefix(a, KEY_SERVICE, account), e);
 
-	if (txn_scan(t, key_prefix(a, KEY_RELEASE, account), STR_NONE, add_release, &scan, e))
+	while (scan_keys_next(&releases))
+		if (add_release(&scan, releases.val))
+			return -1;
+	if (releases.rc)
 		return -1;
-	return txn_scan(t, key_prefix(a, KEY_SERVICE, account), STR_NONE, add_service, &scan, e);
+	while (scan_keys_next(&services))
+		if (add_service(&scan, services.val))
+			return -1;
+	return services.rc;
 }
 
 int service_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
@@ -90,7 +95,7 @@ int service_images_view(struct view_txn *t, struct arena *a, struct str account,
 	auto_records all = view_keys(t, key_prefix(a, KEY_SERVICE, account), e);
 
 	while (view_keys_next(&all))
-		if (add_service(&scan, all.key, all.val))
+		if (add_service(&scan, all.val))
 			return -1;
 	return all.failed ? -1 : 0;
 }
@@ -102,7 +107,7 @@ int release_images_view(struct view_txn *t, struct arena *a, struct str account,
 	auto_records all = view_keys(t, key_prefix(a, KEY_RELEASE, account), e);
 
 	while (view_keys_next(&all))
-		if (add_release(&scan, all.key, all.val))
+		if (add_release(&scan, all.val))
 			return -1;
 	return all.failed ? -1 : 0;
 }

@@ -211,7 +211,7 @@ static struct sharers sharers_of(struct command_env *c, const struct service_end
 			continue;
 		other.account = own->account;
 		all.holder = service_holder(c->a, &other);
-		strs_add(c->a, &all.ids, arena_str(c->a, str_drop(s.key, s.prefix.n)));
+		strs_add(c->a, &all.ids, arena_str(c->a, s.name));
 	}
 	return all;
 }

@@ -197,15 +197,15 @@ static int keep_newest(struct command_env *c, struct map *unused, struct err *e)
 
 static int keep_named(struct command_env *c, struct map *unused, struct err *e)
 {
-	auto_scan all = scan_all(c, key_prefix(c->a, KEY_TASK_TEMPLATE, c->account), NULL, e);
+	auto_scan all = scan_keys(c->t, key_prefix(c->a, KEY_TASK_TEMPLATE, c->account), e);
 
-	for (struct str val; unused->n && scan_next_raw(&all, &val);) {
+	while (unused->n && scan_keys_next(&all)) {
 		auto_arena a = ARENA_INIT;
 		struct task_template t = { 0 };
 		const struct secret_files *files = &t.container.secrets;
 
 		if (template_has_secrets(all.key) &&
-		    rec_decode(&a, val, task_template_fields, &t, e))
+		    rec_decode(&a, all.val, task_template_fields, &t, e))
 			return -1;
 		for (const struct secret_file *f = files->v; f < files->v + files->n; f++)
 			map_del(unused, secret_data_key(&a, c->account, f->id, f->revision));

@@ -13,27 +13,33 @@ struct users {
 	struct strs containers; /* ids */
 };
 
-static int note_user(void *ctx, struct str key, struct str val)
+static bool mounts_volume(const struct container *ct, struct str volume)
 {
-	struct users *all = ctx;
-	auto_arena a = ARENA_INIT;
-	struct container ct = { 0 };
-	struct task t = { 0 };
+	for (const struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++)
+		if (str_is(m->type, "volume") && str_eq(m->name, volume))
+			return true;
+	return false;
+}
 
-	if (rec_decode(&a, val, task_fields, &t, NULL) || (task_has_ended(&t) && !t.dormant) ||
-	    !t.container.n)
-		return 0;
-	key = key_make(&a, KEY_CONTAINER, t.account, t.container);
-	if (txn_get(all->c->t, &a, key, container_fields, &ct, NULL) != 1)
-		return 0;
-	if (!container_is_wanted(&ct) || str_eq(ct.node, all->except_node))
-		return 0;
-	for (const struct mount_point *m = ct.mounts.v; m < ct.mounts.v + ct.mounts.n; m++)
-		if (str_is(m->type, "volume") && str_eq(m->name, all->volume)) {
+/* Looks through the tasks with the prefix. */
+static int users_find(struct users *all, struct str prefix, struct err *e)
+{
+	auto_scan s = scan_readable(all->c, prefix, task_fields, e);
+	struct task t;
+
+	while (!(all->first_only && all->containers.n) && SCAN_NEXT(&s, &t)) {
+		struct container ct = { 0 };
+		struct str key;
+
+		if ((task_has_ended(&t) && !t.dormant) || !t.container.n)
+			continue;
+		key = key_make(&s.scratch, KEY_CONTAINER, t.account, t.container);
+		if (txn_get(all->c->t, &s.scratch, key, container_fields, &ct, NULL) == 1 &&
+		    container_is_wanted(&ct) && !str_eq(ct.node, all->except_node) &&
+		    mounts_volume(&ct, all->volume))
 			strs_add(all->c->a, &all->containers, arena_str(all->c->a, ct.id));
-			return all->first_only;
-		}
-	return 0;
+	}
+	return s.rc;
 }
 
 bool task_stays_behind(struct command_env *c, const struct container *ct, struct str volume)
@@ -48,8 +54,7 @@ bool task_stays_behind(struct command_env *c, const struct container *ct, struct
 		return false;
 	txn_get(c->t, &a, service_key(&a, ct->account, ct->task.service), service_fields, &s, NULL);
 	if (s.spec.max_per_node)
-		txn_scan(c->t, key_prefix(&a, KEY_TASK, s.account, s.id), STR_NONE, note_user,
-		         &elsewhere, NULL);
+		users_find(&elsewhere, key_prefix(&a, KEY_TASK, s.account, s.id), NULL);
 	return mode_is_global(s.spec.mode) || elsewhere.containers.n > 0;
 }
 
@@ -59,7 +64,7 @@ int tasks_forget_volume(struct command_env *c, struct str account, struct str vo
 	struct command_env owner = *c;
 
 	owner.account = account;
-	if (txn_scan(c->t, key_prefix(c->a, KEY_TASK, account), STR_NONE, note_user, &all, e) < 0)
+	if (users_find(&all, key_prefix(c->a, KEY_TASK, account), e))
 		return -1;
 	for (size_t i = 0; i < all.containers.n; i++) {
 		struct container ct = { 0 };

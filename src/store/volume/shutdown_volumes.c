@@ -39,20 +39,27 @@ static void warn(struct handover *h, const char *what, struct str why)
 
 /* --- moves --- */
 
-static int note_user(void *ctx, const struct container *ct, struct err *e)
+static void note_user(struct handover *h, const struct container *ct)
 {
-	struct handover *h = ctx;
 	/* A reservation may be older than the home, to which its task will go. */
 	bool will_come = ct->task.dormant && ct->status == STATUS_CREATED &&
 	                 !str_is(h->volume.driver, DRIVER_SHARED);
 
-	(void)e;
 	for (size_t i = 0; container_is_wanted(ct) && i < ct->mounts.n; i++)
 		if (str_eq(ct->mounts.v[i].name, h->volume.name)) {
 			h->has_users = true;
 			h->has_remote_users |= !str_eq(ct->node, h->volume.node) && !will_come;
 		}
-	return 0;
+}
+
+static int note_users(struct handover *h, struct err *e)
+{
+	auto_scan s = scan_containers(&h->c, h->volume.account, e);
+	struct container ct;
+
+	while (SCAN_NEXT(&s, &ct))
+		note_user(h, &ct);
+	return s.rc;
 }
 
 /* A volume moves if its owner has asked that it outlast its node, or if other nodes use it. */
@@ -96,7 +103,7 @@ static int begin_move(struct handover *h, struct err *e)
 	struct err why = { 0 };
 
 	h->record.move_decided = true;
-	if (containers_each(&h->c, h->volume.account, note_user, h, e))
+	if (note_users(h, e))
 		return -1;
 	if (!should_move(h))
 		return 0;
@@ -186,7 +193,7 @@ static int fail_over(struct handover *h, struct err *e)
 	abandon_move(h);
 	if (!volume_fails_over(&v->options) || !h->record.snapshot_stored)
 		return 0;
-	if (containers_each(&h->c, v->account, note_user, h, e))
+	if (note_users(h, e))
 		return -1;
 	if ((h->has_users || task_awaits_volume(&h->c, v->account, v->name)) &&
 	    command_nest(&h->c, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, &why))

@@ -2,6 +2,7 @@
 
 #include "codec/rec.h"
 #include "sched/limits.h"
+#include "store/scan.h"
 #include "unit/store/fixture.h"
 
 #include <errno.h>
@@ -9,17 +10,17 @@
 
 static struct fixture f;
 
-static int add_one(void *ctx, struct str key, struct str val)
-{
-	return holdings_add(ctx, key.p[0], val, &f.e);
-}
-
 static void check_against_records(struct txn *t, const struct limits *books)
 {
 	auto_holdings h = { 0 };
 
-	for (const char *const *prefix = (const char *[]){ "c/bob/", "i/bob/", "v/bob/", NULL }; *prefix; prefix++)
-		REQUIRE_OK(txn_scan(t, str_of(*prefix), STR_NONE, add_one, &h, &f.e), f.e);
+	for (const char *const *prefix = (const char *[]){ "c/bob/", "i/bob/", "v/bob/", NULL }; *prefix; prefix++) {
+		auto_scan s = scan_keys(t, str_of(*prefix), &f.e);
+
+		while (scan_keys_next(&s))
+			REQUIRE_OK(holdings_add(&h, s.key.p[0], s.val, &f.e), f.e);
+		REQUIRE_OK(s.rc, f.e);
+	}
 	CHECK_INT(books->containers, holdings_sum(&h).containers);
 	CHECK_INT(books->memory, holdings_sum(&h).memory);
 	CHECK_INT(books->disk, holdings_sum(&h).disk);

@@ -1,5 +1,6 @@
 #include "store/trial.h"
 
+#include "store/scan.h"
 #include "unit/store/fixture.h"
 
 static struct fixture f;
@@ -9,28 +10,31 @@ static struct str some_key(void)
 	return arena_printf(&f.a, "z%d/%d", (int)(test_rand() % 3), (int)(test_rand() % 12));
 }
 
-static int note(void *ctx, struct str key, struct str val)
+static void note(struct buf *b, struct str key, struct str val)
 {
-	buf_printf(ctx, "%.*s=%.*s ", STR_ARG(key), STR_ARG(val));
-	return 0;
+	buf_printf(b, "%.*s=%.*s ", STR_ARG(key), STR_ARG(val));
+}
+
+static void note_all(struct buf *b, struct record_scan scan)
+{
+	auto_scan s = scan;
+
+	while (scan_keys_next(&s))
+		note(b, s.key, s.val);
+	CHECK_OK(s.rc, f.e);
 }
 
 /* What each way of reading finds around `key`. */
 static struct str readings(struct txn *t, struct str key)
 {
-	struct command_env c = { .t = t, .a = &f.a };
 	struct str prefix = str_head(key, 3), val;
-	auto_scan s = scan_all(&c, prefix, NULL, &f.e);
 	auto_buf b = BUF_INIT(1 << 16);
 
 	if (txn_get_raw(t, key, &val, &f.e) == 1)
 		note(&b, key, val);
-	CHECK_OK(txn_scan(t, prefix, STR_NONE, note, &b, &f.e), f.e);
-	CHECK_OK(txn_scan(t, prefix, key, note, &b, &f.e), f.e);
-	CHECK_OK(txn_scan_down(t, prefix, key, note, &b, &f.e), f.e);
-	while (scan_next_raw(&s, &val))
-		note(&b, s.key, val);
-	CHECK_INT(s.rc, 0);
+	note_all(&b, scan_keys(t, prefix, &f.e));
+	note_all(&b, scan_keys_from(t, prefix, key, &f.e));
+	note_all(&b, scan_keys_below(t, prefix, key, &f.e));
 	return arena_str(&f.a, buf_as_str(&b));
 }
 

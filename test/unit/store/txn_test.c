@@ -1,6 +1,7 @@
 #include "store/txn.h"
 
 #include "store/db.h"
+#include "store/scan.h"
 #include "unit/test.h"
 
 #include <errno.h>
@@ -230,11 +231,16 @@ TEST(limits)
 	free(big);
 }
 
-static int count(void *ctx, struct str key, struct str val)
+/* Joins the names that the scan finds. */
+static struct str names_of(struct arena *a, struct record_scan scan)
 {
-	(void)key;
-	(void)val;
-	return ++*(int *)ctx == 2;
+	auto_scan s = scan;
+	struct strs names = { 0 };
+
+	while (scan_keys_next(&s))
+		strs_add(a, &names, s.name);
+	CHECK_OK(s.rc, e);
+	return strs_join(a, &names, ' ');
 }
 
 TEST(scans_stay_in_their_prefix)
@@ -242,7 +248,6 @@ TEST(scans_stay_in_their_prefix)
 	struct strs keys;
 	struct arena a = ARENA_INIT;
 	struct txn t;
-	int n = 0;
 
 	begin(&t);
 	REQUIRE_OK(txn_put_raw(&t, STR("c/a/1"), STR(""), &e), e);
@@ -256,8 +261,12 @@ TEST(scans_stay_in_their_prefix)
 	CHECK_INT(keys.n, 4);
 	REQUIRE_OK(txn_keys(&t, &a, STR("zz"), 100, &keys, &e), e);
 	CHECK_INT(keys.n, 0);
-	CHECK_INT(txn_scan(&t, STR("c/"), STR("c/a/2"), count, &n, &e), 1);
-	CHECK_INT(n, 2);
+	CHECK(str_is(names_of(&a, scan_keys_from(&t, STR("c/"), STR("c/a/2"), &e)), "a/2 a/3 ab/1"));
+	CHECK(str_is(names_of(&a, scan_keys_below(&t, STR("c/"), STR("c/a/3"), &e)), "a/2 a/1"));
+	CHECK(str_is(names_of(&a, scan_keys_below(&t, STR("d/"), STR("d/~"), &e)), "1"));
+	REQUIRE_OK(txn_commit(&t, 1, 1, &e), e);
+	REQUIRE_OK(txn_begin(&t, &db, &e), e);
+	CHECK(str_is(names_of(&a, scan_keys_from(&t, STR(""), STR("d/"), &e)), "d/1")); /* not the node's own keys */
 	txn_abort(&t);
 	arena_release(&a);
 }

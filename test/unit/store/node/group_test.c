@@ -6,6 +6,7 @@
 #include "model/node/disk_holding.h"
 #include "model/node/node_kind.h"
 #include "store/node/sight.h"
+#include "store/scan.h"
 
 #include "model/command_list.h" /* for the payloads */
 #undef DECLARE
@@ -48,29 +49,23 @@ static void begin(void)
 	regroup_at_once(CMD_ACCOUNT_GROUP, "alice", "red");
 }
 
-struct search {
-	struct sight sight;
-	int found;
-};
-
-static int mark_count(void *ctx, struct str key, struct str val)
-{
-	struct search *s = ctx;
-	struct str seen = sight_record(&s->sight, &f.a, key, val);
-
-	s->found += seen.p && (str_contains(key, MARK) || str_contains(seen, MARK));
-	return 0;
-}
-
 static int marks_seen_by(const char *node)
 {
-	struct search s = { 0 };
+	struct sight sight = { 0 };
+	int found = 0;
 
-	REQUIRE_OK(sight_open(&s.sight, &f.db, str_of(node), &f.e), f.e);
-	for (const struct key_kind *k = key_kinds; k->prefix; k++)
-		txn_scan(&s.sight.t, str_of(k->prefix), STR_NONE, mark_count, &s, &f.e);
-	sight_close(&s.sight);
-	return s.found;
+	REQUIRE_OK(sight_open(&sight, &f.db, str_of(node), &f.e), f.e);
+	for (const struct key_kind *k = key_kinds; k->prefix; k++) {
+		auto_scan s = scan_keys(&sight.t, str_of(k->prefix), &f.e);
+
+		while (scan_keys_next(&s)) {
+			struct str seen = sight_record(&sight, &f.a, s.key, s.val);
+
+			found += seen.p && (str_contains(s.key, MARK) || str_contains(seen, MARK));
+		}
+	}
+	sight_close(&sight);
+	return found;
 }
 
 TEST(every_kind_of_key_says_which_workers_get_it)
