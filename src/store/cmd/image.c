@@ -285,36 +285,31 @@ static struct kept *kept_of(struct family *f, struct str id)
 	return k;
 }
 
-static int ref_one(void *ctx, struct str key, struct str val)
+static int refs_load(struct family *f, struct err *e)
 {
-	struct family *f = ctx;
-	struct image_tag t = { 0 };
-	auto_arena a = ARENA_INIT;
-	struct kept *k;
-	struct ref *r;
+	auto_scan s = scan_readable(f->c, key_prefix(f->c->a, "t", f->c->account, STR_NONE), image_tag_fields, e);
+	struct image_tag t;
 
-	(void)key;
-	if (rec_decode(&a, val, image_tag_fields, &t, NULL))
-		return 0;
-	k = kept_of(f, t.image_id);
-	r = arena_new(f->c->a, struct ref);
-	r->name = arena_str(f->c->a, t.ref);
-	*k->last = r;
-	k->last = &r->next;
-	return 0;
+	while (SCAN_NEXT(&s, &t)) {
+		struct kept *k = kept_of(f, t.image_id);
+		struct ref *r = arena_new(f->c->a, struct ref);
+
+		r->name = arena_str(f->c->a, t.ref);
+		*k->last = r;
+		k->last = &r->next;
+	}
+	return s.rc;
 }
 
-static int image_one(void *ctx, struct str key, struct str val)
+static void image_one(struct family *f, struct str val)
 {
-	struct family *f = ctx;
 	struct image_step im = { 0 };
 	struct image platform = { 0 };
 	auto_arena a = ARENA_INIT;
 	struct kept *k;
 
-	(void)key;
 	if (rec_decode(&a, val, image_step_fields, &im, NULL) || rec_decode(&a, val, image_platform_fields, &platform, NULL))
-		return 0;
+		return;
 	k = kept_of(f, im.id);
 	k->there = true;
 	k->parent = arena_str(f->c->a, im.parent);
@@ -328,7 +323,15 @@ static int image_one(void *ctx, struct str key, struct str val)
 		strs_add(f->c->a, &k->alternates, arena_str(f->c->a, platform.alternates.v[i]));
 		kept_of(f, platform.alternates.v[i])->alternate_of++;
 	}
-	return 0;
+}
+
+static int images_load(struct family *f, struct err *e)
+{
+	auto_scan s = scan_keys(f->c->t, key_prefix(f->c->a, "i", f->c->account, STR_NONE), e);
+
+	while (scan_keys_next(&s))
+		image_one(f, s.val);
+	return s.rc;
 }
 
 static void used_by(struct family *f, struct str id, const struct container *ct)
@@ -341,16 +344,20 @@ static void used_by(struct family *f, struct str id, const struct container *ct)
 	k->user_runs = container_is_running(ct);
 }
 
-static int container_one(void *ctx, const struct container *ct, struct err *e)
+static int users_load(struct family *f, struct err *e)
 {
-	(void)e;
-	used_by(ctx, ct->image_id, ct);
-	if (ct->named_image.n)
-		used_by(ctx, ct->named_image, ct);
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (ct->mounts.v[i].image_id.n)
-			used_by(ctx, ct->mounts.v[i].image_id, ct);
-	return 0;
+	auto_scan s = scan_containers(f->c, f->c->account, e);
+	struct container ct;
+
+	while (SCAN_NEXT(&s, &ct)) {
+		used_by(f, ct.image_id, &ct);
+		if (ct.named_image.n)
+			used_by(f, ct.named_image, &ct);
+		for (size_t i = 0; i < ct.mounts.n; i++)
+			if (ct.mounts.v[i].image_id.n)
+				used_by(f, ct.mounts.v[i].image_id, &ct);
+	}
+	return s.rc;
 }
 
 static int family_load(struct family *f, struct err *e)
@@ -362,10 +369,7 @@ static int family_load(struct family *f, struct err *e)
 		return -1;
 	for (size_t i = 0; i < needed.n; i++)
 		kept_of(f, needed.v[i].key)->service = needed.v[i].val;
-	if (txn_scan(c->t, key_prefix(c->a, "t", c->account, STR_NONE), STR_NONE, ref_one, f, e) < 0 ||
-	    txn_scan(c->t, key_prefix(c->a, "i", c->account, STR_NONE), STR_NONE, image_one, f, e) < 0)
-		return -1;
-	return containers_each(c, c->account, container_one, f, e);
+	return refs_load(f, e) || images_load(f, e) || users_load(f, e) ? -1 : 0;
 }
 
 static bool is_needed(const struct kept *k)
