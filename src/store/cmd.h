@@ -128,10 +128,6 @@ int volumes_event(struct command_env *c, const struct container *ct, const char 
 int volume_drop(struct command_env *c, struct str account, struct str name, struct err *e);
 int volume_discard(struct command_env *c, struct str account, struct str name, struct err *e);
 
-/* For the rare commands that must look at each container of an account: what container_held_fields has of it, which lives until `fn` returns.
- * That must not write; when it returns -1 with `e`, so does this. */
-typedef int (*container_fn)(void *ctx, const struct container *ct, struct err *e);
-int containers_each(struct command_env *c, struct str account, container_fn fn, void *ctx, struct err *e);
 /* For the rare commands that must look at each container of an account: a scan_all() of what container_held_fields has of them. */
 struct record_scan scan_containers(struct command_env *c, struct str account, struct err *e);
 struct containers { struct container *v; size_t n; };

@@ -193,21 +193,3 @@ int trial_seek(struct trial *t, struct str key, enum trial_way way, struct pair 
 		key = change->key;
 	}
 }
-
-int trial_scan(struct trial *t, struct str prefix, struct str from, enum trial_way way,
-               txn_scan_fn fn, void *ctx, struct err *e)
-{
-	struct pair at = { .key = from };
-
-	for (;; way = onward(way)) {
-		int rc = trial_seek(t, at.key, way, &at, e);
-
-		if (rc <= 0)
-			return rc;
-		if (!str_starts(at.key, prefix))
-			return 0;
-		rc = lmdb_own_key(at.key) ? 0 : fn(ctx, at.key, at.val);
-		if (rc)
-			return rc;
-	}
-}

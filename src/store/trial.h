@@ -30,7 +30,7 @@ int trial_rewind(struct trial *t, struct err *e);
 /* How many records it has read and written, as a measure of its cost. */
 int64_t trial_work(const struct trial *t);
 
-/* --- for the transaction (txn.c, record.c); values last until it is rewound --- */
+/* --- for the transaction (txn.c, scan.c); values last until it is rewound --- */
 
 int trial_get(struct trial *t, struct str key, struct str *val, struct err *e); /* 1, 0, -1 */
 void trial_put(struct trial *t, struct str key, struct str val); /* STR_NONE deletes */
@@ -40,9 +40,5 @@ enum trial_way { TRIAL_FROM, TRIAL_ABOVE, TRIAL_BELOW };
 /* Finds the nearest record that is not below `key`, or above it, or below it. 1, 0, -1. */
 int trial_seek(struct trial *t, struct str key, enum trial_way way, struct pair *out,
                struct err *e);
-
-/* As txn_scan(), from where trial_seek() leads. */
-int trial_scan(struct trial *t, struct str prefix, struct str from, enum trial_way way,
-               txn_scan_fn fn, void *ctx, struct err *e);
 
 #endif

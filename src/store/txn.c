@@ -267,50 +267,6 @@ bool txn_has(struct txn *t, struct str key)
 	return txn_get_raw(t, key, &val, NULL) == 1;
 }
 
-/* From where `k` is, which `rc` says, one `step` at a time. */
-static int scan_from(MDB_cursor *c, int rc, MDB_val k, MDB_val v, MDB_cursor_op step, struct str prefix, txn_scan_fn fn, void *ctx,
-                     struct err *e)
-{
-	int got = 0;
-
-	for (; rc == 0 && got == 0 && str_starts(lmdb_str(k), prefix); rc = mdb_cursor_get(c, &k, &v, step))
-		if (!lmdb_own_key(lmdb_str(k)))
-			got = fn(ctx, lmdb_str(k), lmdb_str(v));
-	mdb_cursor_close(c);
-	return rc && rc != MDB_NOTFOUND ? lmdb_err(e, rc, "scan") : got;
-}
-
-int txn_scan(struct txn *t, struct str prefix, struct str from, txn_scan_fn fn, void *ctx, struct err *e)
-{
-	MDB_val k = lmdb_val(from.p ? from : prefix), v;
-	MDB_cursor *c;
-	int rc;
-
-	if (t->trial)
-		return trial_scan(t->trial, prefix, lmdb_str(k), TRIAL_FROM, fn, ctx, e);
-	rc = mdb_cursor_open(t->mdb, t->db->dbi, &c);
-	if (rc)
-		return lmdb_err(e, rc, "scan");
-	rc = mdb_cursor_get(c, &k, &v, k.mv_size ? MDB_SET_RANGE : MDB_FIRST);
-	return scan_from(c, rc, k, v, MDB_NEXT, prefix, fn, ctx, e);
-}
-
-int txn_scan_down(struct txn *t, struct str prefix, struct str below, txn_scan_fn fn, void *ctx, struct err *e)
-{
-	MDB_val k = lmdb_val(below), v;
-	MDB_cursor *c;
-	int rc;
-
-	if (t->trial)
-		return trial_scan(t->trial, prefix, below, TRIAL_BELOW, fn, ctx, e);
-	rc = mdb_cursor_open(t->mdb, t->db->dbi, &c);
-	if (rc)
-		return lmdb_err(e, rc, "scan");
-	rc = mdb_cursor_get(c, &k, &v, MDB_SET_RANGE);
-	rc = mdb_cursor_get(c, &k, &v, rc == MDB_NOTFOUND ? MDB_LAST : MDB_PREV);
-	return scan_from(c, rc, k, v, MDB_PREV, prefix, fn, ctx, e);
-}
-
 int txn_keys(struct txn *t, struct arena *a, struct str prefix, size_t max, struct strs *out, struct err *e)
 {
 	auto_scan s = scan_keys(t, prefix, e);

@@ -57,13 +57,7 @@ int txn_put(struct txn *t, struct str key, const struct field *f, const void *in
 int txn_put_raw(struct txn *t, struct str key, struct str val, struct err *e);
 int txn_del(struct txn *t, struct str key, struct err *e);   /* an absent key is fine and writes nothing */
 
-/* Keys with a prefix, in order. `from` (STR_NONE: the prefix) is where to begin. Ends when `fn` returns non-zero,
- * which is returned; -1 with `e` on error. `fn` must not write; collect first. */
-typedef int (*txn_scan_fn)(void *ctx, struct str key, struct str val);
-int txn_scan(struct txn *t, struct str prefix, struct str from, txn_scan_fn fn, void *ctx, struct err *e);
-/* The same downwards: keys with the prefix that are less than `below`. */
-int txn_scan_down(struct txn *t, struct str prefix, struct str below, txn_scan_fn fn, void *ctx, struct err *e);
-/* Copies of all keys with the prefix, at most `max`: what to walk when the walk writes. */
+/* Copies of all keys with the prefix, at most `max`: what to walk when the walk writes. Other walks are in store/scan.h. */
 int txn_keys(struct txn *t, struct arena *a, struct str prefix, size_t max, struct strs *out, struct err *e);
 int txn_del_all(struct txn *t, struct str prefix, struct err *e); /* every key with the prefix */
 

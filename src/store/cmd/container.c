@@ -51,37 +51,9 @@ int container_save(struct command_env *c, struct container *ct, struct err *e)
 	return txn_put_raw(c->t, work, val, e);
 }
 
-struct visit {
-	container_fn fn;
-	void        *ctx;
-	struct arena a;                               /* of one container after the other */
-	struct err  *e;
-	bool         failed;
-};
-
-static int visit_one(void *ctx, struct str key, struct str val)
-{
-	struct visit *v = ctx;
-	struct container ct = { 0 };
-
-	(void)key;
-	v->failed = rec_decode(&v->a, val, container_held_fields, &ct, v->e) || v->fn(v->ctx, &ct, v->e);
-	arena_reset(&v->a, TXN_VALUE_MAX);
-	return v->failed;
-}
-
 struct record_scan scan_containers(struct command_env *c, struct str account, struct err *e)
 {
 	return scan_all(c, key_prefix(c->a, "c", account, STR_NONE), container_held_fields, e);
-}
-
-int containers_each(struct command_env *c, struct str account, container_fn fn, void *ctx, struct err *e)
-{
-	struct visit v = { .fn = fn, .ctx = ctx, .e = e };
-	int rc = txn_scan(c->t, key_prefix(c->a, "c", account, STR_NONE), STR_NONE, visit_one, &v, e);
-
-	arena_release(&v.a);
-	return rc < 0 || v.failed ? -1 : 0;
 }
 
 /* --- sizes --- */
