@@ -379,14 +379,16 @@ int admin_dump(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	auto_buf b = BUF_INIT(1 << 30);
-	struct view_scan s;
-	struct str key, val;
 
-	if (api_view(r, &t, e) || view_scan(&t, &s, req_query(r, "prefix"), e))
+	if (api_view(r, &t, e))
 		return -1;
-	while (view_next(&s, &key, &val))
-		dump_record(&b, key, val);
-	view_scan_end(&s);
+	auto_records s = view_keys(&t, req_query(r, "prefix"), e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s))
+		dump_record(&b, s.key, s.val);
+	view_records_end(&s);
 	view_end(&t);
 	if (!buf_ok(&b))                              /* half of it would look like all */
 		return err_set(e, E2BIG, "the state is longer than %zu bytes as text; ask for a part of it by a prefix", b.max);

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "codec/json_format.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #define REPLY_MAX  (64 << 20)
 #define EVENTS_MAX 1000
@@ -47,25 +48,24 @@ int admin_events(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct buf *b = reply_buf(r, REPLY_MAX);
 	bool hide_probes = req_query_bool(r, "hide-probes");
-	struct str key, record;
-	struct view_scan s;
 	int rc = 0;
 
-	if (api_view(r, &t, e) ||
-	    view_scan_from(&t, &s, STR(KEY_EVENT "/"), STR(KEY_EVENT "/~"), e))
+	if (api_view(r, &t, e))
 		return -1;
-	s.down = true;
-	for (int n = 0; rc == 0 && n < EVENTS_MAX && view_next(&s, &key, &record);) {
-		auto_arena a = ARENA_INIT;
+	auto_records s = view_keys_down(&t, STR(KEY_EVENT "/"), STR(KEY_EVENT "/~"), e);
+
+	if (s.failed)
+		return -1;
+	for (int n = 0; rc == 0 && n < EVENTS_MAX && view_keys_next(&s);) {
 		struct event ev = { 0 };
 
-		rc = rec_decode(&a, record, event_fields, &ev, e);
+		rc = rec_decode(&s.a, s.val, event_fields, &ev, e);
 		if (rc || (hide_probes && ev.probe))
 			continue;
 		event_write(json_array_next(b), ev);
 		n++;
 	}
-	view_scan_end(&s);
+	view_records_end(&s);
 	view_end(&t);
 	return rc ? -1 : reply_json(r, 200, json_array_end(b), e);
 }

@@ -10,6 +10,7 @@
 #include "codec/rec.h"
 #include "model/project/operation.h"
 #include "os/fd.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <semaphore.h>
@@ -203,22 +204,20 @@ int reply_json(struct req *r, int status, struct buf *b, struct err *e)
 
 int event_since(struct view_txn *t, struct arena *a, int64_t revision, struct str id, const char *action, struct event *ev, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records s = view_keys_from(t, STR("e/"), arena_printf(a, "e/%020lld/", (long long)revision), e);
 	int found = 0;
 
-	if (view_scan_from(t, &s, STR("e/"), arena_printf(a, "e/%020lld/", (long long)revision), e))
+	if (s.failed)
 		return -1;
-	while (!found && view_next(&s, &key, &val)) {
+	while (!found && view_keys_next(&s)) {
 		struct event one = { 0 };
 		struct err ignored;
 
-		if (rec_decode(a, val, event_fields, &one, &ignored) == 0 && str_eq(one.id, id) && str_is(one.action, action)) {
+		if (rec_decode(a, s.val, event_fields, &one, &ignored) == 0 && str_eq(one.id, id) && str_is(one.action, action)) {
 			rec_copy(a, event_fields, ev, &one);
 			found = 1;
 		}
 	}
-	view_scan_end(&s);
 	return found;
 }
 

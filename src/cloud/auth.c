@@ -10,6 +10,7 @@
 #include "cloud/rbac.h"
 #include "codec/crypto/httpsig.h"
 #include "model/keys.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -47,18 +48,18 @@ const struct account_key *cloud_key_find(const struct account_keys *keys, struct
 /* Whose is this key? Clients that know only the key (triton setup) ask without a login. */
 static int login_of_key(struct req *r, struct view_txn *t, struct str md5, struct str *login, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	struct str prefix;
+	struct pair first;
+	int found;
 
 	*login = STR_NONE;
 	if (md5.n != 47)
 		return 0;
-	if (view_scan(t, &s, key_prefix(&r->arena, "K", md5, STR_NONE), e))
-		return -1;
-	if (view_next(&s, &key, &val))
-		*login = arena_str(&r->arena, str_drop(key, (size_t)str_rfind(key, '/') + 1));
-	view_scan_end(&s);
-	return 0;
+	prefix = key_prefix(&r->arena, "K", md5, STR_NONE);
+	found = view_first(t, prefix, prefix, &first, e);
+	if (found == 1)
+		*login = arena_str(&r->arena, str_drop(first.key, (size_t)str_rfind(first.key, '/') + 1));
+	return found < 0 ? -1 : 0;
 }
 
 /* The key that the request names: 1 found, 0 not. */

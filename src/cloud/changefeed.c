@@ -9,6 +9,7 @@
 #include "http/websocket.h"
 #include "os/fd.h"
 #include "store/event.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -138,20 +139,19 @@ static int event_publish(struct feed *f, struct view_txn *t, struct str record, 
 static int events_read(struct feed *f, struct err *e)
 {
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, val;
 	int rc = 0;
 
-	if (api_view(f->r, &t, e) || api_reauthenticate(f->r, &t, e) ||
-	    view_scan_from(&t, &s, STR(KEY_EVENT "/"), buf_as_str(&f->next), e))
+	if (api_view(f->r, &t, e) || api_reauthenticate(f->r, &t, e))
 		return -1;
-	while (rc == 0 && f->wanted.resource.n && f->out.n < BATCH_BYTES &&
-	       view_next(&s, &key, &val)) {
-		rc = event_publish(f, &t, val, e);
+	auto_records s = view_keys_from(&t, STR(KEY_EVENT "/"), buf_as_str(&f->next), e);
+
+	if (s.failed)
+		return -1;
+	while (rc == 0 && f->wanted.resource.n && f->out.n < BATCH_BYTES && view_keys_next(&s)) {
+		rc = event_publish(f, &t, s.val, e);
 		f->next.n = 0;
-		buf_printf(&f->next, "%.*s+", STR_ARG(key));
+		buf_printf(&f->next, "%.*s+", STR_ARG(s.key));
 	}
-	view_scan_end(&s);
 	return rc;
 }
 

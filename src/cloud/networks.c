@@ -4,6 +4,7 @@
 
 #include "base/ip.h"
 #include "codec/json.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -244,27 +245,29 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str prefix = key_prefix(a, KEY_ADDRESS, n->id), key, holder;
-	struct view_scan s;
+	struct str prefix = key_prefix(a, KEY_ADDRESS, n->id), holder;
 
 	ARENA_APPEND(a, all,
 	             (struct ip_view){ .ip = n->gateway, .reserved = true, .managed = true });
 	for (size_t i = 0; i < n->aux.n; i++)
 		ARENA_APPEND(a, all, (struct ip_view){ .ip = n->aux.v[i].val, .reserved = true });
-	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
+	if (api_view(r, &t, e))
 		return -1;
-	while (view_next(&s, &key, &holder)) {
-		struct ip_view v = { .ip = arena_str(a, str_drop(key, prefix.n)) };
+	auto_records s = view_keys(&t, prefix, e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s)) {
+		struct ip_view v = { .ip = arena_str(a, s.name) };
 
 		v.reserved = strs_has(&n->reserved, v.ip);
-		v.managed = !str_is_hex(holder, 64); /* a node's own */
+		v.managed = !str_is_hex(s.val, 64); /* a node's own */
 		if (!v.managed) {
 			v.owner_uuid = cloud_caller(r)->id;
-			v.belongs_to_uuid = uuid_of_id(a, holder);
+			v.belongs_to_uuid = uuid_of_id(a, s.val);
 		}
 		ARENA_APPEND(a, all, v);
 	}
-	view_scan_end(&s);
 	for (size_t i = 0; i < n->reserved.n; i++)
 		if (!view_get_raw(&t, a, key_make(a, KEY_ADDRESS, n->id, n->reserved.v[i]), &holder,
 		                  e))
@@ -279,20 +282,22 @@ static int pool_ips_read(struct req *r, const struct pool *p, struct ip_views *a
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str prefix = key_prefix(a, KEY_ADDRESS, p->id), key, holder, account;
-	struct view_scan s;
+	struct str prefix = key_prefix(a, KEY_ADDRESS, p->id), account;
 
-	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
+	if (api_view(r, &t, e))
 		return -1;
-	while (view_next(&s, &key, &holder))
-		if (view_get_raw(&t, a, key_make(a, KEY_CONTAINER_OWNER, holder), &account, e) ==
+	auto_records s = view_keys(&t, prefix, e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s))
+		if (view_get_raw(&t, a, key_make(a, KEY_CONTAINER_OWNER, s.val), &account, e) ==
 		            1 &&
 		    str_eq(account, who(r)->login))
 			ARENA_APPEND(a, all,
-			             (struct ip_view){ .ip = arena_str(a, str_drop(key, prefix.n)),
+			             (struct ip_view){ .ip = arena_str(a, s.name),
 			                               .owner_uuid = cloud_caller(r)->id,
-			                               .belongs_to_uuid = uuid_of_id(a, holder) });
-	view_scan_end(&s);
+			                               .belongs_to_uuid = uuid_of_id(a, s.val) });
 	if (all->n)
 		qsort(all->v, all->n, sizeof *all->v, by_address);
 	return 0;

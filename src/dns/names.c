@@ -234,24 +234,19 @@ static int index_deployed(struct index *x, struct ask *k, struct err *e)
 
 static int index_build(struct index *x, struct ask *k, struct err *e)
 {
-	struct str prefix = key_prefix(k->a, "c", k->account, STR_NONE), key, val;
+	struct str prefix = key_prefix(k->a, "c", k->account, STR_NONE);
 	int64_t took = clock_cpu_ms();                /* of work: on a busy machine the smallest index waits for a processor, and would be old */
-	struct view_scan s;
 
-	if (index_deployed(x, k, e) || index_endpoints(x, k, e) || view_scan(k->t, &s, prefix, e))
+	if (index_deployed(x, k, e) || index_endpoints(x, k, e))
 		return -1;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
+	auto_records s = view_records(k->t, prefix, container_cns_fields, e);
+	struct container c;
 
-		if (rec_decode(&a, val, container_cns_fields, &c, e)) {
-			view_scan_end(&s);
-			return -1;
-		}
+	while (RECORDS_NEXT(&s, &c))
 		if (container_is_running(&c))
-			index_container(x, &a, &c);
-	}
-	view_scan_end(&s);
+			index_container(x, &s.a, &c);
+	if (s.failed)
+		return -1;
 	took = clock_cpu_ms() - took;
 	x->until_ms = took < INDEX_QUICK_MS ? 0 : clock_mono_ms() + INDEX_SHARE * took;
 	return 0;
@@ -290,20 +285,21 @@ static const struct field happened_fields[] = {       /* of event_fields */
 static bool is_current(struct ask *k, const struct index *x, int64_t now)
 {
 	bool same = x->revision <= now && now - x->revision <= EVENTS_BACK && view_has_events_since(k->t, x->revision);
-	struct str key, val;
-	struct view_scan s;
 	struct err ignored;
 
-	if (!same || view_scan_from(k->t, &s, STR("e/"), arena_printf(k->a, "e/%020lld/", (long long)x->revision + 1), &ignored))
+	if (!same)
 		return false;
-	while (same && view_next(&s, &key, &val)) {
+	auto_records s = view_keys_from(k->t, STR("e/"), arena_printf(k->a, "e/%020lld/", (long long)x->revision + 1), &ignored);
+
+	if (s.failed)
+		return false;
+	while (same && view_keys_next(&s)) {
 		struct happened h = { 0 };
 
-		same = rec_decode(k->a, val, happened_fields, &h, &ignored) == 0 &&
+		same = rec_decode(k->a, s.val, happened_fields, &h, &ignored) == 0 &&
 		       (!str_eq(h.account, k->account) || str_starts(h.action, STR("exec_")) ||
 			(!str_is(h.type, "container") && !str_is(h.type, "network") && !str_is(h.type, "service")));
 	}
-	view_scan_end(&s);
 	return same;
 }
 
@@ -413,20 +409,16 @@ static int by_name(struct ask *k, struct str name, struct err *e)
 
 static int by_short_id(struct ask *k, struct str name, struct err *e)
 {
-	struct str prefix, key, val;
-	struct view_scan s;
+	struct str prefix;
+	struct pair first;
+	int found;
 
 	if (name.n < SHORT_ID || name.n > 64 || !str_is_hex(name, name.n))
 		return 0;
 	prefix = arena_printf(k->a, "%.*s%.*s", STR_ARG(key_prefix(k->a, "c", k->account, STR_NONE)), STR_ARG(name));
-	if (view_scan(k->t, &s, prefix, e))
-		return -1;
-	if (view_next(&s, &key, &val))
-		key = arena_str(k->a, key);
-	else
-		key = STR_NONE;
-	view_scan_end(&s);
-	return key.n > 64 ? by_id(k, str_drop(key, key.n - 64), e) : 0;
+	if ((found = view_first(k->t, prefix, prefix, &first, e)) <= 0)
+		return found;
+	return first.key.n > 64 ? by_id(k, arena_str(k->a, str_drop(first.key, first.key.n - 64)), e) : 0;
 }
 
 /* Container names may have capital letters, DNS has none: the name as asked for first, which is how most are written. */
@@ -751,12 +743,16 @@ enum resolver_answer dns_names_lookup(void *ctx, struct arena *a, struct str net
 int dns_names_clients(struct dns_names *n, struct arena *a, struct str node, struct dns_clients *out, struct err *e)
 {
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, id, account;
+	struct str account;
 
-	if (view_begin(n->view, &t, e) || view_scan(&t, &s, key_prefix(a, "u", node, STR_NONE), e))
+	if (view_begin(n->view, &t, e))
 		return -1;
-	while (view_next(&s, &key, &id)) {
+	auto_records s = view_keys(&t, key_prefix(a, "u", node, STR_NONE), e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s)) {
+		struct str id = s.val;
 		auto_arena work = ARENA_INIT;
 		struct container c = { 0 };
 
@@ -768,7 +764,6 @@ int dns_names_clients(struct dns_names *n, struct arena *a, struct str node, str
 		out->v[out->n] = upstreams_of(&c);
 		out->v[out->n++].container = arena_str(a, id);
 	}
-	view_scan_end(&s);
 	return 0;
 }
 

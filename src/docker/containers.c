@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "docker/builder/holds.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -75,20 +76,21 @@ int container_inspect(struct req *r, struct err *e)
 	struct render_env env = render_env_of(r);
 	struct container c = { 0 };
 	struct nodes_seen nodes = { 0 };
-	struct view_scan s;
-	struct str key, val;
 
-	if (api_view(r, &t, e) || container_find(r, &t, req_var(r, "id"), &c, e) ||
-	    view_scan(&t, &s, key_prefix(&r->arena, "x", who(r)->login, STR_NONE), e))
+	if (api_view(r, &t, e) || container_find(r, &t, req_var(r, "id"), &c, e))
 		return -1;
-	while (view_next(&s, &key, &val)) {
+	auto_records s = view_keys(&t, key_prefix(&r->arena, "x", who(r)->login, STR_NONE), e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s)) {
 		struct exec x = { 0 };
 		struct err ignored;
 
-		if (rec_decode(&r->arena, val, exec_fields, &x, &ignored) == 0 && str_eq(x.container, c.id) && !x.exited)
+		if (rec_decode(&r->arena, s.val, exec_fields, &x, &ignored) == 0 && str_eq(x.container, c.id) && !x.exited)
 			strs_add(&r->arena, &env.exec_ids, arena_str(&r->arena, x.id));
 	}
-	view_scan_end(&s);
+	view_records_end(&s);
 	env.node = node_addressed(r, node_seen(r, &t, &nodes, c.node));
 	env.served = served_volumes(r, &t, &c);
 	env.names_in_aliases = api_before(r, 45);

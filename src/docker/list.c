@@ -12,6 +12,7 @@
 #include "image/reference.h"
 #include "docker/compose_events.h"
 #include "model/volume/node_volume.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -262,16 +263,18 @@ static int newest_first(const void *x, const void *y)
  * transaction. */
 static int rows_of(struct req *r, struct view_txn *t, bool copy, struct rows *out, struct err *e)
 {
-	struct str prefix = key_prefix(&r->arena, "c", who(r)->login, STR_NONE), key, val;
+	struct str prefix = key_prefix(&r->arena, "c", who(r)->login, STR_NONE);
 	size_t room = view_count(t, prefix);
 	struct container c = { 0 };
-	struct view_scan s;
+	auto_records s = view_keys(t, prefix, e);
 	int rc = 0;
 
 	out->v = arena_new_n(&r->arena, struct row, room);
-	if (view_scan(t, &s, prefix, e))
+	if (s.failed)
 		return -1;
-	while (rc == 0 && out->n < room && view_next(&s, &key, &val)) {
+	while (rc == 0 && out->n < room && view_keys_next(&s)) {
+		struct str key = s.key, val = s.val;
+
 		rc = budget_check(e) ? -1 : rec_decode_one(&r->arena, val, container_age_fields, &c, e);
 		if (copy) {
 			key = arena_str(&r->arena, key);
@@ -279,7 +282,6 @@ static int rows_of(struct req *r, struct view_txn *t, bool copy, struct rows *ou
 		}
 		out->v[out->n++] = (struct row){ .created_ns = c.created.ns, .id = str_drop(key, prefix.n), .record = val };
 	}
-	view_scan_end(&s);
 	qsort(out->v, out->n, sizeof(*out->v), newest_first);
 	return rc;
 }

@@ -13,6 +13,7 @@
 #include "api/auth/users.h"
 #include "model/node/shutdown.h"
 #include "model/image/build.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <sys/utsname.h>
@@ -201,27 +202,24 @@ static struct str node_lines(struct req *r, const struct node *v, size_t n)
 static int info_counts(struct req *r, struct view_txn *t, struct info *i, struct err *e)
 {
 	struct arena *a = &r->arena;
-	struct view_scan s;
-	struct str key, val;
+	auto_records s = view_keys(t, key_prefix(a, "c", who(r)->login, STR_NONE), e);
 	struct node node = { 0 };
 	struct { struct node *v; size_t n; } nodes = { 0 };
 	LIST_OF(struct image_step) images = { 0 };
 
-	if (view_scan(t, &s, key_prefix(a, "c", who(r)->login, STR_NONE), e))
+	if (s.failed)
 		return -1;
-	while (view_next(&s, &key, &val)) {
-		auto_arena one = ARENA_INIT;
+	while (view_keys_next(&s)) {
 		struct container c = { 0 };
 		struct err ignored;
 
-		if (rec_decode(&one, val, container_fields, &c, &ignored))
+		if (rec_decode(&s.a, s.val, container_fields, &c, &ignored))
 			continue;
 		i->containers++;
 		i->running += c.status == STATUS_RUNNING || c.status == STATUS_RESTARTING;
 		i->paused += c.status == STATUS_PAUSED;
 		i->stopped += !container_is_running(&c) && c.status != STATUS_RESTARTING;
 	}
-	view_scan_end(&s);
 	if (view_list(t, a, key_prefix(a, "i", who(r)->login, STR_NONE), image_step_fields, sizeof(*images.v), &images, e))
 		return -1;
 	for (size_t k = 0; k < images.n; k++)
@@ -396,20 +394,23 @@ static int events_pass(struct req *r, const struct event_query *q, struct str *a
 	auto_view t = { 0 };
 	auto_arena a = ARENA_INIT;
 	auto_buf b = BUF_INIT(64 << 20);
-	struct view_scan s;
-	struct str key, val, last = *at;
+	struct str last = *at;
 	int then = ALL_SENT;
 
-	if (api_view(r, &t, e) || view_scan_from(&t, &s, STR("e/"), *at, e))
+	if (api_view(r, &t, e))
+		return -1;
+	auto_records s = view_keys_from(&t, STR("e/"), *at, e);
+
+	if (s.failed)
 		return -1;
 	*revision = view_revision(&t);
-	while (then == ALL_SENT && view_next(&s, &key, &val)) {
+	while (then == ALL_SENT && view_keys_next(&s)) {
 		struct event ev = { 0 };
 		struct err ignored;
 
-		if (str_eq(key, *at) || rec_decode(&a, val, event_fields, &ev, &ignored))
+		if (str_eq(s.key, *at) || rec_decode(&a, s.val, event_fields, &ev, &ignored))
 			continue;
-		last = arena_str(&a, key);
+		last = arena_str(&a, s.key);
 		if (q->until_ns && ev.time.ns > q->until_ns)
 			then = UNTIL_MET;
 		else if (a.total + b.n > PASS_BYTES)
@@ -418,7 +419,7 @@ static int events_pass(struct req *r, const struct event_query *q, struct str *a
 		    project_is_visible(r, &t, labels_project(&ev.attributes)) && (ev.time.ns >= q->asked_ns || past_event_is_visible(r, &t, &ev)))
 			event_render(&b, &ev);
 	}
-	view_scan_end(&s);
+	view_records_end(&s);
 	view_end(&t);
 	*at = last.n < 64 ? (memcpy((char *)at->p, last.p, last.n), str_make(at->p, last.n)) : *at;
 	return b.n && reply_write(r, b.p, b.n, e) ? -1 : then;

@@ -14,6 +14,7 @@
 #include "node/volume/transfer.h"
 #include "os/fd.h"
 #include "runtime/build.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -142,21 +143,20 @@ struct own { struct container *v; size_t n; };
 /* The state's containers on this node, by the ranges of user ids that they have here: those of all others would not fit into memory. */
 static int own_read(struct node_role *n, struct view_txn *t, struct arena *a, struct own *out, struct err *e)
 {
-	struct str prefix = key_prefix(a, "u", n->id, STR_NONE), key, id, account;
+	struct str prefix = key_prefix(a, "u", n->id, STR_NONE), account;
 	size_t room = view_count(t, prefix);
-	struct view_scan s;
+	auto_records s = view_keys(t, prefix, e);
 	int found = 0;
 
 	*out = (struct own){ arena_new_n(a, struct container, room), 0 };
-	if (view_scan(t, &s, prefix, e))
+	if (s.failed)
 		return -1;
-	while (found >= 0 && out->n < room && view_next(&s, &key, &id)) {
-		found = known(a, t, id, &account, e);
+	while (found >= 0 && out->n < room && view_keys_next(&s)) {
+		found = known(a, t, s.val, &account, e);
 		if (found == 1)
-			found = view_get(t, a, key_make(a, "c", account, id, STR_NONE), container_fields, &out->v[out->n], e);
+			found = view_get(t, a, key_make(a, "c", account, s.val, STR_NONE), container_fields, &out->v[out->n], e);
 		out->n += found == 1;
 	}
-	view_scan_end(&s);
 	return found < 0 ? -1 : 0;
 }
 

@@ -12,6 +12,9 @@
 
 int lmdb_err(struct err *e, int rc, const char *what); /* returns -1 */
 
+struct view_txn;
+int lmdb_view_cursor(struct view_txn *t, MDB_cursor **out, struct err *e);
+
 static inline MDB_val lmdb_val(struct str s)
 {
 	return (MDB_val){ .mv_size = s.n, .mv_data = (void *)s.p };

@@ -8,6 +8,7 @@
 #include "model/keys.h"
 #include "model/service/secret.h"
 #include "store/scan.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -128,19 +129,14 @@ static int count_in_txn(struct census *c, struct str prefix)
 	return s.rc;
 }
 
-static int count_kind(struct census *c, struct str prefix)
+static int count_in_view(struct census *c, struct str prefix)
 {
-	struct view_scan s;
-	struct str key, val;
-	int rc;
+	auto_records all = view_keys(c->from.view, prefix, c->e);
 
-	if (c->from.txn)
-		return count_in_txn(c, prefix);
-	rc = view_scan(c->from.view, &s, prefix, c->e);
-	while (rc == 0 && view_next(&s, &key, &val))
-		rc = count_one(c, key, val);
-	view_scan_end(&s);
-	return rc;
+	while (view_keys_next(&all))
+		if (count_one(c, all.key, all.val))
+			return -1;
+	return all.failed ? -1 : 0;
 }
 
 int64_t sealed_records_stale(struct sealed_source from, struct arena *a, struct str key_id,
@@ -149,7 +145,8 @@ int64_t sealed_records_stale(struct sealed_source from, struct arena *a, struct 
 	struct census c = { from, a, key_id, max, keys, 0, e };
 
 	for (const struct kind *k = kinds; k->prefix; k++)
-		if (count_kind(&c, str_of(k->prefix)))
+		if (from.txn ? count_in_txn(&c, str_of(k->prefix))
+		             : count_in_view(&c, str_of(k->prefix)))
 			return -1;
 	return c.count;
 }

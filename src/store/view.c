@@ -2,12 +2,12 @@
 
 #include "base/budget.h"
 #include "base/clock.h"
-#include "base/log.h"
 #include "codec/rec.h"
 #include "model/image/image.h"
 #include "model/keys.h"
 #include "store/db.h"
 #include "store/lmdb.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -212,69 +212,20 @@ int view_get(struct view_txn *t, struct arena *a, struct str key, const struct f
 	return decode(a, val, f, out, e) ? err_wrap(e, "%.*s", STR_ARG(key)) : 1;
 }
 
-int view_scan_from(struct view_txn *t, struct view_scan *s, struct str prefix, struct str from, struct err *e)
+int lmdb_view_cursor(struct view_txn *t, MDB_cursor **out, struct err *e)
 {
-	MDB_cursor *c;
-	int rc = mdb_cursor_open(t->mdb, t->view->dbi, &c);
+	int rc = mdb_cursor_open(t->mdb, t->view->dbi, out);
 
-	*s = (struct view_scan){ 0 };
-	if (rc)
-		return lmdb_err(e, rc, "scan the state");
-	*s = (struct view_scan){ .cursor = c, .prefix = prefix, .from = from };
-	return 0;
-}
-
-int view_scan(struct view_txn *t, struct view_scan *s, struct str prefix, struct err *e)
-{
-	return view_scan_from(t, s, prefix, prefix, e);
-}
-
-bool view_next(struct view_scan *s, struct str *key, struct str *val)
-{
-	MDB_val k = lmdb_val(s->from), v;
-
-	while (!s->done) {
-		int rc = mdb_cursor_get(s->cursor, &k, &v, s->begun ? (s->down ? MDB_PREV : MDB_NEXT) : s->from.n ? MDB_SET_RANGE : MDB_FIRST);
-
-		if (s->down && !s->begun && (rc == MDB_NOTFOUND || (rc == 0 && !str_eq(lmdb_str(k), s->from))))
-			rc = mdb_cursor_get(s->cursor, &k, &v, rc ? MDB_LAST : MDB_PREV);
-		s->begun = true;
-		if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_BAD_TXN) { /* as LMDB does itself for most damage */
-			log_error("the database is damaged; stop triton, remove state/db and start it again", L("error", mdb_strerror(rc)));
-			abort();
-		}
-		if (rc || !str_starts(lmdb_str(k), s->prefix)) {
-			s->done = true;
-			break;
-		}
-		if (lmdb_own_key(lmdb_str(k)))
-			continue;
-		*key = lmdb_str(k);
-		*val = lmdb_str(v);
-		return true;
-	}
-	return false;
-}
-
-void view_scan_end(struct view_scan *s)
-{
-	if (s->cursor)
-		mdb_cursor_close(s->cursor);
-	s->cursor = NULL;
-	s->done = true;
+	return rc ? lmdb_err(e, rc, "scan the state") : 0;
 }
 
 size_t view_count(struct view_txn *t, struct str prefix)
 {
-	struct str key, val;
-	struct view_scan s;
+	auto_records all = view_keys(t, prefix, NULL);
 	size_t n = 0;
 
-	if (view_scan(t, &s, prefix, NULL))
-		return 0;
-	while (view_next(&s, &key, &val))
+	while (view_keys_next(&all))
 		n++;
-	view_scan_end(&s);
 	return n;
 }
 
@@ -282,20 +233,16 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
               void *list, struct err *e)
 {
 	struct field_list *out = list;
-	struct str key, val;
-	struct view_scan s;
 	size_t n = view_count(t, prefix), i = 0;
+	auto_records all = view_keys(t, prefix, e);
 
 	out->v = arena_array(a, n ? n : 1, size);
 	out->n = 0;
-	if (view_scan(t, &s, prefix, e))
+	if (all.failed)
 		return -1;
-	for (; i < n && view_next(&s, &key, &val); i++)
-		if (budget_check(e) || decode(a, val, f, (char *)out->v + i * size, e)) {
-			view_scan_end(&s);
-			return err_wrap(e, "%.*s", STR_ARG(key));
-		}
-	view_scan_end(&s);
+	for (; i < n && view_keys_next(&all); i++)
+		if (budget_check(e) || decode(a, all.val, f, (char *)out->v + i * size, e))
+			return err_wrap(e, "%.*s", STR_ARG(all.key));
 	out->n = i;
 	return 0;
 }
@@ -303,15 +250,12 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
 bool view_has_events_since(struct view_txn *t, int64_t revision)
 {
 	auto_arena a = ARENA_INIT;
-	struct str next = arena_printf(&a, "e/%020lld/", (long long)revision + 1), key, val;
-	struct view_scan s;
-	bool has;
+	struct str next = arena_printf(&a, "e/%020lld/", (long long)revision + 1), key;
+	struct pair oldest;
 
-	if ((get(t, STR(KEY_EVENT_GAP), &key, NULL) == 1 && str_cmp(key, next) > 0) || view_scan(t, &s, STR("e/"), NULL))
+	if (get(t, STR(KEY_EVENT_GAP), &key, NULL) == 1 && str_cmp(key, next) > 0)
 		return false;
-	has = view_next(&s, &key, &val) && str_cmp(key, next) < 0;
-	view_scan_end(&s);
-	return has;
+	return view_first(t, STR("e/"), STR("e/"), &oldest, NULL) == 1 && str_cmp(oldest.key, next) < 0;
 }
 
 void view_notify(struct view *v, int64_t revision)

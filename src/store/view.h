@@ -49,25 +49,7 @@ int view_get_raw(struct view_txn *t, struct arena *a, struct str key, struct str
 /* Such a value in decimal; 0 when there is none. */
 int64_t view_get_number(struct view_txn *t, struct str key);
 
-/* All records whose key starts with `prefix`, in key order:
- *     struct view_scan s;
- *     if (view_scan(&t, &s, prefix, e)) return -1;
- *     while (view_next(&s, &key, &val)) ...
- *     view_scan_end(&s);
- * `key` and `val` point into the map: good until view_end; copy what must live longer. A damaged page ends the process, never just the scan. */
-struct view_scan {
-	void      *cursor;
-	struct str prefix, from;                      /* borrowed until the first view_next */
-	bool       begun, done;
-	bool       down;                              /* set before the first view_next: backwards, from the last key <= `from` */
-};
-int  view_scan(struct view_txn *t, struct view_scan *s, struct str prefix, struct err *e);
-/* The same, beginning at the first key >= `from` (which starts with `prefix`): pages, events since a revision. */
-int  view_scan_from(struct view_txn *t, struct view_scan *s, struct str prefix, struct str from, struct err *e);
-bool view_next(struct view_scan *s, struct str *key, struct str *val);
-void view_scan_end(struct view_scan *s);              /* safe to call twice */
-
-/* A whole list at once: `list` is the struct { type *v; size_t n; }, `size` that of one element. */
+/* A whole list at once: `list` is the struct { type *v; size_t n; }, `size` that of one element. To walk one, see store/view_records.h. */
 int view_list(struct view_txn *t, struct arena *a, struct str prefix, const struct field *f, size_t size,
               void *list, struct err *e);
 int view_nodes(struct view_txn *t, struct arena *a, struct nodes *out, struct err *e);     /* returns as view_list() does */

@@ -8,7 +8,7 @@
  *     return all.failed ? -1 : 0;
  *
  * A record, and whatever is allocated from `a`, lasts until the next one. The walk must end before
- * its transaction does. */
+ * its transaction does. A damaged page ends the process, never just the walk. */
 #ifndef STORE_VIEW_RECORDS_H
 #define STORE_VIEW_RECORDS_H
 
@@ -16,11 +16,13 @@
 
 struct view_records {
 	struct arena a;
-	struct str key, val; /* of the current record */
+	struct str key, val; /* of the current record; they last as long as the transaction */
 	struct str name;     /* its key without the prefix */
 	bool failed;
 	/* private */
-	struct view_scan scan;
+	struct MDB_cursor *cursor;
+	struct str prefix, from;
+	bool down, begun, done;
 	const struct field *fields;
 	struct err *e;
 };
@@ -33,6 +35,12 @@ void view_records_end(struct view_records *all); /* safe to call twice */
 
 /* The same walk without decoding. */
 struct view_records view_keys(struct view_txn *t, struct str prefix, struct err *e);
+/* This one begins at the first key at or after `from`, which is borrowed until the first step. */
+struct view_records view_keys_from(struct view_txn *t, struct str prefix, struct str from,
+                                   struct err *e);
+/* This one goes downwards from the last key at or before `from`. */
+struct view_records view_keys_down(struct view_txn *t, struct str prefix, struct str from,
+                                   struct err *e);
 bool view_keys_next(struct view_records *all);
 
 /* Finds the first key at or after `from` that begins with `prefix`. Returns 1, 0 if there is none,

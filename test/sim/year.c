@@ -7,6 +7,7 @@
 #include "store/commands.h"
 #include "store/db.h"
 #include "store/event_trim.h"
+#include "store/view_records.h"
 #include "unit/cluster/simdisk.h"
 #include "unit/store/authored.h"
 
@@ -178,14 +179,13 @@ struct pairs year_scan(struct str prefix)
 	struct arena *a = &year.tick;
 	struct pairs all = { 0 };
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, val;
 
 	must(view_begin(year.view, &t, &year.e));
-	must(view_scan(&t, &s, prefix, &year.e));
-	while (view_next(&s, &key, &val))
-		pairs_add(a, &all, arena_str(a, str_drop(key, prefix.n)), arena_str(a, val));
-	view_scan_end(&s);
+	auto_records s = view_keys(&t, prefix, &year.e);
+
+	must(-s.failed);
+	while (view_keys_next(&s))
+		pairs_add(a, &all, arena_str(a, s.name), arena_str(a, s.val));
 	return all;
 }
 

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -78,20 +79,18 @@ static int record_add(struct summing *s, struct str period, struct str owner, st
 static int periods_add(struct summing *s, const char *prefix, size_t period, struct str from, struct str to, struct err *e)
 {
 	struct arena *a = &s->r->arena;
-	struct view_scan scan;
-	struct str key, val;
+	auto_records scan = view_keys_from(&s->t, str_of(prefix), arena_printf(a, "%s%.*s", prefix, STR_ARG(str_head(from, period))), e);
 	int rc = 0;
 
-	if (view_scan_from(&s->t, &scan, str_of(prefix), arena_printf(a, "%s%.*s", prefix, STR_ARG(str_head(from, period))), e))
+	if (scan.failed)
 		return -1;
-	while (rc == 0 && view_next(&scan, &key, &val)) {
-		struct str begin = str_head(str_drop(key, 2), period), account = str_drop(key, 2 + period + 1);
+	while (rc == 0 && view_keys_next(&scan)) {
+		struct str begin = str_head(str_drop(scan.key, 2), period), account = str_drop(scan.key, 2 + period + 1);
 
 		if (str_cmp(begin, str_head(to, period)) > 0 || (str_cmp(begin, str_head(to, period)) == 0 && period == USAGE_DAY))
 			break;
-		rc = record_add(s, begin, account, val, e);
+		rc = record_add(s, begin, account, scan.val, e);
 	}
-	view_scan_end(&scan);
 	return rc;
 }
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "codec/crypto/clientcert.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -63,17 +64,15 @@ static int key_get(struct view_txn *t, struct arena *a, struct str login, struct
 static struct str login_of(struct view_txn *t, struct arena *a, struct str login, struct str md5)
 {
 	struct err ignored;
-	struct view_scan s;
-	struct str k, v, found = STR_NONE;
+	struct str prefix;
+	struct pair first;
 
 	if (login.n && account_login_check(login, &ignored) == 0)
 		return login;
-	if (view_scan(t, &s, key_prefix(a, "K", md5, STR_NONE), &ignored))
+	prefix = key_prefix(a, "K", md5, STR_NONE);
+	if (view_first(t, prefix, prefix, &first, NULL) != 1)
 		return STR_NONE;
-	if (view_next(&s, &k, &v))
-		found = arena_str(a, str_drop(k, (size_t)str_rfind(k, '/') + 1));
-	view_scan_end(&s);
-	return found;
+	return arena_str(a, str_drop(first.key, (size_t)str_rfind(first.key, '/') + 1));
 }
 
 static struct str key_find(void *ctx, struct arena *a, struct str login, struct str md5)

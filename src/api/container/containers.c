@@ -7,6 +7,7 @@
 #include "api/service/compose_view.h"
 #include "base/budget.h"
 #include "model/node/failover.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -26,8 +27,7 @@ static int container_get(struct req *r, struct view_txn *t, struct str id, struc
 int container_find(struct req *r, struct view_txn *t, struct str ref, struct container *c, struct err *e)
 {
 	const struct str *pinned = pairs_get(&who(r)->pinned, ref);
-	struct str name = pinned ? *pinned : str_starts(ref, STR("/")) ? str_drop(ref, 1) : ref, id = STR_NONE, key, val, prefix;
-	struct view_scan s;
+	struct str name = pinned ? *pinned : str_starts(ref, STR("/")) ? str_drop(ref, 1) : ref, id = STR_NONE, prefix;
 	struct err bad;
 	int found;
 
@@ -49,11 +49,12 @@ int container_find(struct req *r, struct view_txn *t, struct str ref, struct con
 	if (!is_hex(name) || name.n >= 64)
 		return no_container(ref, e);
 	prefix = arena_printf(&r->arena, "c/%.*s/%.*s", STR_ARG(who(r)->login), STR_ARG(name));
-	if (view_scan(t, &s, prefix, e))
+	auto_records s = view_keys(t, prefix, e);
+
+	if (s.failed)
 		return -1;
-	for (found = 0; found < 2 && view_next(&s, &key, &val); found++)
-		id = arena_str(&r->arena, str_drop(key, key.n - 64));
-	view_scan_end(&s);
+	for (found = 0; found < 2 && view_keys_next(&s); found++)
+		id = arena_str(&r->arena, str_drop(s.key, s.key.n - 64));
 	if (found == 2)
 		return err_set(e, EINVAL, "Multiple IDs found with provided prefix: %.*s", STR_ARG(name));
 	return found == 0 || container_get(r, t, id, c, e) <= 0 ? no_container(ref, e) : 0;

@@ -8,6 +8,7 @@
 #include "image/reference.h"
 #include "model/messages.h"
 #include "store/backup/restored.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,22 +32,21 @@ static int image_get(struct req *r, struct view_txn *t, struct str id, struct im
 /* "sha256:abc...", "abc...": the only image whose id begins so. */
 static int image_by_id(struct req *r, struct view_txn *t, struct str hex, struct image *i, struct err *e)
 {
-	struct str prefix = arena_printf(&r->arena, "i/%.*s/sha256:%.*s", STR_ARG(who(r)->login), STR_ARG(hex)), key, val;
-	struct view_scan s;
+	struct str prefix = arena_printf(&r->arena, "i/%.*s/sha256:%.*s", STR_ARG(who(r)->login), STR_ARG(hex));
+	auto_records s = view_keys(t, prefix, e);
 	struct str id = STR_NONE;
 	int n = 0;
 
-	if (view_scan(t, &s, prefix, e))
+	if (s.failed)
 		return -1;
-	while (n < 2 && view_next(&s, &key, &val)) {
+	while (n < 2 && view_keys_next(&s)) {
 		struct image_step one = { 0 };
 
-		if (rec_decode(&r->arena, val, image_step_fields, &one, NULL) == 0 && one.is_cache)
+		if (rec_decode(&r->arena, s.val, image_step_fields, &one, NULL) == 0 && one.is_cache)
 			continue;
-		id = arena_str(&r->arena, str_drop(key, key.n - 71));
+		id = arena_str(&r->arena, str_drop(s.key, s.key.n - 71));
 		n++;
 	}
-	view_scan_end(&s);
 	if (n == 2)
 		return err_set(e, EINVAL, "image ID prefix %.*s is ambiguous", STR_ARG(hex));
 	return n == 0 ? 0 : image_get(r, t, id, i, e);
@@ -117,20 +117,18 @@ void image_happened(struct req *r, struct str id, const char *action)
 
 int image_refs(struct req *r, struct view_txn *t, struct str id, struct image_view *v, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records s = view_keys(t, key_prefix(&r->arena, "t", who(r)->login, STR_NONE), e);
 
-	if (view_scan(t, &s, key_prefix(&r->arena, "t", who(r)->login, STR_NONE), e))
+	if (s.failed)
 		return -1;
-	while (view_next(&s, &key, &val)) {
+	while (view_keys_next(&s)) {
 		struct image_tag tag = { 0 };
 		struct err ignored;
 
-		if (rec_decode(&r->arena, val, image_tag_fields, &tag, &ignored) || !str_eq(tag.image_id, id))
+		if (rec_decode(&r->arena, s.val, image_tag_fields, &tag, &ignored) || !str_eq(tag.image_id, id))
 			continue;
 		strs_add(&r->arena, str_find(tag.ref, '@') >= 0 ? &v->digests : &v->tags, arena_str(&r->arena, tag.ref));
 	}
-	view_scan_end(&s);
 	return 0;
 }
 

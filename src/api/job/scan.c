@@ -26,20 +26,20 @@ bool job_queue_is_ours(struct api *api, struct view_txn *t, struct str queue)
 	auto_arena a = ARENA_INIT;
 	struct str starts[] = { key_make(&a, KEY_NODE, str_head(queue, JOB_NODE_DIGITS)),
 		                STR(KEY_NODE "/") };
-	struct str key, val, owner = STR_NONE;
-	struct view_scan s;
+	struct str owner = STR_NONE;
 
 	for (size_t i = 0; i < 2 && !owner.n; i++) {
-		if (view_scan_from(t, &s, STR(KEY_NODE "/"), starts[i], NULL))
+		auto_records s = view_keys_from(t, STR(KEY_NODE "/"), starts[i], NULL);
+
+		if (s.failed)
 			return false;
-		while (!owner.n && view_next(&s, &key, &val)) {
+		while (!owner.n && view_keys_next(&s)) {
 			struct node n = { 0 };
 
-			if (rec_decode(&a, val, node_fields, &n, NULL) == 0 && !node_is_lost(&n) &&
-			    node_is_manager(&n))
+			if (rec_decode(&a, s.val, node_fields, &n, NULL) == 0 &&
+			    !node_is_lost(&n) && node_is_manager(&n))
 				owner = n.id;
 		}
-		view_scan_end(&s);
 	}
 	return str_eq(owner, api->node_id);
 }

@@ -23,12 +23,11 @@
 static int garbage_due(struct objects o, struct str holder, struct str first, int64_t grace_s,
                        struct strs *ids, struct err *e)
 {
-	struct str prefix = garbage_key(o.a, holder, STR("")), key, val;
+	struct str prefix = garbage_key(o.a, holder, STR(""));
 	int64_t before_ns = agreed_known_ns() - grace_s * NS_PER_SECOND;
 	auto_view t = { 0 };
 	struct str start = garbage_key(o.a, holder, first);
 	struct backup_status backup = { 0 };
-	struct view_scan s;
 
 	*ids = (struct strs){ 0 };
 	if (view_begin(o.api->view, &t, e) ||
@@ -38,17 +37,18 @@ static int garbage_due(struct objects o, struct str holder, struct str first, in
 		return 0;
 	before_ns = MIN(before_ns, backup_hold_ns(&backup, agreed_known_ns()) - 1);
 	for (int wrapped = 0, seen = 0; wrapped < 2; wrapped++) {
-		if (view_scan_from(&t, &s, prefix, wrapped ? prefix : start, e))
+		auto_records s = view_keys_from(&t, prefix, wrapped ? prefix : start, e);
+
+		if (s.failed)
 			return -1;
-		while (ids->n < BLOB_BATCH_MAX && seen++ < SCAN_MAX && view_next(&s, &key, &val) &&
-		       (!wrapped || str_cmp(key, start) < 0)) {
+		while (ids->n < BLOB_BATCH_MAX && seen++ < SCAN_MAX && view_keys_next(&s) &&
+		       (!wrapped || str_cmp(s.key, start) < 0)) {
 			struct blob_garbage g = { 0 };
 
-			if (rec_decode(o.a, val, blob_garbage_fields, &g, e) == 0 &&
+			if (rec_decode(o.a, s.val, blob_garbage_fields, &g, e) == 0 &&
 			    g.since.ns <= before_ns)
-				strs_add(o.a, ids, arena_str(o.a, str_drop(key, prefix.n)));
+				strs_add(o.a, ids, arena_str(o.a, s.name));
 		}
-		view_scan_end(&s);
 	}
 	return 0;
 }

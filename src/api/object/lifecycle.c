@@ -10,6 +10,7 @@
 #include "model/object/s3_setting.h"
 #include "object/cursor.h"
 #include "object/lifecycle.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -137,29 +138,31 @@ static int take_turn(struct api *api, struct str name, struct pass *p, struct er
 /* Brings `passes`, which maps "LOGIN/BUCKET" to a pass, up to date with the settings. */
 static int passes_update(struct api *api, struct map *passes, struct err *e)
 {
-	struct str prefix = STR(KEY_S3_SETTING "/"), suffix = STR("/" S3_LIFECYCLE), key, val;
+	struct str prefix = STR(KEY_S3_SETTING "/"), suffix = STR("/" S3_LIFECYCLE);
 	auto_view t = { 0 };
-	struct view_scan s;
 
-	if (view_begin(api->view, &t, e) || view_scan(&t, &s, prefix, e))
+	if (view_begin(api->view, &t, e))
 		return -1;
-	while (view_next(&s, &key, &val)) {
-		struct str name = str_drop(str_head(key, key.n - suffix.n), prefix.n);
+	auto_records s = view_keys(&t, prefix, e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s)) {
+		struct str name = str_drop(str_head(s.key, s.key.n - suffix.n), prefix.n);
 		struct pass *p;
 		uint32_t crc;
 
-		if (!str_ends(key, suffix))
+		if (!str_ends(s.key, suffix))
 			continue;
 		if (!(p = map_get(passes, name))) {
 			p = or_die(calloc(1, sizeof(*p)));
 			map_put(passes, name, p);
 		}
-		crc = crc32c(0, val.p, val.n);
+		crc = crc32c(0, s.val.p, s.val.n);
 		if (p->rules_crc != crc)
 			*p = (struct pass){ .rules_crc = crc };
 		p->seen = true;
 	}
-	view_scan_end(&s);
 	for (struct map_entry it = { 0 }; map_next_entry(passes, &it);) {
 		struct pass *p = it.val;
 

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "cluster/crc32c.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -84,19 +85,19 @@ static int scan_directory(struct listing *l, struct view_txn *t, struct str pref
 {
 	const struct object_query *q = l->q;
 	struct str marker = q->by_time ? STR_NONE : str_head(q->marker, OBJECT_NAME_MAX + 1);
-	struct str from, key, val;
-	struct view_scan s;
+	struct str from;
 	int rc = 0;
 
 	if (!marker.n)
 		marker = q->reverse ? STR("\xff") : STR(""); /* no UTF-8 has that byte */
 	from = arena_printf(l->scratch, "%.*s%.*s", STR_ARG(prefix), STR_ARG(marker));
-	if (view_scan_from(t, &s, prefix, from, e))
+	auto_records s = q->reverse ? view_keys_down(t, prefix, from, e)
+	                            : view_keys_from(t, prefix, from, e);
+
+	if (s.failed)
 		return -1;
-	s.down = q->reverse;
-	while (rc == 0 && (q->by_time || l->n < q->limit) && view_next(&s, &key, &val))
-		rc = consider(l, str_drop(key, prefix.n), val, e);
-	view_scan_end(&s);
+	while (rc == 0 && (q->by_time || l->n < q->limit) && view_keys_next(&s))
+		rc = consider(l, s.name, s.val, e);
 	return rc;
 }
 

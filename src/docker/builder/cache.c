@@ -5,6 +5,7 @@
 #include "api/auth/confinement.h"
 #include "codec/rec.h"
 #include "codec/crypto/sha256.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -66,26 +67,26 @@ static bool is_allowed(struct build *b, struct view_txn *t, struct arena *a, str
 static int find_made(struct build *b, struct str shared, struct str own, struct str *id, struct err *e)
 {
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, val;
 	int64_t newest = 0;
 	int found = 0;
 
-	if (api_view(b->r, &t, e) || view_scan(&t, &s, key_prefix(b->a, "i", who(b->r)->login, STR_NONE), e))
+	if (api_view(b->r, &t, e))
 		return -1;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
+	auto_records s = view_keys(&t, key_prefix(b->a, "i", who(b->r)->login, STR_NONE), e);
+
+	if (s.failed)
+		return -1;
+	while (view_keys_next(&s)) {
 		struct image_step one = { 0 };
 		struct err ignored;
 
-		if (rec_decode(&a, val, image_step_fields, &one, &ignored) || (!str_eq(one.step, shared) && !str_eq(one.step, own)) ||
-		    !str_eq(one.parent, b->image.id) || one.put.ns < newest || !is_allowed(b, &t, &a, one.id))
+		if (rec_decode(&s.a, s.val, image_step_fields, &one, &ignored) || (!str_eq(one.step, shared) && !str_eq(one.step, own)) ||
+		    !str_eq(one.parent, b->image.id) || one.put.ns < newest || !is_allowed(b, &t, &s.a, one.id))
 			continue;
 		newest = one.put.ns;
 		*id = arena_str(b->a, one.id);
 		found = 1;
 	}
-	view_scan_end(&s);
 	return found;
 }
 

@@ -3,6 +3,7 @@
 
 #include "api/auth/access.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -41,20 +42,19 @@ int s3_policy_load(struct s3 *s, struct err *e)
 static int account_find(struct view_txn *t, struct arena *a, struct str ref, struct account *out,
                         struct err *e)
 {
-	struct view_scan scan;
-	struct str key, record;
 	int rc = view_get(t, a, key_make(a, KEY_ACCOUNT, ref), account_fields, out, e);
 
-	if (rc || view_scan_from(t, &scan, STR(KEY_ACCOUNT "/"), STR(KEY_ACCOUNT "/"), e))
+	if (rc)
 		return rc > 0 ? 0 : -1;
-	while (!rc && !out->id.n && view_next(&scan, &key, &record)) {
-		if (str_find_str(record, ref) >= 0)
-			rc = rec_decode(a, arena_str(a, record), account_fields, out, e);
+	auto_records all = view_keys(t, STR(KEY_ACCOUNT "/"), e);
+
+	while (!rc && !out->id.n && view_keys_next(&all)) {
+		if (str_find_str(all.val, ref) >= 0)
+			rc = rec_decode(a, arena_str(a, all.val), account_fields, out, e);
 		if (!str_eq(out->id, ref))
 			*out = (struct account){ 0 };
 	}
-	view_scan_end(&scan);
-	return rc;
+	return all.failed ? -1 : rc;
 }
 
 static int principal_bind(struct s3 *s, struct str text, struct pairs *ids, struct err *e)

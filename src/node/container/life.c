@@ -47,6 +47,7 @@
 #include "os/fd.h"
 #include "os/ns.h"
 #include "os/proc.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -586,12 +587,14 @@ static void refresh_all(struct node_role *n, struct view_txn *t)
 void life_events(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
-	struct view_scan s;
-	struct str key, val;
 	struct err e;
 	int64_t now = view_revision(t);
 
-	if (!n->settled || now <= n->seen || view_scan_from(t, &s, STR("e/"), arena_printf(&a, "e/%020lld/", (long long)n->seen + 1), &e))
+	if (!n->settled || now <= n->seen)
+		return;
+	auto_records s = view_keys_from(t, STR("e/"), arena_printf(&a, "e/%020lld/", (long long)n->seen + 1), &e);
+
+	if (s.failed)
 		return;
 	if (!view_has_events_since(t, n->seen)) {     /* what they told of networks that are gone, the next sweep finds */
 		n->remotes_dirty = n->images_dirty = n->volumes_dirty = true;
@@ -600,10 +603,10 @@ void life_events(struct node_role *n, struct view_txn *t)
 		firewall_sweep(n, t);
 		refresh_all(n, t);
 	}
-	while (view_next(&s, &key, &val)) {
+	while (view_keys_next(&s)) {
 		struct event ev = { 0 };
 
-		if (rec_decode(&a, val, event_fields, &ev, &e))
+		if (rec_decode(&a, s.val, event_fields, &ev, &e))
 			continue;
 		if (str_is(ev.type, "volume") && str_is(ev.action, "destroy") &&
 		    (orphans_keep_volume(n, t, ev.account, ev.id, &e) || staging_retain(n, t, TREE_VOLUME, ev.account, ev.id, &e) < 0 ||
@@ -632,7 +635,6 @@ void life_events(struct node_role *n, struct view_txn *t)
 		if (str_is(ev.type, "node") && str_is(ev.action, "up") && str_eq(ev.id, n->id))
 			refresh_all(n, t);
 	}
-	view_scan_end(&s);
 	n->seen = now;
 }
 
@@ -670,8 +672,6 @@ void life_scan(struct node_role *n)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, val;
 	struct err e;
 	struct pairs work = { 0 };                    /* container, and what its key says */
 	struct list *pos, *tmp;
@@ -688,11 +688,13 @@ void life_scan(struct node_role *n)
 	cloudapi_port_sync(n, &t);
 	door_dns_sync(n, &t);
 	drbd_volumes_sync(n, &t);
-	if (view_scan(&t, &s, key_prefix(&a, "w", n->id, STR_NONE), &e))
+	auto_records s = view_keys(&t, key_prefix(&a, "w", n->id, STR_NONE), &e);
+
+	if (s.failed)
 		return;
-	while (view_next(&s, &key, &val))
-		pairs_add(&a, &work, arena_str(&a, str_drop(key, key.n - 64)), arena_str(&a, val));
-	view_scan_end(&s);
+	while (view_keys_next(&s))
+		pairs_add(&a, &work, arena_str(&a, str_drop(s.key, s.key.n - 64)), arena_str(&a, s.val));
+	view_records_end(&s);
 	turns_deal();
 	for (size_t i = 0; i < work.n; i++)
 		look_at(n, &t, work.v[i].key, work.v[i].val);

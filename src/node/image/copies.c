@@ -10,6 +10,7 @@
 #include "node/report.h"
 #include "sched/copies.h"
 #include "store/image/image_census.h"
+#include "store/view_records.h"
 
 #include <stdio.h>
 
@@ -110,18 +111,16 @@ static void holdings_recorded(void *ctx, const struct err *e, struct str payload
 /* Makes this node's keys H/ agree with its disk. */
 static void record_holdings(struct sweep *s)
 {
-	struct str prefix = key_prefix(s->a, "H", s->n->id, STR_NONE), name, val;
+	struct str prefix = key_prefix(s->a, "H", s->n->id, STR_NONE), name;
 	struct image_holdings change = { 0 };
 	struct map recorded = { 0 };
-	struct view_scan scan;
-	struct err e;
+	auto_records scan = view_keys(s->t, prefix, NULL);
 	void *each;
 
-	if (view_scan(s->t, &scan, prefix, &e))
+	if (scan.failed)
 		return;
-	while (view_next(&scan, &name, &val))
-		map_put(&recorded, str_drop(name, prefix.n), s);
-	view_scan_end(&scan);
+	while (view_keys_next(&scan))
+		map_put(&recorded, scan.name, s);
 	for (size_t i = 0; i < s->census.images.n; i++) {
 		const struct census_image *m = &s->census.images.v[i];
 

@@ -22,6 +22,7 @@
 #include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/archive.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -149,26 +150,23 @@ static void use(struct digests *d, const struct str *v, size_t n)
 /* Of the images below `prefix`; `except` and `blobs` may be NULL. One at a time: an account may have a quarter of a gigabyte of them. */
 static int images_use(struct view_txn *t, struct str prefix, const struct map *except, struct digests *layers, struct digests *blobs, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records s = view_keys(t, prefix, e);
 	int rc = 0;
 
-	if (view_scan(t, &s, prefix, e))
+	if (s.failed)
 		return -1;
-	while (rc == 0 && view_next(&s, &key, &val)) {
-		auto_arena one = ARENA_INIT;
+	while (rc == 0 && view_keys_next(&s)) {
 		struct image i = { 0 };
 
-		if (except && map_get(except, key))
+		if (except && map_get(except, s.key))
 			continue;
-		rc = rec_decode(&one, val, image_files_fields, &i, e) ? err_wrap(e, "%.*s", STR_ARG(key)) : 0;
+		rc = rec_decode(&s.a, s.val, image_files_fields, &i, e) ? err_wrap(e, "%.*s", STR_ARG(s.key)) : 0;
 		use(layers, i.layers.v, i.layers.n);
 		if (blobs) {
 			use(blobs, (struct str[]){ i.id, i.manifest }, 2);
 			use(blobs, i.blobs.v, i.blobs.n);
 		}
 	}
-	view_scan_end(&s);
 	return rc;
 }
 
@@ -199,29 +197,28 @@ static int job_bring(void *ctx, struct str diff_id, struct err *e)
 /* What the account has pulled from the repository before, by its references NAME@DIGEST. It only saves requests, so errors are ignored. */
 static void find_known(struct node_role *n, struct arena *a, struct image_job *job)
 {
-	struct str account = job->call->account, prefix, key, val;
+	struct str account = job->call->account, prefix;
 	auto_view t = { 0 };
 	struct reference ref;
-	struct view_scan s;
 	struct err e;
 
 	if (reference_parse(a, job->call->ref, &ref, &e))
 		return;
 	prefix = key_make(a, "t", account, arena_printf(a, "%.*s@", STR_ARG(reference_familiar_name(a, &ref))), STR_NONE);
-	if (view_begin(n->view, &t, &e) || view_scan(&t, &s, prefix, &e))
+	if (view_begin(n->view, &t, &e))
 		return;
-	for (int seen = 0; seen < KNOWN_MAX && view_next(&s, &key, &val); seen++) {
-		auto_arena one = ARENA_INIT;
+	auto_records s = view_keys(&t, prefix, &e);
+
+	for (int seen = 0; seen < KNOWN_MAX && view_keys_next(&s); seen++) {
 		struct image_tag tag = { 0 };
 		struct image i = { 0 };
 
-		if (rec_decode(&one, val, image_tag_fields, &tag, &e) ||
-		    view_get(&t, &one, key_make(&one, "i", account, tag.image_id, STR_NONE), image_files_fields, &i, &e) != 1)
+		if (rec_decode(&s.a, s.val, image_tag_fields, &tag, &e) ||
+		    view_get(&t, &s.a, key_make(&s.a, "i", account, tag.image_id, STR_NONE), image_files_fields, &i, &e) != 1)
 			continue;
-		pairs_add(a, &job->known_manifests, arena_str(a, str_drop(key, prefix.n)), arena_str(a, i.manifest));
+		pairs_add(a, &job->known_manifests, arena_str(a, s.name), arena_str(a, i.manifest));
 		strs_add(a, &job->known_configs, arena_str(a, i.id));
 	}
-	view_scan_end(&s);
 }
 
 void images_watch_room(struct node_role *n)

@@ -11,6 +11,7 @@
 #include "node/network/remotes.h"
 #include "node/report.h"
 #include "store/backup/restored.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -106,30 +107,26 @@ static int pull(struct repull *p, struct view_txn *t, struct err *e)
 /* Moves on to the next tag to pull. False: the pass is over. */
 static bool advance(struct repull *p, struct view_txn *t)
 {
-	struct view_scan scan;
-	struct str key, val;
-	bool found = false;
-
-	if (view_begin(p->n->view, t, NULL) ||
-	    view_scan_from(t, &scan, STR(KEY_IMAGE_TAG "/"), p->key, NULL)) {
+	if (view_begin(p->n->view, t, NULL)) {
 		p->failed = true;
 		return false;
 	}
-	while (!found && view_next(&scan, &key, &val)) {
-		auto_arena a = ARENA_INIT;
+	auto_records all = view_keys_from(t, STR(KEY_IMAGE_TAG "/"), p->key, NULL);
+
+	while (view_keys_next(&all)) {
 		struct image_tag tag = { 0 };
 
-		found = !str_eq(key, p->key) &&
-		        rec_decode(&a, val, image_tag_fields, &tag, NULL) == 0 &&
-		        is_wanted(p->n, t, &tag);
-		if (found) {
-			arena_release(&p->arena);
-			p->key = arena_str(&p->arena, key);
-			rec_copy(&p->arena, image_tag_fields, &p->tag, &tag);
-		}
+		if (str_eq(all.key, p->key) ||
+		    rec_decode(&all.a, all.val, image_tag_fields, &tag, NULL) ||
+		    !is_wanted(p->n, t, &tag))
+			continue;
+		arena_release(&p->arena);
+		p->key = arena_str(&p->arena, all.key);
+		rec_copy(&p->arena, image_tag_fields, &p->tag, &tag);
+		return true;
 	}
-	view_scan_end(&scan);
-	return found;
+	p->failed |= all.failed;
+	return false;
 }
 
 static void step(struct loop_timer *timer)

@@ -13,6 +13,7 @@
 #include "node/network/sync.h"
 #include "node/report.h"
 #include "store/service/routes.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -187,16 +188,15 @@ static void remotes_add(struct arena *a, struct remotes *r, struct str owner, co
 static int nodes_of(struct node_role *n, struct view_txn *t, struct arena *a, const struct network *net, const struct nodes *nodes,
                     struct remotes *r, struct err *e)
 {
-	struct str prefix = key_prefix(a, "Z", net->id, STR_NONE), key, own;
-	struct view_scan s;
+	auto_records s = view_keys(t, key_prefix(a, "Z", net->id, STR_NONE), e);
 
-	if (view_scan(t, &s, prefix, e))
+	if (s.failed)
 		return -1;
-	while (view_next(&s, &key, &own)) {
+	while (view_keys_next(&s)) {
 		struct endpoint_settings ep = { 0 };
 		char text[MAC_TEXT_MAX];
 		size_t first = r->n;
-		struct str id = str_drop(key, prefix.n);
+		struct str id = s.name, own = s.val;
 		struct ip ip, node = node_ip(nodes, id);
 
 		if (!str_cut(own, ' ', &ep.ip, &ep.ip6))
@@ -208,7 +208,6 @@ static int nodes_of(struct node_role *n, struct view_txn *t, struct arena *a, co
 		for (; first < r->n; first++)
 			r->v[first].relay = true;
 	}
-	view_scan_end(&s);
 	return 0;
 }
 
@@ -343,11 +342,11 @@ static void far_ports(struct node_role *n, struct view_txn *t, bool anew)
 {
 	struct had had = { .anew = anew };
 	struct map seen = { 0 };
-	struct view_scan s;
-	struct str key, id, account;
+	auto_records s = view_keys(t, STR("P/"), NULL);
+	struct str account;
 	struct err e;
 
-	if (view_scan(t, &s, STR("P/"), &e))
+	if (s.failed)
 		return;
 	for (size_t i = 0; i < n->far_n; i++) {
 		struct claim c = claim_of(&n->far_ports[i]);
@@ -359,7 +358,8 @@ static void far_ports(struct node_role *n, struct view_txn *t, bool anew)
 	n->far_n = 0;
 	n->far_again = false;
 	n->ports_dirty = true;
-	while (view_next(&s, &key, &id)) {
+	while (view_keys_next(&s)) {
+		struct str id = s.val;
 		auto_arena a = ARENA_INIT;
 		struct container c = { 0 };
 
@@ -373,7 +373,6 @@ static void far_ports(struct node_role *n, struct view_txn *t, bool anew)
 		if (far_container(n, t, &had, &c, &e))
 			log_failed("a port that is published elsewhere does not answer here", &e, L("id", id));
 	}
-	view_scan_end(&s);
 	map_release(&seen);
 	map_release(&had.claims);
 }
@@ -383,18 +382,20 @@ static bool ports_concerned(struct node_role *n, struct view_txn *t)
 {
 	unsigned char now[32];
 	auto_arena a = ARENA_INIT;
-	struct view_scan s;
-	struct str key, id, account, last = STR_NONE;
+	auto_records s = view_keys(t, STR("P/"), NULL);
+	struct str account, last = STR_NONE;
 	struct map seen = { 0 };
 	struct sha256 all;
 	struct err e;
 	bool concerned;
 
-	if (view_scan(t, &s, STR("P/"), &e))
+	if (s.failed)
 		return true;
 	sha256_init(&all);
-	for (concerned = false; view_next(&s, &key, &id);) {
-		sha256_add(&all, key.p, key.n);
+	for (concerned = false; view_keys_next(&s);) {
+		struct str id = s.val;
+
+		sha256_add(&all, s.key.p, s.key.n);
 		if (str_eq(id, last))                 /* a range of ports has one holder */
 			continue;
 		last = id;
@@ -403,7 +404,6 @@ static bool ports_concerned(struct node_role *n, struct view_txn *t)
 			concerned = map_get(&n->far_changed, id) ||
 				    (view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) == 1 && map_get(&n->far_changed, account));
 	}
-	view_scan_end(&s);
 	map_release(&seen);
 	sha256_end(&all, now);
 	concerned = concerned || memcmp(now, n->far_seen, sizeof now);

@@ -13,6 +13,7 @@
 #include "os/path.h"
 #include "os/proc.h"
 #include "store/db.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -134,15 +135,13 @@ static bool runs(struct tick *t, const struct container *c, struct run_figures *
 
 static int containers_read(struct tick *t, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records s = view_keys(&t->view, key_prefix(t->a, "u", t->n->id, STR_NONE), e);
 	struct strs ids = { 0 };
 
-	if (view_scan(&t->view, &s, key_prefix(t->a, "u", t->n->id, STR_NONE), e))
+	if (s.failed)
 		return -1;
-	while (view_next(&s, &key, &val))
-		strs_add(t->a, &ids, arena_str(t->a, val));
-	view_scan_end(&s);
+	while (view_keys_next(&s))
+		strs_add(t->a, &ids, arena_str(t->a, s.val));
 	for (size_t i = 0; i < ids.n; i++) {
 		struct container c = { 0 };
 		struct usage_facts facts;

@@ -11,6 +11,7 @@
 #include "portable/client.h"
 #include "store/backup/restored.h"
 #include "store/sealed.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -48,13 +49,11 @@ static int split(struct arena *a, const char *path, struct disk_dir *d, const ch
 
 static int write_state(struct view_txn *t, struct snap_writer *w, struct err *e)
 {
-	struct str key, val;
-	struct view_scan s;
-	int rc = view_scan(t, &s, STR(""), e);
+	auto_records s = view_keys(t, STR(""), e);
+	int rc = s.failed ? -1 : 0;
 
-	while (rc == 0 && view_next(&s, &key, &val))
-		rc = snap_add(w, key, val, e);
-	view_scan_end(&s);
+	while (rc == 0 && view_keys_next(&s))
+		rc = snap_add(w, s.key, s.val, e);
 	return rc;
 }
 
@@ -156,18 +155,18 @@ int backup_write(struct view_txn *t, const char *path, struct arena *a, struct b
 
 int backup_export(struct view_txn *t, struct arena *a, struct backup_head *h, struct buf *out, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	if (head_fill(t, a, h, e))
+		return -1;
+	auto_records s = view_keys(t, STR(""), e);
 
-	if (head_fill(t, a, h, e) || view_scan(t, &s, STR(""), e))
+	if (s.failed)
 		return -1;
 	sshwire_put_str(out, rec_encode_arena(a, backup_head_fields, h));
 	sshwire_put_str(out, arena_printf(a, "%lld", (long long)view_revision(t)));
-	while (view_next(&s, &key, &val)) {
-		sshwire_put_str(out, key);
-		sshwire_put_str(out, val);
+	while (view_keys_next(&s)) {
+		sshwire_put_str(out, s.key);
+		sshwire_put_str(out, s.val);
 	}
-	view_scan_end(&s);
 	sshwire_put_str(out, STR(""));
 	return buf_ok(out) ? 0 : err_set(e, E2BIG, "the state is larger than %zu MiB; run `triton backup` on a node", out->max >> 20);
 }

@@ -97,19 +97,18 @@ static int scan(struct reader *r, const char *kind, struct str first, visit_fn *
                 struct err *e)
 {
 	struct arena *a = r->statement.a;
-	struct str login = r->q->login, key, val;
+	struct str login = r->q->login;
 	struct str prefix = login.n ? key_prefix(a, kind, login) : arena_printf(a, "%s/", kind);
 	struct str from = login.n ? key_make(a, kind, login, first) : prefix;
-	struct view_scan s;
+	auto_records s = view_keys_from(r->t, prefix, from, e);
 	int rc = 0;
 
-	if (view_scan_from(r->t, &s, prefix, from, e))
+	if (s.failed)
 		return -1;
-	while (rc == 0 && view_next(&s, &key, &val)) {
-		rc = visit(r, key, val, e);
+	while (rc == 0 && view_keys_next(&s)) {
+		rc = visit(r, s.key, s.val, e);
 		arena_reset(&r->scratch, SCRATCH_KEPT);
 	}
-	view_scan_end(&s);
 	return rc;
 }
 

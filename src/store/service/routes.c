@@ -128,20 +128,16 @@ static const struct field secret_version_fields[] = {
 static int secrets_fill(struct view_txn *t, struct arena *a, struct str account,
                         const struct map *wanted, struct err *e)
 {
-	struct view_scan scan;
-	struct str key, record;
+	auto_records all = view_keys(t, key_prefix(a, KEY_SECRET, account), e);
 
-	if (view_scan(t, &scan, key_prefix(a, KEY_SECRET, account), e))
-		return -1;
-	while (view_next(&scan, &key, &record)) {
-		struct secret *to = map_get(wanted, secret_record_name(record)), s = { 0 };
+	while (view_keys_next(&all)) {
+		struct secret *to = map_get(wanted, secret_record_name(all.val)), s = { 0 };
 
-		if (to && rec_decode(a, record, secret_version_fields, &s, NULL) == 0 &&
+		if (to && rec_decode(a, all.val, secret_version_fields, &s, NULL) == 0 &&
 		    !s.is_config)
 			rec_copy(a, secret_version_fields, to, &s);
 	}
-	view_scan_end(&scan);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 /* `accounts` maps each account to the map of the secrets that its routes name. */

@@ -19,6 +19,7 @@
 #include "store/commands.h"
 #include "store/db.h"
 #include "store/lmdb.h"
+#include "store/view_records.h"
 #include "unit/store/authored.h"
 
 #include <errno.h>
@@ -121,16 +122,15 @@ static struct pairs records(struct arena *a, struct str prefix, bool events)
 {
 	auto_view t = { 0 };
 	struct pairs all = { 0 };
-	struct str key, val;
-	struct view_scan s;
 	struct err e;
 
 	MUST(view_begin(api.view, &t, &e), e);
-	MUST(view_scan(&t, &s, prefix, &e), e);
-	while (view_next(&s, &key, &val))
-		if (events || !is_history(key))
-			pairs_add(a, &all, arena_str(a, key), arena_str(a, val));
-	view_scan_end(&s);
+	auto_records s = view_keys(&t, prefix, &e);
+
+	MUST(-s.failed, e);
+	while (view_keys_next(&s))
+		if (events || !is_history(s.key))
+			pairs_add(a, &all, arena_str(a, s.key), arena_str(a, s.val));
 	return all;
 }
 

@@ -2,6 +2,7 @@
 
 #include "store/txn.h"
 #include "store/view.h"
+#include "store/view_records.h"
 #include "unit/test.h"
 
 #include <errno.h>
@@ -102,11 +103,10 @@ struct kvs { struct kv *v; size_t n; };
 
 TEST(views_see_commits_and_keep_their_moment)
 {
-	struct str key, val;
 	struct arena a = ARENA_INIT;
 	struct kv in = { STR("text"), 7 }, out = { 0 };
 	char boot[64];
-	struct view_scan s;
+	struct view_records s;
 	struct kvs list;
 	struct view *v;
 	struct txn t;
@@ -135,10 +135,14 @@ TEST(views_see_commits_and_keep_their_moment)
 			_exit(3);
 		if (view_count(&r, STR("")) != 2)     /* not our own bookkeeping */
 			_exit(4);
-		if (view_scan_from(&r, &s, STR("o/"), STR("o/2"), &e) || !view_next(&s, &key, &val) || !str_is(key, "o/2") ||
-		    view_next(&s, &key, &val))
+		s = view_keys_from(&r, STR("o/"), STR("o/2"), &e);
+		if (!view_keys_next(&s) || !str_is(s.key, "o/2") || view_keys_next(&s))
 			_exit(5);
-		view_scan_end(&s);
+		view_records_end(&s);
+		s = view_keys_down(&r, STR("o/"), STR("o/2"), &e);
+		if (!view_keys_next(&s) || !str_is(s.name, "2") || !view_keys_next(&s) || !str_is(s.name, "1") || view_keys_next(&s))
+			_exit(6);
+		view_records_end(&s);
 		view_end(&r);
 		view_end(&r);
 		view_close(v);
