@@ -16,32 +16,43 @@ static struct json *adopt(struct json *parent, const char *name, struct json *ch
 	return child;
 }
 
-static struct json *value_read(struct json_reader *r)
+static struct json *value_read(struct json_reader *r, bool caseless)
 {
 	struct json *j = value_new(r->a, json_peek(r), "");
 	struct str text;
 
+	j->caseless = caseless;
 	if (j->type == JSON_OBJECT) {
 		for (json_enter_object(r); json_next_member(r, &text);) {
 			const char *name = arena_cstr(r->a, text);
 
-			adopt(j, name, value_read(r));
+			adopt(j, name, value_read(r, caseless));
 		}
 	} else if (j->type == JSON_ARRAY) {
 		for (json_enter_array(r); json_next_item(r);)
-			adopt(j, "", value_read(r));
+			adopt(j, "", value_read(r, caseless));
 	} else if (j->type == JSON_STRING ? json_read_str(r, &text) : json_read_raw(r, &text)) {
 		j->text = j->type == JSON_NULL ? "" : arena_cstr(r->a, text);
 	}
 	return j;
 }
 
-struct json *json_parse(struct arena *a, struct str text, struct err *e)
+static struct json *parse(struct arena *a, struct str text, bool caseless, struct err *e)
 {
 	struct json_reader r = json_reader_of(a, text);
-	struct json *j = value_read(&r);
+	struct json *j = value_read(&r, caseless);
 
 	return json_finish(&r, e) ? NULL : j;
+}
+
+struct json *json_parse(struct arena *a, struct str text, struct err *e)
+{
+	return parse(a, text, false, e);
+}
+
+struct json *json_parse_caseless(struct arena *a, struct str text, struct err *e)
+{
+	return parse(a, text, true, e);
 }
 
 static void value_write(struct buf *b, const struct json *j)
@@ -74,12 +85,24 @@ struct str json_print(struct arena *a, const struct json *j)
 
 /* --- reading --- */
 
+static bool is_named(const struct json *object, const struct json *member, struct str name)
+{
+	return object->caseless ? str_eq_nocase(name, str_of(member->name))
+	                        : str_is(name, member->name);
+}
+
 static struct json *member_named(const struct json *object, struct str name)
 {
-	JSON_EACH (member, object)
-		if (object->type == JSON_OBJECT && str_is(name, member->name))
-			return member;
-	return NULL;
+	struct json *found = NULL;
+
+	JSON_EACH (member, object) {
+		if (object->type != JSON_OBJECT || !is_named(object, member, name))
+			continue;
+		found = member;
+		if (!object->caseless)
+			break;
+	}
+	return found;
 }
 
 struct json *json_member(const struct json *object, const char *name)
@@ -180,8 +203,12 @@ struct json *json_number(struct arena *a, int64_t n)
 
 struct json *json_copy(struct arena *a, const struct json *j)
 {
-	struct json *copy = j ? value_new(a, j->type, arena_cstr(a, str_of(j->text))) : NULL;
+	struct json *copy;
 
+	if (!j)
+		return NULL;
+	copy = value_new(a, j->type, arena_cstr(a, str_of(j->text)));
+	copy->caseless = j->caseless;
 	JSON_EACH (child, j)
 		adopt(copy, arena_cstr(a, str_of(child->name)), json_copy(a, child));
 	return copy;
@@ -215,7 +242,7 @@ static void member_remove(struct json *object, const char *name)
 {
 	object->last = NULL;
 	for (struct json **link = &object->first; *link;) {
-		if (strcmp((*link)->name, name) == 0) {
+		if (is_named(object, *link, str_of(name))) {
 			*link = (*link)->next;
 		} else {
 			object->last = *link;

@@ -9,6 +9,7 @@
 
 struct json {
 	enum json_type type;
+	bool caseless;    /* see json_parse_caseless() */
 	const char *name; /* in its object, or "" */
 	const char *text; /* of a string, a number or a boolean, or "" */
 	struct json *first, *last, *next;
@@ -24,6 +25,9 @@ static inline struct json *json_first(const struct json *j)
 
 /* EINVAL, also beyond JSON_DEPTH_MAX. */
 struct json *json_parse(struct arena *a, struct str text, struct err *e);
+/* In this tree and its copies, members are found as json_decode() finds them: case is ignored, and
+ * the last duplicate wins. To set a member removes all its spellings. */
+struct json *json_parse_caseless(struct arena *a, struct str text, struct err *e);
 struct str json_print(struct arena *a, const struct json *j); /* a NUL follows */
 
 /* --- reading --- */

@@ -78,7 +78,7 @@ static int connect_all(struct command *c, struct import *im, char **addresses, i
 		APPEND(&im->sources, arena_new(&doc_arena, struct daemon));
 		if (daemon_open(im->sources.v[i], addresses[i], e))
 			return -1;
-		if (strstr(doc_text(im->sources.v[i]->info, "ServerVersion"), "+triton"))
+		if (strstr(json_text(im->sources.v[i]->info, "ServerVersion"), "+triton"))
 			return err_set(e, EINVAL, "%s is triton, not Docker", addresses[i]);
 	}
 	if ((!c->admin.as && sync_choose_account(&c->admin, e)) || admin_choose(&c->admin, e))
@@ -89,7 +89,7 @@ static int connect_all(struct command *c, struct import *im, char **addresses, i
 		                          : "Triton-Import: 1\r\nTriton-Unprivileged: 1\r\n"
 	};
 	im->key = TEXT("%.16s",
-	               sha256_hex(&doc_arena, str_of(doc_text(im->sources.v[0]->info, "ID"))).p);
+	               sha256_hex(&doc_arena, str_of(json_text(im->sources.v[0]->info, "ID"))).p);
 	return (im->here.info = daemon_get(&im->here, e, "/info")) ? 0 : -1;
 }
 

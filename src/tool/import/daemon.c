@@ -168,7 +168,7 @@ static int request(struct daemon *g, const char *method, const char *target, con
 		return err_wrap(e, "cannot reach %s", g->name);
 	if (head.status < 400)
 		return 0;
-	said = doc_text(read_body(g, e), "message");
+	said = json_text(doc_parse(read_body(g, e)), "message");
 	code = head.status == 404 ? ENOENT : head.status == 409 ? EEXIST : EINVAL;
 	return err_set(e, head.status == 403 ? EPERM : code, "%s",
 	               *said ? said : TEXT("%s answered with status %d", g->name, head.status));
@@ -177,15 +177,18 @@ static int request(struct daemon *g, const char *method, const char *target, con
 #define IS_JSON "Content-Type: application/json\r\n"
 #define IS_TAR  "Content-Type: application/x-tar\r\n"
 
-const char *daemon_call(struct daemon *g, const char *method, const char *target, const char *body,
-                        struct err *e)
+const struct json *daemon_call(struct daemon *g, const char *method, const char *target,
+                               const char *body, struct err *e)
 {
-	const char *doc =
+	const char *text =
 		request(g, method, target, IS_JSON, str_of(body), -1, e) ? NULL : read_body(g, e);
 
-	if (doc && same(method, "GET") && json_check(str_of(doc), e))
-		return err_wrap_null(e, "%s does not answer like Docker", g->name);
-	return doc;
+	if (!text)
+		return NULL;
+	if (!same(method, "GET"))
+		return doc_parse(text) ?: TREE("null");
+	return json_parse_caseless(&doc_arena, str_of(text), e)
+	               ?: err_wrap_null(e, "%s does not answer like Docker", g->name);
 }
 
 struct str daemon_read(struct daemon *g, const char *target)
@@ -200,11 +203,12 @@ struct str daemon_read(struct daemon *g, const char *target)
 
 const char *daemon_create(struct daemon *g, const char *target, const char *body, struct err *e)
 {
-	const char *answer = daemon_post(g, target, body, e);
+	const struct json *answer = daemon_post(g, target, body, e);
+	const char *id = json_text(answer, "Id");
 
-	if (answer && !str_is_name(str_of(answer = doc_text(answer, "Id")), 1, 64))
+	if (answer && !str_is_name(str_of(id), 1, 64))
 		return err_set_null(e, EBADMSG, "%s answered with an invalid id", g->name);
-	return answer;
+	return answer ? id : NULL;
 }
 
 static const char *read_progress(struct daemon *g, struct err *e)
@@ -213,9 +217,12 @@ static const char *read_progress(struct daemon *g, struct err *e)
 	struct str rest = str_of(all), line;
 
 	while (all && str_next(&rest, '\n', &line)) {
+		const char *error;
+
 		last = line.n ? arena_cstr(&doc_arena, line) : last;
-		if (*doc_text(last, "error"))
-			return err_set_null(e, EIO, "%s", doc_text(last, "error"));
+		error = json_text(doc_parse(last), "error");
+		if (*error)
+			return err_set_null(e, EIO, "%s", error);
 	}
 	return all ? last : NULL;
 }

@@ -5,24 +5,25 @@
 
 #include "codec/source.h"
 #include "http/client.h"
-#include "tool/import/document.h"
+#include "tool/import/shorthand.h"
 
 struct daemon {
 	struct http_client http;
-	const char *name;    /* for messages */
-	const char *headers; /* of each request */
-	const char *info;    /* the document of GET /info */
-	const char *cpu;     /* as images name it: "amd64" */
-	const char *node;    /* the data center's node that takes this one's volumes, or NULL */
+	const char *name;        /* for messages */
+	const char *headers;     /* of each request */
+	const struct json *info; /* the answer to GET /info */
+	const char *cpu;         /* as images name it: "amd64" */
+	const char *node;        /* the data center's node that takes this one's volumes, or NULL */
 	const char *program, *helper_image; /* the file for its helpers, and the image made of it */
 };
 
 /* `address` is a socket, an ssh:// URL or a Docker context. */
 int daemon_open(struct daemon *g, const char *address, struct err *e);
 
-/* Returns the answer, or NULL. Errors: ENOENT 404, EEXIST 409, EPERM 403, EINVAL other refusals. */
-const char *daemon_call(struct daemon *g, const char *method, const char *target, const char *body,
-                        struct err *e);
+/* Returns the answer, or NULL. Only that to a GET must be JSON; any other then counts as null.
+ * Errors: ENOENT 404, EEXIST 409, EPERM 403, EINVAL other refusals. */
+const struct json *daemon_call(struct daemon *g, const char *method, const char *target,
+                               const char *body, struct err *e);
 #define daemon_get(g, e, ...)           daemon_call(g, "GET", TEXT(__VA_ARGS__), "", e)
 #define daemon_delete(g, e, ...)        daemon_call(g, "DELETE", TEXT(__VA_ARGS__), "", e)
 #define daemon_post(g, target, body, e) daemon_call(g, "POST", target, body, e)

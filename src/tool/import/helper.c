@@ -3,7 +3,7 @@
 #include "codec/base64.h"
 #include "model/container/container.h"
 #include "os/path.h"
-#include "tool/import/document.h"
+#include "tool/import/shorthand.h"
 #include "volume/copy/parts.h"
 
 #include <errno.h>

@@ -14,7 +14,7 @@
 #define CONTAINER_SPEC "TaskTemplate/ContainerSpec/"
 #define CONSTRAINTS    "TaskTemplate/Placement/Constraints"
 #define NETWORKS       "TaskTemplate/Networks"
-#define NO_NODE        "\"node.id==moved-to-triton\"" /* the constraint that stops a global service */
+#define NO_NODE        "node.id==moved-to-triton" /* the constraint that stops a global service */
 
 /* In the order in which they are brought. Containers and services are workloads. */
 enum kind { IMAGE, NETWORK, SECRET, CONFIG, VOLUME, BIND, CONTAINER, SERVICE };
@@ -27,13 +27,13 @@ DEFINE_LIST(daemons, struct daemon *);
 struct item {
 	enum kind kind;
 	const char *name, *id;
-	const char *doc;      /* as the source describes it */
-	const char *request;  /* a workload's, with the source's ids */
-	const char *spec;     /* a service's at the source, before any import stopped it */
-	const char *project;  /* a workload's stack or Compose project, or else its name */
-	const char *new_id;   /* once it is known to exist here */
-	const char *new_name; /* an image's, for requests here */
-	struct app *app;      /* NULL: it is brought for whichever workload needs it first */
+	const struct json *doc;     /* as the source describes it */
+	const struct json *request; /* a workload's, with the source's ids */
+	const struct json *spec;    /* a service's at the source, before any import stopped it */
+	const char *project;        /* a workload's stack or Compose project, or else its name */
+	const char *new_id;         /* once it is known to exist here */
+	const char *new_name;       /* an image's, for requests here */
+	struct app *app;            /* NULL: it is brought for whichever workload needs it first */
 	struct items needs;
 	struct daemons copies; /* those that have a volume of this name */
 	struct daemons hosts;  /* where an image, volume or bind is read */
@@ -57,7 +57,7 @@ struct import {
 	struct daemon here;
 	struct daemons sources; /* further ones are other nodes of the first one's Swarm */
 	struct items items;
-	struct texts nodes;                   /* documents of the data center's */
+	const struct json *nodes;             /* the data center's */
 	struct texts only, renamed, programs; /* --only, --node and --helper */
 	const char *key;                      /* the value of LABEL_HELPER */
 	bool privileged;
@@ -86,12 +86,12 @@ struct constraint {
 	const char *key, *value;
 	bool equal;
 };
-struct constraint constraint_parse(const char *doc);
+struct constraint constraint_parse(const char *text);
 
 /* objects.c */
-const char *network_request(const struct item *network);
+const struct json *network_request(const struct item *network);
 int object_bring(struct import *im, struct item *it, struct err *e);
-int workload_create(struct import *im, struct item *it, const char *request, struct err *e);
+int workload_create(struct import *im, struct item *it, const struct json *request, struct err *e);
 /* The topmost paths that a container has added or changed outside its mounts. */
 int layer_changes(struct import *im, const struct item *it, struct texts *paths, size_t *deleted,
                   struct err *e);

@@ -27,7 +27,7 @@ struct move {
 
 bool service_is_job(const struct item *it)
 {
-	return !*doc_get(it->request, "Mode/Replicated") && !*doc_get(it->request, "Mode/Global");
+	return !json_at(it->request, "Mode/Replicated") && !json_at(it->request, "Mode/Global");
 }
 
 static int act(struct daemon *g, const char *id, const char *verb, struct err *e)
@@ -39,8 +39,9 @@ static int act(struct daemon *g, const char *id, const char *verb, struct err *e
 static const char *dependency(const struct item *it, const struct item *on)
 {
 	const char *all =
-		TEXT(",%s", doc_text(it->request, "Labels/com.docker.compose.depends_on"));
-	const char *name = TEXT(",%s:", doc_text(on->request, "Labels/com.docker.compose.service"));
+		TEXT(",%s", json_text(it->request, "Labels/com.docker.compose.depends_on"));
+	const char *name =
+		TEXT(",%s:", json_text(on->request, "Labels/com.docker.compose.service"));
 	const char *found = same(it->project, on->project) ? strstr(all, name) : NULL;
 
 	EACH_IN (need, it->needs)
@@ -62,36 +63,37 @@ static void order_container(struct move *m, struct item *it)
 
 /* --- services at the source --- */
 
-static const char *without_tasks(const char *spec)
+static const struct json *without_tasks(const struct json *spec)
 {
-	struct texts constraints = doc_items(spec, CONSTRAINTS);
+	struct json *stopped = doc_copy(spec);
 
-	if (*doc_get(spec, "Mode/Replicated"))
-		return doc_set(spec, "Mode/Replicated/Replicas", "0");
-	APPEND(&constraints, NO_NODE);
-	return doc_set(spec, CONSTRAINTS, doc_list(constraints));
+	if (json_at(spec, "Mode/Replicated"))
+		json_put(&doc_arena, stopped, "Mode/Replicated/Replicas", TREE("0"));
+	else
+		json_append(&doc_arena, stopped, CONSTRAINTS, STRING(NO_NODE));
+	return stopped;
 }
 
 /* One update both stops the service and records how it ran. */
 static int service_switch(struct move *m, struct item *it, bool on, struct err *e)
 {
-	const char *now = daemon_get(m->source, e, "/services/%s", it->id);
+	const struct json *now = daemon_get(m->source, e, "/services/%s", it->id);
 	const char *was = JSON("{'runs':%lld,'replicas':%lld,'nodes':%s}", (long long)it->runs,
-	                       (long long)doc_number(it->spec, "Mode/Replicated/Replicas"),
-	                       doc_strings(it->nodes));
-	const char *spec =
+	                       (long long)json_int(it->spec, "Mode/Replicated/Replicas"),
+	                       texts_json(it->nodes));
+	const struct json *spec =
 		on ? it->spec
-		   : doc_set(without_tasks(it->spec), "Labels/" LABEL_IMPORT, JSON("'%s'", was));
+		   : doc_with(without_tasks(it->spec), "Labels/" LABEL_IMPORT, STRING(was));
 
-	if (now && !on && !same(doc_get(now, "Spec"), doc_get(it->doc, "Spec")))
+	if (now && !on && !same(PRINT(json_at(now, "Spec")), PRINT(json_at(it->doc, "Spec"))))
 		return err_set(e, EAGAIN,
 		               "service %s has changed since the plan; run the command again",
 		               it->name);
 	it->stopped |= now != NULL;
 	if (!now || !daemon_post(m->source,
 	                         TEXT("/services/%s/update?version=%lld", it->id,
-	                              (long long)doc_number(now, "Version/Index")),
-	                         spec, e))
+	                              (long long)json_int(now, "Version/Index")),
+	                         PRINT(spec), e))
 		return err_wrap(e, "service %s", it->name);
 	return 0;
 }
@@ -100,13 +102,13 @@ static int service_switch(struct move *m, struct item *it, bool on, struct err *
 static int64_t count_tasks(struct daemon *g, const char *service, const char *states,
                            const char **error, struct err *e)
 {
-	const char *doc = tasks_of(g, service, e);
+	const struct json *doc = tasks_of(g, service, e);
 	int64_t n = 0;
 
-	EACH_IN (task, doc_items(doc, "")) {
-		n += is_word_of(doc_text(task, "Status/State"), states);
-		if (*doc_text(task, "Status/Err"))
-			*error = doc_text(task, "Status/Err");
+	JSON_EACH (task, doc) {
+		n += is_word_of(json_text(task, "Status/State"), states);
+		if (*json_text(task, "Status/Err"))
+			*error = json_text(task, "Status/Err");
 	}
 	return doc ? n : -1;
 }
@@ -237,7 +239,8 @@ static int hand_over(struct move *m, struct err *e)
 /* Returns 1 if it works as well as at the source, 0 with the reason if it still may, or -1. */
 static int works(struct move *m, const struct item *it, struct err *e)
 {
-	const char *state, *why = "too few of its tasks run";
+	const struct json *state;
+	const char *why = "too few of its tasks run";
 	int64_t n;
 
 	if (!it->runs || it->started)
@@ -246,21 +249,22 @@ static int works(struct move *m, const struct item *it, struct err *e)
 		n = count_tasks(&m->im->here, it->new_id, "running", &why, e);
 		if (n >= 0)
 			err_set(e, EAGAIN, "service %s did not start: %s", it->name, why);
-		return n < 0 ? -1 : n >= (*doc_get(it->request, "Mode/Global") ? 1 : it->runs);
+		return n < 0 ? -1 : n >= (json_at(it->request, "Mode/Global") ? 1 : it->runs);
 	}
 	if (!(state = daemon_get(&m->im->here, e, "/containers/%s/json", it->new_id)))
 		return -1;
-	state = doc_get(state, "State");
-	why = doc_text(state, "Health/Status");
-	if (same(doc_text(state, "Status"), "running")) {
+	state = json_at(state, "State");
+	why = json_text(state, "Health/Status");
+	if (json_is(state, "Status", "running")) {
 		err_set(e, EAGAIN, "container %s did not become healthy", it->name);
 		return !*why || same(why, "healthy") ||
-		       same(doc_text(it->doc, "State/Health/Status"), "unhealthy");
+		       json_is(it->doc, "State/Health/Status", "unhealthy");
 	}
 	err_set(e, EIO, "container %s exited with status %lld%s", it->name,
-	        (long long)doc_number(state, "ExitCode"),
-	        doc_true(state, "OOMKilled") ? ", out of memory" : "");
-	return doc_true(state, "Restarting") ? doc_true(it->doc, "State/Restarting") : -1;
+	        (long long)json_int(state, "ExitCode"),
+	        json_is(state, "OOMKilled", "true") ? ", out of memory" : "");
+	return json_is(state, "Restarting", "true") ? json_is(it->doc, "State/Restarting", "true")
+	                                            : -1;
 }
 
 /* Waits until all have worked for `steady_ms` on end, and sets `*since_ms` to when that began. */
@@ -313,7 +317,7 @@ static void keep_source_stopped(struct move *m)
 	struct err e;
 
 	EACH_IN (it, m->containers)
-		if (same(doc_text(it->doc, "HostConfig/RestartPolicy/Name"), "always") &&
+		if (json_is(it->doc, "HostConfig/RestartPolicy/Name", "always") &&
 		    !daemon_post(m->source, TEXT("/containers/%s/update", it->id),
 		                 JSON("{'RestartPolicy':{'Name':'unless-stopped'}}"), &e))
 			say("%s will start at the source when Docker restarts: %s", it->name,

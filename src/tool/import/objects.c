@@ -25,7 +25,7 @@ static int strip_names(struct source from, int to, struct err *e)
 	struct tar_writer out = { tar_writer_to_fd, &to, 0, 0 };
 	auto_buf manifest = BUF_INIT(MANIFEST_MAX);
 	struct tar_entry entry;
-	struct texts images;
+	const struct json *image;
 	struct str piece;
 	int rc;
 
@@ -42,19 +42,19 @@ static int strip_names(struct source from, int to, struct err *e)
 		if (rc)
 			return -1;
 	}
-	images = doc_items(arena_cstr(&doc_arena, buf_as_str(&manifest)), "");
-	if (rc || !images.n || source_drain(from, MANIFEST_MAX, e) < 0)
+	image = json_first(doc_parse(arena_cstr(&doc_arena, buf_as_str(&manifest))));
+	if (rc || !image || source_drain(from, MANIFEST_MAX, e) < 0)
 		return -1;
-	piece = str_of(JSON("[{'Config':'%s','Layers':%s}]", doc_text(images.v[0], "Config"),
-	                    doc_list(doc_items(images.v[0], "Layers"))));
+	piece = str_of(JSON("[{'Config':'%s','Layers':%s}]", json_text(image, "Config"),
+	                    PRINT(json_at(image, "Layers") ?: TREE("[]"))));
 	return tar_write_file(&out, "manifest.json", 0644, piece, e) ?: tar_write_end(&out, e);
 }
 
 static const char *image_id(struct import *im, const char *name, struct err *e)
 {
-	const char *doc = daemon_get(&im->here, e, "/images/%s/json", url_escaped(name));
+	const struct json *doc = daemon_get(&im->here, e, "/images/%s/json", url_escaped(name));
 
-	return doc ? doc_text(doc, "Id") : NULL;
+	return doc ? json_text(doc, "Id") : NULL;
 }
 
 /* With containerd's image store, the source has another id for the same image. */
@@ -89,8 +89,8 @@ static const char *load_or_pull(struct import *im, const struct item *it, struct
 {
 	const char *id = load_image(im, it, e);
 
-	EACH_IN (known, doc_items(it->doc, "RepoDigests")) {
-		const char *name = doc_text(known, "");
+	JSON_EACH (known, json_at(it->doc, "RepoDigests")) {
+		const char *name = known->text;
 
 		if (id || !strstr(name, "@sha256:"))
 			continue;
@@ -133,50 +133,51 @@ static int bring_image(struct import *im, struct item *it, struct err *e)
 
 /* --- networks, volumes, secrets and configs --- */
 
-const char *network_request(const struct item *network)
+const struct json *network_request(const struct item *network)
 {
 	static const char *const wishes[] = { "Name",       "Driver",     "Internal",
 		                              "Attachable", "EnableIPv6", "IPAM",
 		                              "Options",    "Labels",     NULL };
 
-	return doc_set(doc_pick(network->doc, wishes),
-	               "Options/com.docker.network.driver.overlay.vxlanid_list", "");
+	return doc_with(doc_pick(network->doc, wishes),
+	                "Options/com.docker.network.driver.overlay.vxlanid_list", NULL);
 }
 
 /* It keeps its subnet if that is free, and must if containers have static addresses. */
 static const char *create_network(struct import *im, const struct item *it, struct err *e)
 {
-	const char *id = daemon_create(&im->here, "/networks/create", network_request(it), e);
+	const char *id =
+		daemon_create(&im->here, "/networks/create", PRINT(network_request(it)), e);
 
 	if (id || it->written || !strstr(e->msg, MSG_POOL_OVERLAPS))
 		return id;
 	say("The network %s gets another subnet: %s", it->name, e->msg);
 	return daemon_create(&im->here, "/networks/create",
-	                     doc_set(network_request(it), "IPAM", ""), e);
+	                     PRINT(doc_with(network_request(it), "IPAM", NULL)), e);
 }
 
 static const char *create_volume(struct import *im, const struct item *it, struct err *e)
 {
 	static const char *const wishes[] = { "type", "o", "device", "size", NULL };
-	const char *options = doc_pick(doc_get(it->doc, "Options"), wishes);
+	struct json *options = doc_pick(json_at(it->doc, "Options"), wishes);
+	const char *request;
 
-	if (!*it->doc)
+	if (!it->doc)
 		return "";
 	if (it->hosts.n > 1)
-		options = doc_set(options, "scope", "\"node\"");
-	return daemon_post(&im->here, "/volumes/create",
-	                   JSON("{'Name':'%s','Labels':%s,'DriverOpts':%s}", it->name,
-	                        doc_object(it->doc, "Labels"), options),
-	                   e);
+		json_set(&doc_arena, options, "scope", STRING("node"));
+	request = JSON("{'Name':'%s','Labels':%s,'DriverOpts':%s}", it->name,
+	               PRINT(doc_copy(json_at(it->doc, "Labels"))), PRINT(options));
+	return daemon_post(&im->here, "/volumes/create", request, e) ? "" : NULL;
 }
 
 static const char *create_secret(struct import *im, const struct item *it, struct err *e)
 {
-	const char *spec = doc_get(it->doc, "Spec");
-	const char *data = it->kind == SECRET ? secret_fetch(im, it, e) : doc_text(spec, "Data");
+	const struct json *spec = json_at(it->doc, "Spec");
+	const char *data = it->kind == SECRET ? secret_fetch(im, it, e) : json_text(spec, "Data");
 
 	return data ? daemon_create(&im->here, TEXT("/%ss/create", kind_names[it->kind]),
-	                            doc_set(spec, "Data", JSON("'%s'", data)), e)
+	                            PRINT(doc_with(spec, "Data", STRING(data))), e)
 	            : NULL;
 }
 
@@ -205,23 +206,24 @@ static const char *replace_all(const char *text, const char *old, const char *ne
 	return arena_cstr(&doc_arena, buf_as_str(&b));
 }
 
-int workload_create(struct import *im, struct item *it, const char *request, struct err *e)
+int workload_create(struct import *im, struct item *it, const struct json *request, struct err *e)
 {
 	const struct item *image = it->needs.v[0];
-	const char *was = TEXT("%s %s %s", it->id, doc_text(it->doc, "State/StartedAt"),
+	const char *was = TEXT("%s %s %s", it->id, json_text(it->doc, "State/StartedAt"),
 	                       it->runs ? "running" : "stopped");
+	const char *text = PRINT(request), *target = "/services/create";
+	struct json *own;
 
 	EACH_IN (need, it->needs)
 		if (*need->id && need->new_id)
-			request = replace_all(request, need->id, need->new_id);
-	request = doc_set(request, it->kind == SERVICE ? CONTAINER_SPEC "Image" : "Image",
-	                  JSON("'%s'", image->new_name));
-	it->new_id =
-		it->kind == SERVICE
-			? daemon_create(&im->here, "/services/create", request, e)
-			: daemon_create(&im->here, TEXT("/containers/create?name=%s", it->name),
-	                                doc_set(request, "Labels/" LABEL_IMPORT, JSON("'%s'", was)),
-	                                e);
+			text = replace_all(text, need->id, need->new_id);
+	own = doc_with(doc_parse(text), it->kind == SERVICE ? CONTAINER_SPEC "Image" : "Image",
+	               STRING(image->new_name));
+	if (it->kind != SERVICE) {
+		target = TEXT("/containers/create?name=%s", it->name);
+		json_put(&doc_arena, own, "Labels/" LABEL_IMPORT, STRING(was));
+	}
+	it->new_id = daemon_create(&im->here, target, PRINT(own), e);
 	return it->new_id ? 0 : err_wrap(e, "%s %s", kind_names[it->kind], it->name);
 }
 
@@ -248,21 +250,21 @@ int layer_changes(struct import *im, const struct item *it, struct texts *paths,
 {
 	enum { MODIFIED, ADDED, DELETED };
 	enum { HAS_CHANGES_BELOW = 1, COPIED_WHOLE = 2 };
-	const char *doc = daemon_get(im->sources.v[0], e, "/containers/%s/changes", it->id);
+	const struct json *doc = daemon_get(im->sources.v[0], e, "/containers/%s/changes", it->id);
 	struct texts mounted = { 0 }, candidates = { 0 };
 	auto_map dirs = { 0 };
 
 	*paths = (struct texts){ 0 };
 	*deleted = 0;
-	EACH_IN (m, doc_items(it->doc, "Mounts"))
-		APPEND(&mounted, doc_text(m, "Destination"));
+	JSON_EACH (m, json_at(it->doc, "Mounts"))
+		APPEND(&mounted, json_text(m, "Destination"));
 	APPEND(&mounted, "/sbin/docker-init");
 	APPEND(&mounted, "/usr/sbin/docker-init");
-	EACH_IN (m, doc_members(it->doc, "HostConfig/Tmpfs"))
-		APPEND(&mounted, m.name);
-	EACH_IN (change, doc_items(doc, "")) {
-		const char *path = doc_text(change, "Path");
-		int64_t kind = doc_number(change, "Kind");
+	JSON_EACH (m, json_at(it->doc, "HostConfig/Tmpfs"))
+		APPEND(&mounted, m->name);
+	JSON_EACH (change, doc) {
+		const char *path = json_text(change, "Path");
+		int64_t kind = json_int(change, "Kind");
 		bool wanted = *path == '/' && !is_scratch(path);
 
 		if (*path == '/' && !map_count(&dirs, str_of(parent_of(path))))

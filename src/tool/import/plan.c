@@ -116,27 +116,28 @@ static const char *cpu_name(const char *machine)
 
 static bool has_cpu(const struct import *im, const char *cpu)
 {
-	EACH_IN (node, im->nodes)
-		if (same(cpu_name(doc_text(node, "Description/Platform/Architecture")), cpu))
+	JSON_EACH (node, im->nodes)
+		if (same(cpu_name(json_text(node, "Description/Platform/Architecture")), cpu))
 			return true;
 	return false;
 }
 
 /* The data center checks a request before it looks for what the request names. So one that names
  * something absent shows what would be refused, and creates nothing. */
-static void probe(struct import *im, struct item *it, const char *target, const char *request)
+static void probe(struct import *im, struct item *it, const char *target,
+                  const struct json *request)
 {
 	struct err e;
 
-	if (!daemon_post(&im->here, target, request, &e) && e.code != ENOENT)
+	if (!daemon_post(&im->here, target, PRINT(request), &e) && e.code != ENOENT)
 		PROBLEM(it, "%s%s", e.msg,
 		        e.code == EPERM && !im->privileged ? " (an operator can add --privileged)"
 		                                           : "");
 }
 
-static void check_image(struct import *im, struct item *it, const char *here)
+static void check_image(struct import *im, struct item *it, const struct json *here)
 {
-	const char *cpu = doc_text(it->doc, "Architecture");
+	const char *cpu = json_text(it->doc, "Architecture");
 
 	it->foreign = *cpu && !has_cpu(im, cpu);
 	if (it->foreign && !here && !strchr(it->name, '@'))
@@ -146,7 +147,7 @@ static void check_image(struct import *im, struct item *it, const char *here)
 		NOTE(it, "it is for %s, so the data center's own image of that name is used", cpu);
 	else if (!it->hosts.n && !here)
 		NOTE(it, "no source has it, so it is pulled");
-	else if (here && it->hosts.n && !same(doc_text(here, "Id"), it->id))
+	else if (here && it->hosts.n && !json_is(here, "Id", it->id))
 		NOTE(it, "the name stays with another image here, which the next deploy will use");
 }
 
@@ -156,7 +157,7 @@ static void check_network(struct import *im, struct item *it)
 
 	/* The name is checked last. */
 	if (!daemon_post(&im->here, "/networks/create",
-	                 doc_set(network_request(it), "Name", "\"bridge\""), &e) &&
+	                 PRINT(doc_with(network_request(it), "Name", STRING("bridge"))), &e) &&
 	    !strstr(e.msg, MSG_PREDEFINED))
 		PROBLEM(it, "%s", e.msg);
 }
@@ -173,20 +174,21 @@ static void check_copy(struct import *im, struct item *it)
 		}
 }
 
-static void check_volume(struct import *im, struct item *it, const char *here)
+static void check_volume(struct import *im, struct item *it, const struct json *here)
 {
-	const char *driver = doc_text(it->doc, "Driver"), *options = doc_get(it->doc, "Options");
+	const char *driver = json_text(it->doc, "Driver");
+	const struct json *options = json_at(it->doc, "Options");
 
 	it->hosts = it->used ? it->hosts : it->copies;
 	if (*driver && !same(driver, "local")) {
 		PROBLEM(it, "its driver %s does not exist here", driver);
-	} else if (*doc_get(options, "device") || *doc_get(options, "type") ||
-	           *doc_get(options, "o")) {
+	} else if (json_at(options, "device") || json_at(options, "type") ||
+	           json_at(options, "o")) {
 		it->hosts.n = 0;
-		if (!im->privileged && (!same(doc_text(options, "type"), "tmpfs") ||
-		                        strstr(doc_text(options, "o"), "bind")))
+		if (!im->privileged &&
+		    (!json_is(options, "type", "tmpfs") || strstr(json_text(options, "o"), "bind")))
 			PROBLEM(it, "it mounts %s, which takes an operator and --privileged",
-			        doc_text(options, "device"));
+			        json_text(options, "device"));
 		NOTE(it, "it keeps its options, and no files are copied");
 	} else if (same(it->name, BIND_TREE)) {
 		PROBLEM(it, "this name is reserved for bind mounts");
@@ -196,11 +198,11 @@ static void check_volume(struct import *im, struct item *it, const char *here)
 	if (here)
 		NOTE(it, "it exists here, and is %s",
 		     it->hosts.n ? "filled only if it has no data" : "used as it is");
-	if (here && it->hosts.n > 1 && !same(doc_text(here, "Options/scope"), "node"))
+	if (here && it->hosts.n > 1 && !json_is(here, "Options/scope", "node"))
 		PROBLEM(it, "several nodes have it, but here it is not scope=node; remove it here");
 	for (size_t i = 0; it->hosts.n > 1 && i < it->hosts.n; i++) {
 		const struct daemon *g = it->hosts.v[i];
-		const char *name = doc_text(g->info, "Name");
+		const char *name = json_text(g->info, "Name");
 
 		if (g->node)
 			NOTE(it, "it becomes scope=node: the files of %s go to %s", name, g->node);
@@ -246,7 +248,7 @@ static void check_bind(struct import *im, struct item *it)
 		it->hosts.n = 0;
 		NOTE(it, "triton provides it%s",
 		     strstr(it->name, "docker") ? ", with all rights of your account" : "");
-	} else if (is_part_of_host(it->name, doc_text(im->sources.v[0]->info, "DockerRootDir"))) {
+	} else if (is_part_of_host(it->name, json_text(im->sources.v[0]->info, "DockerRootDir"))) {
 		PROBLEM(it, "it is a part of the host itself, which only an operator can mount");
 	} else if (it->hosts.n > 1 && it->written) {
 		PROBLEM(it,
@@ -285,13 +287,13 @@ static void check_port(struct import *im, struct item *it, const char *address, 
 }
 
 /* The label says "ID STARTED running" of the container at the source. */
-static void check_earlier(struct item *it, const char *here)
+static void check_earlier(struct item *it, const struct json *here)
 {
-	const char *label = doc_text(here, "Config/Labels/" LABEL_IMPORT);
+	const char *label = json_text(here, "Config/Labels/" LABEL_IMPORT);
 
-	it->started = !same(doc_text(here, "State/Status"), "created");
+	it->started = !json_is(here, "State/Status", "created");
 	it->stopped = !it->runs &&
-	              begins(label, TEXT("%s %s ", it->id, doc_text(it->doc, "State/StartedAt")));
+	              begins(label, TEXT("%s %s ", it->id, json_text(it->doc, "State/StartedAt")));
 	if (!begins(label, TEXT("%s ", it->id)))
 		PROBLEM(it, "another container has this name here");
 	else if (it->started && !it->stopped)
@@ -299,7 +301,7 @@ static void check_earlier(struct item *it, const char *here)
 	it->runs |= str_ends(str_of(label), STR(" running"));
 }
 
-static void check_container(struct import *im, struct item *it, const char *here)
+static void check_container(struct import *im, struct item *it, const struct json *here)
 {
 	struct texts changed;
 	size_t deleted;
@@ -309,23 +311,23 @@ static void check_container(struct import *im, struct item *it, const char *here
 		check_earlier(it, here);
 	if (it->started)
 		return;
-	if (doc_true(it->request, "HostConfig/AutoRemove"))
+	if (json_is(it->request, "HostConfig/AutoRemove", "true"))
 		PROBLEM(it, "it was started with --rm, so stopping it would delete it");
 	probe(im, it, "/containers/create",
-	      doc_set(it->request, "Image", "\"sha256:" NO_SUCH_ID "\""));
-	EACH_IN (port, doc_members(it->request, "HostConfig/PortBindings")) {
-		EACH_IN (b, doc_items(port.value, "")) {
-			const char *address = doc_text(b, "HostIp");
+	      doc_with(it->request, "Image", STRING("sha256:" NO_SUCH_ID)));
+	JSON_EACH (port, json_at(it->request, "HostConfig/PortBindings")) {
+		JSON_EACH (b, port) {
+			const char *address = json_text(b, "HostIp");
 
-			check_port(im, it, address, doc_text(b, "HostPort"),
-			           (strchr(port.name, '/') ?: "/tcp") + 1);
+			check_port(im, it, address, json_text(b, "HostPort"),
+			           (strchr(port->name, '/') ?: "/tcp") + 1);
 			if (*address && !is_word_of(address, "0.0.0.0 :: 127.0.0.1 ::1"))
 				NOTE(it,
 				     "it publishes %s on %s, which must be an address of a node",
-				     port.name, address);
+				     port->name, address);
 		}
 	}
-	if (!doc_number(it->request, "HostConfig/Memory"))
+	if (!json_int(it->request, "HostConfig/Memory"))
 		NOTE(it,
 		     "it has no memory limit, so it gets 1 GiB, unless the account may overcommit");
 	if (layer_changes(im, it, &changed, &deleted, &e))
@@ -341,9 +343,8 @@ static void check_container(struct import *im, struct item *it, const char *here
 		NOTE(it, "what it has deleted from its image will be back");
 }
 
-struct constraint constraint_parse(const char *doc)
+struct constraint constraint_parse(const char *text)
 {
-	const char *text = doc_text(doc, "");
 	size_t n = strcspn(text, "!=");
 
 	return (struct constraint){ arena_cstr(&doc_arena, str_trim(str_make(text, n))),
@@ -361,16 +362,16 @@ static void check_constraint(const struct import *im, struct item *it, struct co
 
 	if (!path || !c.equal || !it->runs || strchr(c.key, '/'))
 		return;
-	EACH_IN (node, im->nodes)
-		if (str_eq_nocase(str_of(doc_text(node, path)), str_of(c.value)))
+	JSON_EACH (node, im->nodes)
+		if (str_eq_nocase(str_of(json_text(node, path)), str_of(c.value)))
 			return;
 	PROBLEM(it, "no node here has %s==%s; use `triton node label`, or change the constraint",
 	        c.key, c.value);
 }
 
-static void check_service(struct import *im, struct item *it, const char *here)
+static void check_service(struct import *im, struct item *it, const struct json *here)
 {
-	const char *spec = it->request;
+	const struct json *spec = it->request;
 
 	it->started = here;
 	if (here && !it->stopped)
@@ -382,34 +383,36 @@ static void check_service(struct import *im, struct item *it, const char *here)
 		return;
 	}
 	probe(im, it, "/services/create",
-	      doc_set(spec, NETWORKS, JSON("[{'Target':'" NO_SUCH_ID "'}]")));
+	      doc_with(spec, NETWORKS, TREE("[{'Target':'" NO_SUCH_ID "'}]")));
 	probe(im, it, "/containers/create",
-	      JSON("{'Image':'sha256:" NO_SUCH_ID
+	      TREE("{'Image':'sha256:" NO_SUCH_ID
 	           "','HostConfig':{'CapAdd':%s,'Sysctls':%s,'NetworkMode':'%s','LogConfig':{'Type'"
 	           ":'%s','Config':%s}}}",
-	           doc_list(doc_items(spec, CONTAINER_SPEC "CapabilityAdd")),
-	           doc_object(spec, CONTAINER_SPEC "Sysctls"),
-	           strstr(doc_get(spec, NETWORKS), "\"Target\":\"host\"") ? "host" : "none",
-	           doc_text(spec, "TaskTemplate/LogDriver/Name"),
-	           doc_object(spec, "TaskTemplate/LogDriver/Options")));
-	EACH_IN (p, doc_items(spec, "EndpointSpec/Ports"))
-		check_port(im, it, "", doc_get(p, "PublishedPort"),
-		           *doc_text(p, "Protocol") ? doc_text(p, "Protocol") : "tcp");
-	EACH_IN (rule, doc_items(spec, CONSTRAINTS))
-		check_constraint(im, it, constraint_parse(rule));
-	if (!doc_number(spec, "TaskTemplate/Resources/Limits/MemoryBytes"))
+	           PRINT(json_at(spec, CONTAINER_SPEC "CapabilityAdd") ?: TREE("[]")),
+	           PRINT(doc_copy(json_at(spec, CONTAINER_SPEC "Sysctls"))),
+	           json_find(json_at(spec, NETWORKS), "Target", "host") ? "host" : "none",
+	           json_text(spec, "TaskTemplate/LogDriver/Name"),
+	           PRINT(doc_copy(json_at(spec, "TaskTemplate/LogDriver/Options")))));
+	JSON_EACH (p, json_at(spec, "EndpointSpec/Ports"))
+		check_port(im, it, "", json_text(p, "PublishedPort"),
+		           *json_text(p, "Protocol") ? json_text(p, "Protocol") : "tcp");
+	JSON_EACH (rule, json_at(spec, CONSTRAINTS))
+		check_constraint(im, it, constraint_parse(rule->text));
+	if (!json_int(spec, "TaskTemplate/Resources/Limits/MemoryBytes"))
 		NOTE(it, "it has no memory limit, so each task gets 1 GiB, unless the account may "
 		         "overcommit");
 	EACH_IN (need, it->needs) {
-		EACH_IN (v, doc_members(need->doc, "Config/Volumes"))
-			if (!strstr(doc_get(spec, CONTAINER_SPEC "Mounts"), JSON("'%s'", v.name)))
+		JSON_EACH (v, json_at(need->doc, "Config/Volumes"))
+			if (!strstr(PRINT(json_at(spec, CONTAINER_SPEC "Mounts")),
+			            JSON("'%s'", v->name)))
 				NOTE(it,
 				     "its anonymous volume %s starts empty, as in every new task",
-				     v.name);
-		if (need->kind == VOLUME && need->hosts.n > 1 && need->hosts.n < im->nodes.n)
+				     v->name);
+		if (need->kind == VOLUME && need->hosts.n > 1 &&
+		    need->hosts.n < json_count(im->nodes))
 			NOTE(it, "a task on any other node finds %s empty", need->name);
 		if (need->kind == VOLUME && need->hosts.n == 1 && need->written &&
-		    im->nodes.n > 1 && *doc_get(spec, "Mode/Global"))
+		    json_count(im->nodes) > 1 && json_at(spec, "Mode/Global"))
 			NOTE(it,
 			     "all its tasks share %s, unless you first create that with -o "
 			     "scope=node",
@@ -417,16 +420,16 @@ static void check_service(struct import *im, struct item *it, const char *here)
 	}
 }
 
-static bool is_named(const char *doc, const char *wanted)
+static bool is_named(const struct json *doc, const char *wanted)
 {
-	const char *name = doc_text(doc, *doc_get(doc, "Spec") ? "Spec/Name" : "Name");
+	const char *name = json_text(doc, json_at(doc, "Spec") ? "Spec/Name" : "Name");
 
 	return same(name + (*name == '/'), wanted);
 }
 
 static int check(struct import *im, struct item *it, struct err *e)
 {
-	const char *here =
+	const struct json *here =
 		it->kind == BIND
 			? NULL
 			: daemon_get(&im->here, e, "/%ss/%s%s", kind_names[it->kind],
@@ -438,7 +441,7 @@ static int check(struct import *im, struct item *it, struct err *e)
 	if (here && it->kind != IMAGE && !is_named(here, it->name))
 		here = NULL; /* Its id only begins with that name. */
 	if (here && it->kind != IMAGE)
-		it->new_id = doc_text(here, "Id");
+		it->new_id = json_text(here, "Id");
 	if (it->kind == IMAGE)
 		check_image(im, it, here);
 	else if (it->kind == VOLUME)
@@ -454,7 +457,7 @@ static int check(struct import *im, struct item *it, struct err *e)
 	else if (it->kind == NETWORK)
 		check_network(im, it);
 	else if (it->kind == SECRET &&
-	         (*doc_get(it->doc, "Spec/Driver") || *doc_get(it->doc, "Spec/Templating")))
+	         (json_at(it->doc, "Spec/Driver") || json_at(it->doc, "Spec/Templating")))
 		PROBLEM(it, "it has a driver or is a template, so no task sees its text; create it "
 		            "here first");
 	else
@@ -469,14 +472,14 @@ static int match_daemons(struct import *im, struct err *e)
 	struct texts taken = { 0 };
 
 	EACH_IN (g, im->sources) {
-		const char *name = doc_text(g->info, "Name"), *wanted = name;
+		const char *name = json_text(g->info, "Name"), *wanted = name;
 
-		g->cpu = cpu_name(doc_text(g->info, "Architecture"));
+		g->cpu = cpu_name(json_text(g->info, "Architecture"));
 		EACH_IN (pair, im->renamed)
 			if (begins(pair, TEXT("%s=", name)))
 				wanted = pair + strlen(name) + 1;
-		EACH_IN (node, im->nodes)
-			if (same(doc_text(node, "Description/Hostname"), wanted) &&
+		JSON_EACH (node, im->nodes)
+			if (json_is(node, "Description/Hostname", wanted) &&
 			    !texts_have(taken, wanted))
 				APPEND(&taken, g->node = wanted);
 		if (wanted != name && !g->node)
@@ -485,17 +488,14 @@ static int match_daemons(struct import *im, struct err *e)
 	}
 	im->here.cpu = im->sources.v[0]->cpu; /* Volumes should live where their images can run. */
 	if (!has_cpu(im, im->here.cpu))
-		im->here.cpu = cpu_name(doc_text(im->here.info, "Architecture"));
+		im->here.cpu = cpu_name(json_text(im->here.info, "Architecture"));
 	return 0;
 }
 
 int plan_make(struct import *im, struct err *e)
 {
-	const char *nodes = daemon_get(&im->here, e, "/nodes");
-
-	if (!nodes)
+	if (!(im->nodes = daemon_get(&im->here, e, "/nodes")))
 		return -1;
-	im->nodes = doc_items(nodes, "");
 	EACH_IN (it, im->items)
 		if (it->kind == BIND)
 			fold_bind(im, it);
@@ -527,9 +527,9 @@ const char *app_describe(const struct app *app)
 
 	EACH_IN (it, app_contents(app))
 		APPEND(&objects, JSON("{'kind':'%s','name':'%s','notes':%s,'problems':%s}",
-		                      kind_names[it->kind], it->name, doc_strings(it->notes),
-		                      doc_strings(it->problems)));
-	return doc_list(objects);
+		                      kind_names[it->kind], it->name, texts_json(it->notes),
+		                      texts_json(it->problems)));
+	return JSON("[%s]", texts_join(objects, ','));
 }
 
 void app_print(const struct app *app)

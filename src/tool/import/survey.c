@@ -29,11 +29,11 @@ struct item *item_find(const struct import *im, enum kind kind, const char *name
 
 /* Names and ids go into URLs and requests as they are, so they are checked here. */
 static struct item *item_add(struct import *im, enum kind kind, const char *name, const char *id,
-                             const char *doc)
+                             const struct json *doc)
 {
 	struct item *it = arena_new(&doc_arena, struct item);
 
-	*it = (struct item){ kind, name, id, doc, .request = "", .project = name };
+	*it = (struct item){ kind, name, id, doc, .project = name };
 	if (im->items.n >= ITEMS_MAX) {
 		say("triton import: the source has more than %d objects; prune it", ITEMS_MAX);
 		exit(1);
@@ -91,7 +91,7 @@ static bool runs_on(const struct import *im, const struct item *user, const stru
 {
 	if (user->kind == CONTAINER)
 		return g == im->sources.v[0];
-	return !user->nodes.n || texts_have(user->nodes, doc_text(g->info, "Swarm/NodeID"));
+	return !user->nodes.n || texts_have(user->nodes, json_text(g->info, "Swarm/NodeID"));
 }
 
 /* --- what workloads use --- */
@@ -100,14 +100,14 @@ static void use_image(struct import *im, struct item *user, const char *name, co
 {
 	struct item *image = NULL;
 	struct daemon *host = NULL;
-	const char *doc = NULL;
+	const struct json *doc = NULL;
 	struct err e;
 
 	EACH_IN (g, im->sources)
 		if (!host && (doc = daemon_get(g, &e, "/images/%s/json", url_escaped(id))) &&
-		    digest_is(str_of(doc_text(doc, "Id"))))
+		    digest_is(str_of(json_text(doc, "Id"))))
 			host = g;
-	id = host ? doc_text(doc, "Id") : "";
+	id = host ? json_text(doc, "Id") : "";
 	EACH_IN (it, im->items)
 		if (it->kind == IMAGE && same(it->name, name) && same(it->id, id))
 			image = it;
@@ -144,7 +144,7 @@ static void use_volumes(struct import *im, struct item *user, const char *patter
 	if (!found && user->runs)
 		PROBLEM(user, "its volume %s is on no node that you named", pattern);
 	else if (!found && !strchr(pattern, '*'))
-		item_use(user, item_add(im, VOLUME, pattern, "", ""));
+		item_use(user, item_add(im, VOLUME, pattern, "", NULL));
 }
 
 static void use_bind(struct import *im, struct item *user, const char *source, bool writes)
@@ -152,7 +152,7 @@ static void use_bind(struct import *im, struct item *user, const char *source, b
 	const char *path =
 		arena_cstr(&doc_arena, path_clean(&doc_arena, str_of(source), &(bool){ 0 }));
 	struct item *it =
-		item_find(im, BIND, path) ?: item_add(im, BIND, *path ? path : "/", "", "");
+		item_find(im, BIND, path) ?: item_add(im, BIND, *path ? path : "/", "", NULL);
 
 	EACH_IN (g, im->sources)
 		if (runs_on(im, user, g))
@@ -162,12 +162,12 @@ static void use_bind(struct import *im, struct item *user, const char *source, b
 }
 
 /* Returns the mounts without the anonymous volumes. */
-static const char *use_mounts(struct import *im, struct item *user, struct texts mounts)
+static struct json *use_mounts(struct import *im, struct item *user, const struct json *mounts)
 {
-	struct texts kept = { 0 };
+	struct json *kept = TREE("[]");
 
-	EACH_IN (m, mounts) {
-		const char *type = doc_text(m, "Type"), *source = doc_text(m, "Source");
+	JSON_EACH (m, mounts) {
+		const char *type = json_text(m, "Type"), *source = json_text(m, "Source");
 		const char *open, *close;
 		bool volume = same(type, "volume") || !*type;
 
@@ -175,193 +175,218 @@ static const char *use_mounts(struct import *im, struct item *user, struct texts
 		       strlen(source) < 4096)
 			source = TEXT("%.*s*%s", (int)(open - source), source, close + 2);
 		if (same(type, "bind"))
-			use_bind(im, user, source, !doc_true(m, "ReadOnly"));
+			use_bind(im, user, source, !json_is(m, "ReadOnly", "true"));
 		else if (volume && *source)
-			use_volumes(im, user, source, !doc_true(m, "ReadOnly"));
+			use_volumes(im, user, source, !json_is(m, "ReadOnly", "true"));
 		else if (same(type, "image"))
 			use_image(im, user, source, source);
 		if (!volume || *source)
-			APPEND(&kept, m);
+			json_append(&doc_arena, kept, "", m);
 	}
-	return doc_list(kept);
+	return kept;
 }
 
 /* --- containers --- */
 
-/* An anonymous volume keeps its name, by which it is mounted here. */
-static const char *container_mounts(struct import *im, struct item *it, const char *host)
+static bool binds_have(const struct json *binds, const char *source)
 {
-	const char *mounts = use_mounts(im, it, doc_items(host, "Mounts"));
-	struct texts binds = { 0 };
+	JSON_EACH (bind, binds)
+		if (begins(bind->text, TEXT("%s:", source)))
+			return true;
+	return false;
+}
 
-	EACH_IN (bind, doc_items(host, "Binds"))
-		if (strchr(doc_text(bind, ""), ':'))
-			APPEND(&binds, bind);
-	EACH_IN (m, doc_items(it->doc, "Mounts")) {
-		const char *name = doc_text(m, "Name");
+/* An anonymous volume keeps its name, by which it is mounted here. */
+static void container_mounts(struct import *im, struct item *it, struct json *host)
+{
+	struct json *mounts = use_mounts(im, it, json_at(host, "Mounts")), *binds = TREE("[]");
 
-		if (same(doc_text(m, "Type"), "volume") &&
-		    !strstr(doc_list(binds), TEXT("\"%s:", name)) &&
-		    !strstr(mounts, TEXT("\"%s\"", name)))
-			APPEND(&binds, JSON("'%s:%s:%s'", name, doc_text(m, "Destination"),
-			                    doc_true(m, "RW") ? "rw" : "ro"));
+	JSON_EACH (bind, json_at(host, "Binds"))
+		if (strchr(bind->text, ':'))
+			json_append(&doc_arena, binds, "", bind);
+	JSON_EACH (m, json_at(it->doc, "Mounts")) {
+		const char *name = json_text(m, "Name");
+
+		if (json_is(m, "Type", "volume") && !binds_have(binds, name) &&
+		    !json_find(mounts, "Source", name))
+			json_append(&doc_arena, binds, "",
+			            STRING(TEXT("%s:%s:%s", name, json_text(m, "Destination"),
+			                        json_is(m, "RW", "true") ? "rw" : "ro")));
 	}
-	EACH_IN (bind, binds) {
-		const char *text = doc_text(bind, "");
+	JSON_EACH (bind, binds) {
+		const char *text = bind->text;
 		const char *source = TEXT("%.*s", (int)strcspn(text, ":"), text);
 		const char *mode = TEXT(",%s,", (strrchr(text, ':') ?: ":") + 1);
 
 		(*source == '/' ? use_bind : use_volumes)(im, it, source, !strstr(mode, ",ro,"));
 	}
-	return doc_set(doc_set(host, "Binds", doc_list(binds)), "Mounts", mounts);
+	json_set(&doc_arena, host, "Binds", binds);
+	json_set(&doc_arena, host, "Mounts", mounts);
 }
 
-static const char *container_endpoints(struct import *im, struct item *it)
+static struct json *container_endpoints(struct import *im, struct item *it)
 {
 	static const char *const wishes[] = { "IPAMConfig", "Links",      "Aliases",
 		                              "DriverOpts", "GwPriority", NULL };
-	struct texts endpoints = { 0 };
+	struct json *endpoints = TREE("{}");
 
-	EACH_IN (n, doc_members(it->doc, "NetworkSettings/Networks")) {
-		struct item *network = item_find(im, NETWORK, n.name);
-		const char *endpoint = network ? doc_pick(n.value, wishes) : "{}";
+	JSON_EACH (n, json_at(it->doc, "NetworkSettings/Networks")) {
+		struct item *network = item_find(im, NETWORK, n->name);
+		const struct json *endpoint = doc_pick(network ? n : NULL, wishes);
 
-		use_network(im, it, n.name);
-		if (network && doc_members(endpoint, "IPAMConfig").n)
+		use_network(im, it, n->name);
+		if (network && json_first(json_at(endpoint, "IPAMConfig")))
 			network->written = true;
-		APPEND(&endpoints, JSON("'%s':%s", n.name, endpoint));
+		json_set(&doc_arena, endpoints, n->name, endpoint);
 	}
-	return TEXT("{%s}", texts_join(endpoints, ','));
+	return endpoints;
 }
 
 /* Inspect shows a link as "/db:/web/alias". */
-static const char *container_relatives(struct import *im, struct item *it, const char *host)
+static void container_relatives(struct import *im, struct item *it, struct json *host)
 {
 	static const char *const modes[] = { "NetworkMode", "PidMode", "IpcMode" };
-	struct texts links = { 0 };
+	struct json *links = TREE("[]");
 
-	EACH_IN (link, doc_items(host, "Links")) {
-		const char *text = doc_text(link, ""), *name = text + (*text == '/');
+	JSON_EACH (link, json_at(host, "Links")) {
+		const char *text = link->text, *name = text + (*text == '/');
 
 		name = TEXT("%.*s", (int)strcspn(name, ":"), name);
 		use_named(im, it, CONTAINER, name);
-		APPEND(&links, JSON("'%s:%s'", name, (strrchr(text, '/') ?: "/") + 1));
+		json_append(&doc_arena, links, "",
+		            STRING(TEXT("%s:%s", name, (strrchr(text, '/') ?: "/") + 1)));
 	}
-	EACH_IN (lender, doc_items(host, "VolumesFrom")) {
-		const char *text = doc_text(lender, "");
+	JSON_EACH (lender, json_at(host, "VolumesFrom")) {
+		const char *text = lender->text;
 
 		use_named(im, it, CONTAINER, TEXT("%.*s", (int)strcspn(text, ":"), text));
 	}
 	for (size_t i = 0; i < sizeof modes / sizeof *modes; i++)
-		if (begins(doc_text(host, modes[i]), "container:"))
+		if (begins(json_text(host, modes[i]), "container:"))
 			use_named(im, it, CONTAINER,
-			          doc_text(host, modes[i]) + strlen("container:"));
-	return doc_set(host, "Links", doc_list(links));
+			          json_text(host, modes[i]) + strlen("container:"));
+	json_set(&doc_arena, host, "Links", links);
 }
 
 static void read_container(struct import *im, struct item *it)
 {
-	const char *config = doc_get(it->doc, "Config"), *host = doc_get(it->doc, "HostConfig");
+	struct json *config = doc_copy(json_at(it->doc, "Config"));
+	struct json *host = doc_copy(json_at(it->doc, "HostConfig"));
 
-	it->runs = doc_true(it->doc, "State/Running") || doc_true(it->doc, "State/Restarting");
-	use_image(im, it, doc_text(config, "Image"), doc_text(it->doc, "Image"));
-	host = container_relatives(im, it, container_mounts(im, it, host));
+	it->runs = json_is(it->doc, "State/Running", "true") ||
+	           json_is(it->doc, "State/Restarting", "true");
+	use_image(im, it, json_text(config, "Image"), json_text(it->doc, "Image"));
+	container_mounts(im, it, host);
+	container_relatives(im, it, host);
 	/* Inspect shows these defaults of the source's version and kernel as if they were wishes.
 	 */
-	if (doc_items(host, "MaskedPaths").n)
-		host = doc_set(doc_set(host, "MaskedPaths", ""), "ReadonlyPaths", "");
-	host = doc_set(host, "CgroupnsMode", "");
-	if (begins(doc_text(host, "NetworkMode"), "container:"))
-		config = doc_set(doc_set(doc_set(config, "Hostname", ""), "Domainname", ""),
-		                 "ExposedPorts", "");
-	it->request = doc_set(doc_set(config, "HostConfig", host), "NetworkingConfig",
-	                      JSON("{'EndpointsConfig':%s}", container_endpoints(im, it)));
+	if (json_first(json_at(host, "MaskedPaths"))) {
+		json_set(&doc_arena, host, "MaskedPaths", NULL);
+		json_set(&doc_arena, host, "ReadonlyPaths", NULL);
+	}
+	json_set(&doc_arena, host, "CgroupnsMode", NULL);
+	if (begins(json_text(host, "NetworkMode"), "container:")) {
+		json_set(&doc_arena, config, "Hostname", NULL);
+		json_set(&doc_arena, config, "Domainname", NULL);
+		json_set(&doc_arena, config, "ExposedPorts", NULL);
+	}
+	json_set(&doc_arena, config, "HostConfig", host);
+	json_set(&doc_arena, config, "NetworkingConfig",
+	         doc_with(NULL, "EndpointsConfig", container_endpoints(im, it)));
+	it->request = config;
 }
 
 /* --- services --- */
 
 /* An import that has stopped a service has left {"runs":N,"replicas":N,"nodes":[..]} in its label.
  */
-static const char *service_as_it_was(struct item *it, const char *spec)
+static const struct json *service_as_it_was(struct item *it, const struct json *spec)
 {
-	const char *was = doc_text(spec, "Labels/" LABEL_IMPORT);
-	struct texts all = doc_items(spec, CONSTRAINTS);
-	bool replicated = *doc_get(spec, "Mode/Replicated");
+	const char *label = json_text(spec, "Labels/" LABEL_IMPORT);
+	const struct json *was = doc_parse(label), *all = json_at(spec, CONSTRAINTS);
+	bool replicated = json_at(spec, "Mode/Replicated");
+	struct json *own = TREE("[]");
 
-	it->stopped = *was && (replicated ? !doc_number(spec, "Mode/Replicated/Replicas")
-	                                  : all.n && same(all.v[all.n - 1], NO_NODE));
-	spec = doc_set(spec, "Labels/" LABEL_IMPORT, "");
+	it->stopped = *label && (replicated ? !json_int(spec, "Mode/Replicated/Replicas")
+	                                    : all && json_is(all->last, "", NO_NODE));
+	spec = doc_with(spec, "Labels/" LABEL_IMPORT, NULL);
 	if (!it->stopped)
 		return spec;
-	it->runs = doc_number(was, "runs");
-	EACH_IN (node, doc_items(was, "nodes"))
-		APPEND(&it->nodes, doc_text(node, ""));
-	return replicated
-	               ? doc_set(spec, "Mode/Replicated/Replicas",
-	                         JSON("%lld", (long long)doc_number(was, "replicas")))
-	               : doc_set(spec, CONSTRAINTS, doc_list((struct texts){ all.v, all.n - 1 }));
+	it->runs = json_int(was, "runs");
+	JSON_EACH (node, json_at(was, "nodes"))
+		APPEND(&it->nodes, node->text);
+	if (replicated)
+		return doc_with(spec, "Mode/Replicated/Replicas",
+		                json_number(&doc_arena, json_int(was, "replicas")));
+	JSON_EACH (rule, all)
+		if (rule->next)
+			json_append(&doc_arena, own, "", rule);
+	return doc_with(spec, CONSTRAINTS, own);
 }
 
-static struct daemon *source_of(const struct import *im, const char *node)
+static struct daemon *source_of(const struct import *im, const struct json *node)
 {
 	EACH_IN (g, im->sources)
-		if (same(doc_text(g->info, "Swarm/NodeID"), doc_text(node, "ID")))
+		if (same(json_text(g->info, "Swarm/NodeID"), json_text(node, "ID")))
 			return g;
 	return NULL;
 }
 
-static void read_service(struct import *im, struct item *it, struct texts tasks, struct texts nodes)
+static void read_service(struct import *im, struct item *it, const struct json *tasks,
+                         const struct json *nodes)
 {
-	const char *spec = it->spec = service_as_it_was(it, doc_get(it->doc, "Spec"));
-	const char *image = doc_text(spec, CONTAINER_SPEC "Image");
-	struct texts networks = { 0 };
+	const struct json *spec = it->spec = service_as_it_was(it, json_at(it->doc, "Spec"));
+	const char *image = json_text(spec, CONTAINER_SPEC "Image");
+	struct json *networks = TREE("[]"), *request;
 	bool has_files = false;
 
-	EACH_IN (task, tasks) {
-		if (it->stopped || !same(doc_text(task, "ServiceID"), it->id) ||
-		    !same(doc_text(task, "Status/State"), "running"))
+	JSON_EACH (task, tasks) {
+		if (it->stopped || !json_is(task, "ServiceID", it->id) ||
+		    !json_is(task, "Status/State", "running"))
 			continue;
 		it->runs++;
-		APPEND(&it->nodes, doc_text(task, "NodeID"));
+		APPEND(&it->nodes, json_text(task, "NodeID"));
 	}
 	use_image(im, it, image, image);
-	EACH_IN (n, doc_items(spec, *doc_get(spec, NETWORKS) ? NETWORKS : "Networks")) {
-		const char *target = doc_text(n, "Target"), *doc = NULL;
+	JSON_EACH (n, json_at(spec, NETWORKS) ?: json_at(spec, "Networks")) {
+		const char *target = json_text(n, "Target");
+		const struct json *doc = NULL;
 
 		if (!item_find(im, NETWORK, target)) /* Swarm has an id of its own for `host`. */
 			doc = daemon_get(im->sources.v[0], &(struct err){ 0 }, "/networks/%s",
 			                 url_escaped(target));
-		target = doc ? doc_text(doc, "Name") : target;
+		target = doc ? json_text(doc, "Name") : target;
 		use_network(im, it, target);
-		APPEND(&networks, doc_set(n, "Target", JSON("'%s'", target)));
+		json_append(&doc_arena, networks, "", doc_with(n, "Target", STRING(target)));
 	}
-	it->request = doc_set(doc_set(spec, "Networks", ""), NETWORKS, doc_list(networks));
+	it->request = request = doc_with(spec, "Networks", NULL);
+	json_put(&doc_arena, request, NETWORKS, networks);
 	/* Swarm adds this default. A deploy does not, and would see a change. */
-	it->request = doc_set(it->request, CONTAINER_SPEC "Isolation", "");
-	EACH_IN (s, doc_items(spec, CONTAINER_SPEC "Secrets"))
-		use_named(im, it, SECRET, doc_text(s, "SecretID"));
-	EACH_IN (c, doc_items(spec, CONTAINER_SPEC "Configs"))
-		use_named(im, it, CONFIG, doc_text(c, "ConfigID"));
-	use_mounts(im, it, doc_items(spec, CONTAINER_SPEC "Mounts"));
+	json_put(&doc_arena, request, CONTAINER_SPEC "Isolation", NULL);
+	JSON_EACH (s, json_at(spec, CONTAINER_SPEC "Secrets"))
+		use_named(im, it, SECRET, json_text(s, "SecretID"));
+	JSON_EACH (c, json_at(spec, CONTAINER_SPEC "Configs"))
+		use_named(im, it, CONFIG, json_text(c, "ConfigID"));
+	use_mounts(im, it, json_at(spec, CONTAINER_SPEC "Mounts"));
 	EACH_IN (need, it->needs)
 		has_files |= need->kind >= VOLUME && !bind_is_provided(need->name);
-	EACH_IN (node, nodes)
-		if (has_files && texts_have(it->nodes, doc_text(node, "ID")) &&
+	JSON_EACH (node, nodes)
+		if (has_files && texts_have(it->nodes, json_text(node, "ID")) &&
 		    !source_of(im, node))
 			PROBLEM(it,
 			        "it has files on the node %s; name that node as a further source",
-			        doc_text(node, "Description/Hostname"));
+			        json_text(node, "Description/Hostname"));
 }
 
 /* --- listings --- */
 
 /* These return the listing, or NULL. */
-static const char *list_volumes(struct import *im, struct daemon *g, struct err *e)
+static const struct json *list_volumes(struct import *im, struct daemon *g, struct err *e)
 {
-	const char *all = daemon_get(g, e, "/volumes");
+	const struct json *all = daemon_get(g, e, "/volumes");
 
-	EACH_IN (v, doc_items(all, "Volumes")) {
-		const char *name = doc_text(v, "Name");
+	JSON_EACH (v, json_at(all, "Volumes")) {
+		const char *name = json_text(v, "Name");
 		struct item *it = item_find(im, VOLUME, name) ?: item_add(im, VOLUME, name, "", v);
 
 		APPEND(&it->copies, g);
@@ -372,8 +397,9 @@ static const char *list_volumes(struct import *im, struct daemon *g, struct err 
 /* From API 1.52 on, a MAC address that the user chose looks like one that Docker did. */
 static const char *inspect_version(struct daemon *g)
 {
-	const char *doc = daemon_get(g, &(struct err){ 0 }, "/version") ?: "{}";
-	const char *newest = doc_text(doc, "ApiVersion"), *oldest = doc_text(doc, "MinAPIVersion");
+	const struct json *doc = daemon_get(g, &(struct err){ 0 }, "/version");
+	const char *newest = json_text(doc, "ApiVersion"),
+		   *oldest = json_text(doc, "MinAPIVersion");
 	int64_t minor = 0, least = 0;
 
 	str_to_i64(str_drop(str_of(newest), strlen("1.")), &minor);
@@ -381,50 +407,51 @@ static const char *inspect_version(struct daemon *g)
 	return minor > 51 && least <= 51 ? "/v1.51" : "";
 }
 
-static const char *list_containers(struct import *im, struct err *e)
+static const struct json *list_containers(struct import *im, struct err *e)
 {
 	const char *version = inspect_version(im->sources.v[0]);
-	const char *all = daemon_get(im->sources.v[0], e, "/containers/json?all=1");
+	const struct json *all = daemon_get(im->sources.v[0], e, "/containers/json?all=1");
 
-	EACH_IN (c, doc_items(all, "")) {
-		const char *id = doc_text(c, "Id"), *doc, *name;
+	JSON_EACH (c, all) {
+		const char *id = json_text(c, "Id"), *name;
+		const struct json *doc;
 
-		if (*doc_get(c, "Labels/com.docker.swarm.task.id") ||
-		    *doc_get(c, "Labels/" LABEL_HELPER))
+		if (json_at(c, "Labels/com.docker.swarm.task.id") ||
+		    json_at(c, "Labels/" LABEL_HELPER))
 			continue;
 		doc = daemon_get(im->sources.v[0], e, "%s/containers/%s/json", version,
 		                 url_escaped(id));
 		if (!doc && e->code != ENOENT)
 			return NULL;
-		name = doc_text(doc, "Name");
+		name = json_text(doc, "Name");
 		if (doc)
 			item_add(im, CONTAINER, name + (*name == '/'), id, doc);
 	}
 	return all;
 }
 
-static const char *list_kind(struct import *im, enum kind kind, struct err *e)
+static const struct json *list_kind(struct import *im, enum kind kind, struct err *e)
 {
-	const char *all = daemon_get(im->sources.v[0], e, "/%ss", kind_names[kind]);
+	const struct json *all = daemon_get(im->sources.v[0], e, "/%ss", kind_names[kind]);
 
-	EACH_IN (o, doc_items(all, "")) {
-		const char *spec = kind == NETWORK ? o : doc_get(o, "Spec");
-		const char *name = doc_text(spec, "Name");
+	JSON_EACH (o, all) {
+		const struct json *spec = kind == NETWORK ? o : json_at(o, "Spec");
+		const char *name = json_text(spec, "Name");
 
-		if (!*doc_get(spec, "Labels/" LABEL_HELPER) && !doc_true(spec, "Ingress") &&
+		if (!json_at(spec, "Labels/" LABEL_HELPER) && !json_is(spec, "Ingress", "true") &&
 		    (kind != NETWORK || !is_word_of(name, "bridge host none docker_gwbridge")))
-			item_add(im, kind, name, doc_text(o, "Id"), o);
+			item_add(im, kind, name, json_text(o, "Id"), o);
 	}
 	return all;
 }
 
-static const char *list_unused_images(struct import *im, struct err *e)
+static const struct json *list_unused_images(struct import *im, struct err *e)
 {
-	const char *all = daemon_get(im->sources.v[0], e, "/images/json");
+	const struct json *all = daemon_get(im->sources.v[0], e, "/images/json");
 
-	EACH_IN (image, doc_items(all, "")) {
-		EACH_IN (tag, doc_items(image, "RepoTags")) {
-			const char *name = doc_text(tag, ""), *id = doc_text(image, "Id");
+	JSON_EACH (image, all) {
+		JSON_EACH (tag, json_at(image, "RepoTags")) {
+			const char *name = tag->text, *id = json_text(image, "Id");
 			struct item *known = item_find(im, IMAGE, id);
 
 			if (*name != '<' && !item_find(im, IMAGE, name) &&
@@ -435,14 +462,14 @@ static const char *list_unused_images(struct import *im, struct err *e)
 	return all;
 }
 
-static int check_swarm(struct import *im, struct texts nodes, struct err *e)
+static int check_swarm(struct import *im, const struct json *nodes, struct err *e)
 {
 	struct daemon *reader = NULL; /* of secrets */
 	size_t named = 0;
 
-	EACH_IN (node, nodes) {
+	JSON_EACH (node, nodes) {
 		named += source_of(im, node) != NULL;
-		if (!reader && same(doc_text(node, "Spec/Availability"), "active"))
+		if (!reader && json_is(node, "Spec/Availability", "active"))
 			reader = source_of(im, node);
 	}
 	if (im->sources.n > 1 && named != im->sources.n)
@@ -459,36 +486,34 @@ static void join_project(struct import *im, struct item *it, const char *project
 {
 	it->project = *project ? project : it->name;
 	EACH_IN (other, im->items)
-		if (other->kind == it->kind && *other->request && same(other->project, it->project))
+		if (other->kind == it->kind && other->request && same(other->project, it->project))
 			items_tie(other, it);
 }
 
 int survey(struct import *im, struct err *e)
 {
 	struct daemon *g = im->sources.v[0];
-	const char *tasks = "", *nodes = "";
-	struct texts all_tasks;
+	const struct json *tasks = NULL, *nodes = NULL;
 
 	EACH_IN (each, im->sources)
 		if (!list_volumes(im, each, e))
 			return -1;
 	if (!list_kind(im, NETWORK, e) || !list_containers(im, e))
 		return -1;
-	if (doc_true(g->info, "Swarm/ControlAvailable") &&
+	if (json_is(g->info, "Swarm/ControlAvailable", "true") &&
 	    (!list_kind(im, SECRET, e) || !list_kind(im, CONFIG, e) || !list_kind(im, SERVICE, e) ||
 	     !(tasks = daemon_get(g, e, "/tasks")) || !(nodes = daemon_get(g, e, "/nodes"))))
 		return -1;
-	all_tasks = doc_items(tasks, "");
 	EACH_IN (it, im->items) {
 		if (it->kind == CONTAINER) {
 			read_container(im, it);
 			join_project(im, it,
-			             doc_text(it->request, "Labels/com.docker.compose.project"));
+			             json_text(it->request, "Labels/com.docker.compose.project"));
 		} else if (it->kind == SERVICE) {
-			read_service(im, it, all_tasks, doc_items(nodes, ""));
+			read_service(im, it, tasks, nodes);
 			join_project(im, it,
-			             doc_text(it->request, "Labels/com.docker.stack.namespace"));
+			             json_text(it->request, "Labels/com.docker.stack.namespace"));
 		}
 	}
-	return check_swarm(im, doc_items(nodes, ""), e) || !list_unused_images(im, e) ? -1 : 0;
+	return check_swarm(im, nodes, e) || !list_unused_images(im, e) ? -1 : 0;
 }

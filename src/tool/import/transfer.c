@@ -70,19 +70,19 @@ static const char *helper_image(struct import *im, struct daemon *g, struct err 
 	                   g->cpu, LABEL_HELPER, im->key),
 		      buf_as_str(&archive), e)))
 		return err_wrap_null(e, "the helper's image on %s", g->name);
-	return g->helper_image = doc_text(last, "status");
+	return g->helper_image = json_text(doc_parse(last), "status");
 }
 
+/* `host_config` holds members of an object, without its braces. */
 static const char *helper_start(struct import *im, struct daemon *g, const char *env,
                                 const char *host_config, struct err *e)
 {
 	const char *image = helper_image(im, g, e), *id = NULL;
 
-	host_config =
-		doc_set(doc_set(host_config, "NetworkMode", "\"none\""), "AutoRemove", "true");
 	if (image)
 		id = daemon_create(g, "/containers/create",
-		                   JSON("{'Image':'%s','Cmd':" WAIT ",'Env':%s,'HostConfig':%s}",
+		                   JSON("{'Image':'%s','Cmd':" WAIT ",'Env':%s,'HostConfig':{%s,"
+		                        "'NetworkMode':'none','AutoRemove':true}}",
 		                        image, env, host_config),
 		                   e);
 	if (!id || !daemon_post(g, TEXT("/containers/%s/start", id), "", e))
@@ -93,9 +93,9 @@ static const char *helper_start(struct import *im, struct daemon *g, const char 
 /* An exec that was created but never started stays in the list. */
 static bool is_in_use(struct daemon *g, const char *container_path, struct err *e)
 {
-	EACH_IN (id, doc_items(daemon_get(g, e, "%s/json", container_path), "ExecIDs"))
-		if (doc_true(daemon_get(g, e, "/exec/%s/json", url_escaped(doc_text(id, ""))),
-		             "Running"))
+	JSON_EACH (id, json_at(daemon_get(g, e, "%s/json", container_path), "ExecIDs"))
+		if (json_is(daemon_get(g, e, "/exec/%s/json", url_escaped(id->text)), "Running",
+		            "true"))
 			return true;
 	return false;
 }
@@ -105,19 +105,19 @@ static int remove_all(struct import *im, struct daemon *g, const char *kind, con
                       bool first, struct err *e)
 {
 	const char *filters = url_escaped(JSON("{'label':['" LABEL_HELPER "=%s']}", im->key));
-	const char *all = daemon_get(g, e, "/%s%s?all=1&filters=%s", kind, listing, filters);
+	const struct json *all = daemon_get(g, e, "/%s%s?all=1&filters=%s", kind, listing, filters);
 
-	EACH_IN (o, doc_items(all, "")) {
-		const char *path = TEXT("/%s/%s", kind, url_escaped(doc_text(o, "Id")));
+	JSON_EACH (o, all) {
+		const char *path = TEXT("/%s/%s", kind, url_escaped(json_text(o, "Id")));
 
-		if (!same(doc_text(*listing ? o : doc_get(o, "Spec"), "Labels/" LABEL_HELPER),
+		if (!same(json_text(*listing ? o : json_at(o, "Spec"), "Labels/" LABEL_HELPER),
 		          im->key))
 			continue;
 		if (first && is_in_use(g, path, e))
 			return err_set(
 				e, EBUSY,
 				"another import is using %s; if not, remove the container %.12s",
-				g->name, doc_text(o, "Id"));
+				g->name, json_text(o, "Id"));
 		/* Swarm removes the container of a task in the background. */
 		for (int tries = 100;
 		     !daemon_delete(g, e, "%s?force=%d", path, *kind == 'c') && e->code != ENOENT;
@@ -131,7 +131,7 @@ static int remove_all(struct import *im, struct daemon *g, const char *kind, con
 int helpers_remove(struct import *im, bool first, struct err *e)
 {
 	struct daemon *manager = im->sources.v[0];
-	int rc = doc_true(manager->info, "Swarm/ControlAvailable") &&
+	int rc = json_is(manager->info, "Swarm/ControlAvailable", "true") &&
 	         remove_all(im, manager, "services", "", false, e);
 
 	for (size_t i = 0; i <= im->sources.n && !(rc && first); i++) {
@@ -148,16 +148,18 @@ int helpers_remove(struct import *im, bool first, struct err *e)
 static void take_line(struct stream *s)
 {
 	const char *line = arena_cstr(&doc_arena, buf_as_str(&s->line));
+	const struct json *report;
 
 	buf_release(&s->line);
 	if (*line != '{') {
 		snprintf(s->said, sizeof s->said, "%s", line);
 		return;
 	}
-	s->done = doc_number(line, "done") & (INT64_MAX >> 16); /* so that sums cannot overflow */
-	s->total = doc_number(line, "total") & (INT64_MAX >> 16);
-	s->sent = doc_number(line, "sent") & (INT64_MAX >> 16);
-	s->idle = doc_true(line, "idle");
+	report = doc_parse(line);
+	s->done = json_int(report, "done") & (INT64_MAX >> 16); /* so that sums cannot overflow */
+	s->total = json_int(report, "total") & (INT64_MAX >> 16);
+	s->sent = json_int(report, "sent") & (INT64_MAX >> 16);
+	s->idle = json_is(report, "idle", "true");
 }
 
 int stream_feed(struct stream *s, struct str bytes, struct err *e)
@@ -233,7 +235,7 @@ static const char *helper_run(struct daemon *g, const char *helper, const char *
 	return rc ? NULL : TEXT("%.*s", (int)out.n - 4, out.p + 3);
 }
 
-const char *tasks_of(struct daemon *g, const char *service, struct err *e)
+const struct json *tasks_of(struct daemon *g, const char *service, struct err *e)
 {
 	return daemon_get(g, e, "/tasks?filters=%s",
 	                  url_escaped(JSON("{'service':['%s']}", service)));
@@ -244,10 +246,10 @@ static const char *await_container(struct import *im, const char *service, struc
 	const char *why = "";
 
 	for (int64_t deadline = clock_mono_ms() + im->timeout_ms; clock_mono_ms() < deadline;) {
-		EACH_IN (task, doc_items(tasks_of(im->sources.v[0], service, e), "")) {
-			if (same(doc_text(task, "Status/State"), "running"))
-				return doc_text(task, "Status/ContainerStatus/ContainerID");
-			why = doc_text(task, "Status/Err");
+		JSON_EACH (task, tasks_of(im->sources.v[0], service, e)) {
+			if (json_is(task, "Status/State", "running"))
+				return json_text(task, "Status/ContainerStatus/ContainerID");
+			why = json_text(task, "Status/Err");
 		}
 		if (import_wait(100, e))
 			return NULL;
@@ -266,7 +268,7 @@ const char *secret_fetch(struct import *im, const struct item *secret, struct er
 	             "{'Name':'secret','UID':'0','GID':'0','Mode':256}}]},'Placement':{'"
 	             "Constraints':['node.id==%s']}}}",
 	             im->key, helper_image(im, g, e) ?: "", secret->id, secret->name,
-	             doc_text(g->info, "Swarm/NodeID"));
+	             json_text(g->info, "Swarm/NodeID"));
 	const char *service, *id, *data = NULL;
 
 	if (!g->helper_image || !(service = daemon_create(manager, "/services/create", spec, e)))
@@ -282,24 +284,25 @@ const char *secret_fetch(struct import *im, const struct item *secret, struct er
 /* A volume's home must be a node on which its first service may run. */
 static const char *placement_of(const struct app *app, const struct tree *t)
 {
-	struct texts env = { 0 }, constraints = { 0 };
+	const struct json *constraints = NULL;
+	struct texts env = { 0 };
 
 	if (t->item->hosts.n > 1)
 		return JSON("['constraint:node==%s']", t->host->node);
 	EACH_IN (user, app->items)
 		EACH_IN (need, user->needs)
-			if (need == t->item && t->item->kind == VOLUME && !constraints.n)
-				constraints = doc_items(user->request, CONSTRAINTS);
-	EACH_IN (c, constraints) {
-		struct constraint rule = constraint_parse(c);
+			if (need == t->item && t->item->kind == VOLUME && !json_first(constraints))
+				constraints = json_at(user->request, CONSTRAINTS);
+	JSON_EACH (c, constraints) {
+		struct constraint rule = constraint_parse(c->text);
 
 		if (begins(rule.key, "node.labels.") || same(rule.key, "node.hostname"))
 			APPEND(&env,
-			       JSON("'constraint:%s%s%s'",
+			       TEXT("constraint:%s%s%s",
 			            rule.key[5] == 'l' ? rule.key + strlen("node.labels.") : "node",
 			            rule.equal ? "==" : "!=", rule.value));
 	}
-	return doc_list(env);
+	return texts_json(env);
 }
 
 static const char *base_name(const struct tree *t)
@@ -329,7 +332,7 @@ static const char *mount_of(const struct tree *t, bool sender)
 	            (int)(base_name(t) - name), name, t->dir);
 }
 
-static const char *containers_of(struct daemon *g, const struct item *service)
+static const struct json *containers_of(struct daemon *g, const struct item *service)
 {
 	const char *filters = JSON("{'label':['com.docker.swarm.service.id=%s']}", service->id);
 
@@ -341,10 +344,10 @@ static const char *containers_of(struct daemon *g, const struct item *service)
 static void hold_anonymous(struct daemon *g, const struct app *app, struct texts *mounts)
 {
 	EACH_IN (it, app->items)
-		EACH_IN (c, doc_items(it->kind == SERVICE ? containers_of(g, it) : "", ""))
-			EACH_IN (m, doc_items(c, "Mounts"))
-				if (str_is_hex(str_of(doc_text(m, "Name")), 64))
-					APPEND(mounts, volume_mount(doc_text(m, "Name"),
+		JSON_EACH (c, it->kind == SERVICE ? containers_of(g, it) : NULL)
+			JSON_EACH (m, json_at(c, "Mounts"))
+				if (str_is_hex(str_of(json_text(m, "Name")), 64))
+					APPEND(mounts, volume_mount(json_text(m, "Name"),
 					                            TEXT("/held/%s",
 					                                 rand_hex(&doc_arena, 8).p),
 					                            true));
@@ -363,9 +366,9 @@ static int start_sender(struct import *im, const struct app *app, struct daemon 
 	if (!mounts.n)
 		return 0;
 	id = helper_start(im, g, "[]",
-	                  JSON("{'Mounts':%s,'CapDrop':['ALL'],'CapAdd':['DAC_OVERRIDE','LEASE'],'"
-	                       "SecurityOpt':['label=disable']}",
-	                       doc_list(mounts)),
+	                  JSON("'Mounts':[%s],'CapDrop':['ALL'],'CapAdd':['DAC_OVERRIDE','LEASE'],"
+	                       "'SecurityOpt':['label=disable']",
+	                       texts_join(mounts, ',')),
 	                  e);
 	EACH_IN (t, *trees)
 		if (t->host == g)
@@ -383,7 +386,8 @@ static int start_receiver(struct import *im, const char *placement, struct trees
 	EACH_IN (t, *trees)
 		if (same(t->placement, placement))
 			APPEND(&mounts, mount_of(t, false));
-	id = helper_start(im, &im->here, placement, JSON("{'Mounts':%s}", doc_list(mounts)), e);
+	id = helper_start(im, &im->here, placement, JSON("'Mounts':[%s]", texts_join(mounts, ',')),
+	                  e);
 	EACH_IN (t, *trees)
 		if (same(t->placement, placement))
 			t->receiver = id;

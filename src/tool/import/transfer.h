@@ -45,7 +45,7 @@ void trees_close(struct import *im, struct trees *trees);
 
 const char *secret_fetch(struct import *im, const struct item *secret, struct err *e); /* base64 */
 
-const char *tasks_of(struct daemon *g, const char *service, struct err *e);
+const struct json *tasks_of(struct daemon *g, const char *service, struct err *e);
 
 /* Chooses g->program for g->cpu. */
 int helper_choose(const struct import *im, struct daemon *g, struct err *e);

@@ -4,17 +4,23 @@
 
 TEST(documents_are_read_as_the_data_center_reads_them)
 {
-	const char *doc = "{\"a\":{\"B\":1,\"b\":[\"x\\n\",null,2]},\"t\":true,\"n\":null}";
+	const struct json *doc =
+		doc_parse("{\"a\":{\"B\":1,\"b\":[\"x\\n\",null,2]},\"t\":true,\"n\":null}");
 
-	CHECK_STR(doc_get(doc, "A/b"), "[\"x\\n\",null,2]");
-	CHECK_INT(doc_items(doc, "a/b").n, 2);
-	CHECK_STR(doc_text(doc_items(doc, "a/b").v[0], ""), "x\n");
-	CHECK(doc_true(doc, "t") && !doc_true(doc, "a"));
-	CHECK_STR(doc_get(doc, "n"), "");
-	CHECK_STR(doc_get(doc, "t/deeper"), "");
-	CHECK_STR(doc_text("{\"a\":\"unfinished", "a"), "");
-	CHECK_STR(doc_set(doc, "a/b", ""), "{\"t\":true,\"n\":null,\"a\":{}}");
-	CHECK_STR(doc_set("", "q\"/r", "1"), "{\"q\\\"\":{\"r\":1}}");
+	CHECK_STR(PRINT(json_at(doc, "A/b")), "[\"x\\n\",null,2]");
+	CHECK_STR(PRINT(json_at(doc_copy(doc), "A/B")), "[\"x\\n\",null,2]");
+	CHECK(!json_at(doc, "n") && !json_at(doc, "t/deeper"));
+	CHECK(!doc_parse("{\"a\":\"unfinished") && !doc_parse(NULL));
+	CHECK_STR(PRINT(doc_with(doc, "a/b", NULL)), "{\"a\":{},\"t\":true,\"n\":null}");
+	CHECK_STR(PRINT(doc_with(NULL, "q\"/r", TREE("1"))), "{\"q\\\"\":{\"r\":1}}");
+}
+
+TEST(what_is_not_set_passes_unchanged)
+{
+	const char *text =
+		"{\"n\":[18446744073709551615,1.10,-0,1e400],\"Labels\":{\"a\":\"1\",\"A\":\"2\"}}";
+
+	CHECK_STR(PRINT(doc_with(doc_parse(text), "Labels/b", NULL)), text);
 }
 
 TEST(setting_a_member_changes_no_other)
@@ -22,17 +28,17 @@ TEST(setting_a_member_changes_no_other)
 	static const char *const paths[] = { "a/x", "A/X", "a/y", "b", "c/d/e", "C/d/f" };
 	static const int member[] = { 0, 0, 1, 2, 3, 4 };
 	int64_t model[5] = { 0 };
-	const char *doc = "{}";
+	const struct json *doc = NULL;
 
 	for (int round = 0; round < 500; round++) {
 		size_t i = test_rand() % 6;
 		int64_t value = (int64_t)(test_rand() % 4);
 
 		model[member[i]] = value;
-		doc = doc_set(doc, paths[i], value ? TEXT("%d", (int)value) : "");
-		REQUIRE(json_check(str_of(doc), NULL) == 0);
+		doc = doc_with(doc, paths[i], value ? json_number(&doc_arena, value) : NULL);
+		REQUIRE((doc = doc_parse(PRINT(doc))));
 		for (size_t k = 0; k < 6; k++)
-			CHECK_INT(doc_number(doc, paths[k]), model[member[k]]);
+			CHECK_INT(json_int(doc, paths[k]), model[member[k]]);
 	}
 }
 
