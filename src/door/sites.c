@@ -352,7 +352,6 @@ int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_
 	for (struct door_site *want = plan->sites.v; want < plan->sites.v + plan->sites.n; want++) {
 		struct str route;
 
-		want->host = want->host.n ? want->host : want->name; /* from an older node */
 		if (!door_site_is_valid(want))
 			continue;
 		route = arena_printf(&scratch, "%.*s%.*s", STR_ARG(want->host),

@@ -92,8 +92,8 @@ static int ask(struct arena *a, const struct join_call *call, struct join_heard 
 		memmove(e->msg, e->msg + strlen(PEER_ANY_NODE ": "), sizeof e->msg - strlen(PEER_ANY_NODE ": "));
 	else if (rc)
 		err_wrap(e, "%.*s:%lld", STR_ARG(call->host), (long long)call->port);
-	else if (probe && (head.status == 401 || head.status == 503))
-		rc = err_set(e, ENOTSUP, "%.*s:%lld %s", STR_ARG(call->host), (long long)call->port, head.status == 401 ? "runs an older release" : "is busy");
+	else if (probe && head.status == 503)
+		rc = err_set(e, ENOTSUP, "%.*s:%lld is busy", STR_ARG(call->host), (long long)call->port);
 	else if (head.status == 202)
 		rc = err_set(e, EINPROGRESS, "this machine has not been accepted yet");
 	else if (head.status != 200)

@@ -16,7 +16,7 @@
 struct serve;
 int join(struct serve *s, struct str machine, struct str address, struct err *e);
 
-/* POST /probe at `o->join`, from the address `source` unless that is empty. Sets q->dialled. ENOTSUP: that node does not do it. */
+/* POST /probe at `o->join`, from the address `source` unless that is empty. Sets q->dialled. ENOTSUP: that node is too busy. */
 int join_probe(struct arena *a, const struct serve_options *o, struct probe_request *q, struct str source, struct probe_answer *out, struct err *e);
 
 int role_join(int argc, char **argv);                 /* the child */

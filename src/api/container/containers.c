@@ -309,7 +309,6 @@ static int update_apply(struct req *r, const struct container *c, const struct c
 
 	if (api_command(r, CMD_CONTAINER_UPDATE, container_update_fields, in, container_updated_fields, &done, e))
 		return -1;
-	done.id = c->id;                               /* a leader of an older build says nothing */
 	if (api_on(r, c->node, OP_LIMITS, container_updated_fields, &done, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
 		return err_wrap(e, "Cannot update container %.*s now, but from its next start", STR_ARG(c->id));
 	if (done.has_former && api_command(r, CMD_CONTAINER_UPDATED, container_updated_fields, &done, NULL, NULL, e))

@@ -207,10 +207,6 @@ int node_name_again(struct command_env *c, struct node *n, struct str old, struc
 	struct nodes all = { 0 };
 	struct err ignored;
 
-	if (!n->hostname.n) {                         /* an older build: it does not know whether it was given */
-		n->hostname = n->name;
-		n->name = STR_NONE;
-	}
 	if (!old.n)
 		old = node_name_of_host(c->a, n->hostname);
 	if (nodes_list(c, &all, e) || name_vacate(c, &all, n->id, n->name.n ? n->name : old, e))

@@ -57,7 +57,7 @@ static struct str commands(void)
 
 static struct str apply(struct door_site site, struct sites_news *news)
 {
-	struct door_plan plan = { .sites = { &site, site.name.n != 0 } };
+	struct door_plan plan = { .sites = { &site, site.host.n != 0 } };
 	struct sites_news unread = { 0 };
 	struct err e;
 
@@ -122,7 +122,7 @@ static void finish(void)
 TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 {
 	struct door_server old = { .port = 2000 }, new = { 2001, .h2c = true };
-	struct door_site site = { STR("a.test"), .servers = { &old, 1 } };
+	struct door_site site = { .host = STR("a.test"), .servers = { &old, 1 } };
 
 	CHECK_STR(apply(site, NULL),
 	          "add server b0/s2000 " DOOR_BACKENDS_IP ":2000" POOL ";enable server b0/s2000");
@@ -155,7 +155,7 @@ TEST(only_the_streams_of_the_server_that_a_plan_names_are_closed)
 {
 	struct door_server task = { .port = 2000 };
 	struct door_streams_end end = { 2000, 7 };
-	struct door_site site = { STR("a.test"), .servers = { &task, 1 }, .holds = true };
+	struct door_site site = { .host = STR("a.test"), .servers = { &task, 1 }, .holds = true };
 	const struct str stream =
 		STR(" backend=b0 (id=7)\n server=s2000 (id=1)\n task nice=1 calls");
 
@@ -196,7 +196,7 @@ TEST(only_the_streams_of_the_server_that_a_plan_names_are_closed)
 TEST(a_site_without_tasks_holds_requests_and_a_burst_is_no_load)
 {
 	struct door_server task = { .port = 2000 };
-	struct door_site site = { STR("a.test"), .holds = true, .measured = true };
+	struct door_site site = { .host = STR("a.test"), .holds = true, .measured = true };
 	struct err e;
 
 	CHECK_STR(apply(site, NULL), "add server b0/s-1 127.1.0.1:81" POOL ";enable server b0/s-1");
@@ -300,8 +300,10 @@ TEST(a_slot_gets_its_next_site_only_when_no_request_is_left_in_it)
 
 TEST(a_bad_secret_is_reported_and_leaves_the_old_certificate)
 {
-	struct door_site site = { STR("a.b.test"), .version = STR("1"),
-		                  .pem = pem_for(STR("*.b.test")), .from_secret = true };
+	struct door_site site = { .host = STR("a.b.test"),
+		                  .version = STR("1"),
+		                  .pem = pem_for(STR("*.b.test")),
+		                  .from_secret = true };
 	struct sites_news news = { 0 };
 
 	CHECK(str_ends(apply(site, &news), STR("add ssl crt-list " DOOR_CRT_LIST " <<")));
@@ -326,7 +328,7 @@ TEST(no_text_of_a_secret_or_a_name_becomes_a_command)
 	CHECK(str_starts(buf_as_str(&out), STR("-----BEGIN CERTIFICATE")));
 	CHECK(str_find_str(buf_as_str(&out), STR("shutdown")) < 0 &&
 	      str_find_str(buf_as_str(&out), STR("\n\n")) < 0);
-	CHECK_STR(apply((struct door_site){ .name = STR("a.test;shutdown frontend https") }, NULL),
+	CHECK_STR(apply((struct door_site){ .host = STR("a.test;shutdown frontend https") }, NULL),
 	          "");
 	finish();
 }

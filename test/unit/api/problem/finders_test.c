@@ -28,7 +28,7 @@ static void open_datacenter(int nodes)
 		f.node = arena_printf(&f.a, "node%d", i);
 		REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
 		               { .id = f.node,
-		                 .name = f.node,
+		                 .hostname = f.node,
 		                 .cpus = 8,
 		                 .memory = 8LL << 30,
 		                 .disk = 800LL << 30,
@@ -126,10 +126,12 @@ TEST(a_crash_loop_is_listed_also_while_the_container_runs_and_ends_with_a_longer
 static void full_quotas_tell(struct str node, struct full_quotas full)
 {
 	f.node = node;
-	REQUIRE_OK(
-		RUN(&f, CMD_NODE_REGISTER, node,
-	            { .id = node, .name = node, .records = triton_records, .full_quotas = full }),
-		f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
+	               { .id = node,
+	                 .hostname = node,
+	                 .records = triton_records,
+	                 .full_quotas = full }),
+	           f.e);
 }
 
 TEST(a_full_quota_is_listed_while_the_node_that_has_it_says_so)

@@ -488,22 +488,18 @@ TEST(a_token_is_good_for_as_long_as_it_says_by_the_leaders_clock)
 	}
 }
 
-/* They say what their host is called in the place of a name, each time; and equal ones came in. */
+/* They let equal ones in. */
 TEST(names_that_older_builds_made)
 {
 	struct node old = { .id = STR("old"), .name = STR("n1") };
-	struct str name;
 	struct txn t;
 
 	open_nodes(1);
-	CHECK_STR(starts(STR("node1"), "debian", ""), "n1");
-	REQUIRE_OK(comes("a", "debian", false, &name), f.e);
-	CHECK_STR(starts(id_of("a"), "rack7", ""), "debian");
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
 	REQUIRE_OK(txn_put(&t, STR("d/old"), node_fields, &old, &f.e), f.e);
 	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
 	CHECK_STR(starts(STR("node1"), "", "debian"), "n1-2");
-	CHECK_STR(starts(STR("old"), "n1", ""), "n1");
+	CHECK_STR(starts(STR("old"), "", "n1"), "n1");
 	fixture_close(&f);
 }
 

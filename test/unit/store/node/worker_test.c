@@ -74,7 +74,7 @@ static int register_at(int i, int host)
 	f.node = arena_printf(&f.a, "node%d", i);
 	return RUN(&f, CMD_NODE_REGISTER, node,
 	           { .id = f.node,
-	             .name = f.node,
+	             .hostname = f.node,
 	             .address = arena_printf(&f.a, "10.0.0.%d:2377", host),
 	             .records = triton_records,
 	             .cpus = 8,
