@@ -236,7 +236,7 @@ static void check_bind(struct import *im, struct item *it)
 {
 	struct err e;
 
-	if (daemon_get(&im->here, &e, "/triton/v1/packages")) { /* an operator */
+	if (daemon_get(&im->here, &e, "/triton/v1/datacenter")) { /* only an operator may */
 		it->hosts.n = 0;
 		if (im->privileged)
 			NOTE(it, "it is not copied, and must exist on the node that runs its "
