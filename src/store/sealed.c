@@ -7,6 +7,8 @@
 #include "model/door/door.h"
 #include "model/keys.h"
 #include "model/service/secret.h"
+#include "store/scan.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -104,9 +106,8 @@ struct census {
 	struct err *e;
 };
 
-static int count_one(void *ctx, struct str key, struct str val)
+static int count_one(struct census *c, struct str key, struct str val)
 {
-	struct census *c = ctx;
 	auto_arena a = ARENA_INIT;
 	struct sealed_record it;
 	int stale = is_stale(c->from, &a, key, val, c->key_id, &it, c->e);
@@ -118,19 +119,24 @@ static int count_one(void *ctx, struct str key, struct str val)
 	return 0;
 }
 
-static int count_kind(struct census *c, struct str prefix)
+static int count_in_txn(struct census *c, struct str prefix)
 {
-	struct view_scan s;
-	struct str key, val;
-	int rc;
+	auto_scan s = scan_keys(c->from.txn, prefix, c->e);
 
-	if (c->from.txn)
-		return txn_scan(c->from.txn, prefix, STR_NONE, count_one, c, c->e);
-	rc = view_scan(c->from.view, &s, prefix, c->e);
-	while (rc == 0 && view_next(&s, &key, &val))
-		rc = count_one(c, key, val);
-	view_scan_end(&s);
-	return rc;
+	while (scan_keys_next(&s))
+		if (count_one(c, s.key, s.val))
+			return -1;
+	return s.rc;
+}
+
+static int count_in_view(struct census *c, struct str prefix)
+{
+	auto_records all = view_keys(c->from.view, prefix, c->e);
+
+	while (view_keys_next(&all))
+		if (count_one(c, all.key, all.val))
+			return -1;
+	return all.failed ? -1 : 0;
 }
 
 int64_t sealed_records_stale(struct sealed_source from, struct arena *a, struct str key_id,
@@ -139,7 +145,8 @@ int64_t sealed_records_stale(struct sealed_source from, struct arena *a, struct 
 	struct census c = { from, a, key_id, max, keys, 0, e };
 
 	for (const struct kind *k = kinds; k->prefix; k++)
-		if (count_kind(&c, str_of(k->prefix)))
+		if (from.txn ? count_in_txn(&c, str_of(k->prefix))
+		             : count_in_view(&c, str_of(k->prefix)))
 			return -1;
 	return c.count;
 }
