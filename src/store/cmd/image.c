@@ -248,6 +248,8 @@ COMMAND(cmd_image_parent)
 
 /* --- removing --- */
 
+#define RELATIVES_MAX 8
+
 struct ref { struct ref *next; struct str name; };
 
 struct kept {                                         /* an image, and what keeps it */
@@ -267,6 +269,7 @@ struct kept {                                         /* an image, and what keep
 struct family {
 	struct command_env *c;
 	struct map          images;                   /* id -> struct kept */
+	struct strs         only;                     /* if any: records that name none of these ids are passed over */
 	bool                takes_cache;              /* else what is in the cache stays there, and its steps keep no image from going */
 	struct image_removed out;
 	size_t              bytes;                    /* what that weighs */
@@ -285,19 +288,37 @@ static struct kept *kept_of(struct family *f, struct str id)
 	return k;
 }
 
+/* A search for an id is much cheaper than decoding. */
+static bool concerns(const struct family *f, struct str record)
+{
+	for (size_t i = 0; i < f->only.n; i++)
+		if (str_find_str(record, f->only.v[i]) >= 0)
+			return true;
+	return !f->only.n;
+}
+
+static void ref_one(struct family *f, struct str val)
+{
+	struct image_tag t = { 0 };
+	struct kept *k;
+	struct ref *r;
+
+	if (rec_decode(f->c->a, val, image_tag_fields, &t, NULL))
+		return;
+	k = kept_of(f, t.image_id);
+	r = arena_new(f->c->a, struct ref);
+	r->name = arena_str(f->c->a, t.ref);
+	*k->last = r;
+	k->last = &r->next;
+}
+
 static int refs_load(struct family *f, struct err *e)
 {
-	auto_scan s = scan_readable(f->c, key_prefix(f->c->a, "t", f->c->account, STR_NONE), image_tag_fields, e);
-	struct image_tag t;
+	auto_scan s = scan_keys(f->c->t, key_prefix(f->c->a, "t", f->c->account, STR_NONE), e);
 
-	while (SCAN_NEXT(&s, &t)) {
-		struct kept *k = kept_of(f, t.image_id);
-		struct ref *r = arena_new(f->c->a, struct ref);
-
-		r->name = arena_str(f->c->a, t.ref);
-		*k->last = r;
-		k->last = &r->next;
-	}
+	while (scan_keys_next(&s))
+		if (concerns(f, s.val))
+			ref_one(f, s.val);
 	return s.rc;
 }
 
@@ -330,7 +351,8 @@ static int images_load(struct family *f, struct err *e)
 	auto_scan s = scan_keys(f->c->t, key_prefix(f->c->a, "i", f->c->account, STR_NONE), e);
 
 	while (scan_keys_next(&s))
-		image_one(f, s.val);
+		if (concerns(f, s.val))
+			image_one(f, s.val);
 	return s.rc;
 }
 
@@ -551,6 +573,26 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 	return delete_with_tags(f, q->image_id, !q->no_prune, e);
 }
 
+/* The image, what it was made from, and their alternates: all that its removal can delete. Nothing if they are too many to search for. */
+static struct strs relatives_of(struct command_env *c, struct str id)
+{
+	struct strs all = { 0 };
+
+	while (id.n) {
+		struct image_step im = { 0 };
+		struct image platform = { 0 };
+
+		if (txn_get(c->t, c->a, image_key(c, id), image_step_fields, &im, NULL) < 0 ||
+		    txn_get(c->t, c->a, image_key(c, id), image_platform_fields, &platform, NULL) < 0 || all.n + platform.alternates.n >= RELATIVES_MAX)
+			return (struct strs){ 0 };
+		strs_add(c->a, &all, id);
+		for (size_t i = 0; i < platform.alternates.n; i++)
+			strs_add(c->a, &all, platform.alternates.v[i]);
+		id = im.parent;
+	}
+	return all;
+}
+
 COMMAND(cmd_image_remove)
 {
 	struct image_remove *q = in;
@@ -562,6 +604,7 @@ COMMAND(cmd_image_remove)
 	    (q->ref.n && (txn_get(c->t, c->a, tag_key(c, q->ref), image_tag_fields, &t, e) != 1 ||
 	                  !str_eq(t.image_id, q->image_id))))
 		return err_set(e, ENOENT, "No such image: %.*s", SHOWN(q->given));
+	f.only = relatives_of(c, q->image_id);
 	rc = family_load(&f, e) || (q->ref.n ? remove_ref : remove_id)(&f, q, e) ? -1 : 0;
 	map_release(&f.images);
 	if (rc)
