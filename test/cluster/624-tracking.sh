@@ -155,7 +155,7 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	snapshot restarted
 	has "$(operator volume list 2>&1)" "the last snapshot of db read whole files, because its node had no record"
 
-	refused "track-writes is on or off" operator datacenter set track-writes no
+	refused "track-writes is on or off" operator datacenter set track-writes maybe
 	has "$(operator datacenter set track-writes off)" "track-writes  off"
 	snapshot off
 	is "$(listed .whole_files)" "the setting track-writes is off"

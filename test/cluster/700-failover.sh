@@ -134,7 +134,7 @@ test_a_dead_serve_makes_no_second_instance() {
 test_encryption_is_refused_without_wireguard() {
 	[ ! -d /sys/module/wireguard ] || skip "this kernel has WireGuard; see test/long/encryption"
 	has "$(datacenter set encryption on)" "cannot encrypt: its kernel has no module wireguard"
-	has "$(datacenter set encryption yes)" "use on or off"
+	has "$(datacenter set encryption maybe)" "use on or off"
 	is "$(datacenter set encryption off --json | jq -r .encryption)" off
 	has "$("$TRITON" status --run-dir "$RUN/2")" "Encryption   off"
 }

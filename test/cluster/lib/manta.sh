@@ -35,6 +35,7 @@ random_file() { head -c "$2" /dev/urandom >"$1"; }              # FILE SIZE
 
 m() { # TOOL ARGUMENT...: of npm's manta
 	on 1 env -u SSH_AUTH_SOCK HOME="$C/home" NODE_NO_WARNINGS=1 NODE_EXTRA_CA_CERTS="$C/ca.pem" \
+		NODE_OPTIONS="--require $ROOT/test/cluster/lib/removed-util.js" \
 		NO_PROXY='*' no_proxy='*' MANTA_URL="https://10.77.0.${AT:-1}:8444" MANTA_USER=ann \
 		MANTA_KEY_ID="$(key_id "$KEY.pub")" timeout 120 node "$MANTA_BIN/$1" "${@:2}"
 }

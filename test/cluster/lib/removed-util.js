@@ -1,4 +1,4 @@
-// Restores two functions that Node.js 23 has removed, and that npm's smartdc still calls.
+// Restores two functions that Node.js 23 has removed, and that npm's smartdc and manta call.
 'use strict';
 const util = require('util');
 
