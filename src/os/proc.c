@@ -102,7 +102,8 @@ void proc_trim(void *p, size_t n)
 		madvise((void *)from, to - from, MADV_DONTNEED);
 }
 
-void proc_trim_stack(void)
+/* AddressSanitizer would keep `here` on a stack of its own. */
+__attribute__((no_sanitize_address)) void proc_trim_stack(void)
 {
 	char here;
 	uintptr_t end = (uintptr_t)&here - 256;       /* for what runs here */
