@@ -34,6 +34,7 @@ customer_run() {
 }
 orders_since() { awk -v since="$1" '$1 > since' "$LAPTOP/orders"; } # TIME
 has_ordered_since() { [ -n "$(orders_since "$1")" ]; }
+standby_is_newer_than() { (($(date -d "$(shown '[.volumes[].standby_time] | min')" +%s%3N) > $1)); } # TIME
 
 # Prints the times of the orders whose row or picture the project lacks.
 orders_lacking() { # PROJECT <ORDERS
@@ -88,7 +89,9 @@ test_the_site_goes_on_and_its_lost_writes_come_back() {
 	customer_run &
 	customer=$!
 	crowd_start
-	until_ok 30 eval '[ "$(wc -l <"$LAPTOP/orders")" -ge 20 ]'
+	until_ok 30 eval '[ "$(wc -l <"$LAPTOP/orders")" -ge 12 ]'
+	until_ok 40 standby_is_newer_than "$(now_ms)"
+	until_ok 10 has_ordered_since "$(now_ms)"
 	link_down "${home#n}" && server_off "${home#n}"
 	died=$(now_ms)
 	until_ok 90 has_ordered_since "$died"
