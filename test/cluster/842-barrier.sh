@@ -37,7 +37,7 @@ test_what_was_asked_for_is_done() {
 	volume_on n1 data
 	laptop volume snapshot data one
 	barrier
-	[ "$(only_copies_total)" -gt 0 ]
+	is "$(only_copies_total)" 0 "objects without their copy on a drained node"
 	echo new >"$C/new" && tar -C "$C" -c new | ann import - new:1
 	operator node activate n2
 	operator node activate n3

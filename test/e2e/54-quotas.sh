@@ -235,7 +235,9 @@ test_an_account_has_no_more_disk_than_its_limit() {
 test_changes_that_are_much_work_let_those_of_a_neighbour_pass() {
 	small_account --disk 100g
 	python3 test/e2e/lib/images.py many long 100 4000 1 | docker load >/dev/null
-	docker create busybox >/dev/null
+	docker tag busybox deep                         # with so many parents, its removal reads all images
+	for _ in $(seq 9); do docker commit "$(docker create deep)" deep >/dev/null; done
+	docker create deep >/dev/null
 	out=$(python3 test/e2e/lib/turns.py "$DOCKER_ADDR" "$HOME/.triton/docker" small other)
 	[ "$out" -lt 800 ] || fail "the leader did $out of them for 100 of the neighbour's"
 }

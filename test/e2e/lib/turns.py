@@ -1,5 +1,5 @@
 """An account whose changes are much work for the leader, and a neighbour. Usage: turns.py HOST:PORT CERTS LOGIN NEIGHBOUR: the first asks on 32
-connections to remove the image busybox, which a container of its own has. Prints how many of these were refused while the neighbour
+connections to remove the image deep, which a container of its own has. Prints how many of these were refused while the neighbour
 made 100 changes, one after the other."""
 import http.client, ssl, sys, threading
 
@@ -20,10 +20,10 @@ def ask(connection, status, method, path, body=None):
 
 
 def flood(connection):
-    ask(connection, 409, "DELETE", "/images/busybox")
+    ask(connection, 409, "DELETE", "/images/deep")
     all_there.wait()
     while not done.is_set():
-        ask(connection, 409, "DELETE", "/images/busybox")
+        ask(connection, 409, "DELETE", "/images/deep")
         refused.append(1)
 
 
