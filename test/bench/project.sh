@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC1091,SC2016,SC2154
 # Part "project" of test/bench/nodes: a project with a busy PostgreSQL, and a site that adds uploads to
-# a second volume, on nodes 4 and 5 with ext4. It needs five times the database's size of disk.
+# a second volume, on nodes 4 and 5 with ext4. It needs eight times the database's size of disk.
 #
 #   PROJECT_MIB=10240      PROJECT_THOUSANDS=100   of files, in directories of 1,000
 #   PROJECT_RATE_FOR=120   seconds for each measurement of the database's rate
@@ -39,6 +39,7 @@ project_write() {
 		  db:
 		    <<: *app
 		    user: "65534"
+		    init: true # PostgreSQL would take the death of an orphaned pgbench for a crash
 		    mem_limit: 1g
 		    stop_signal: SIGINT
 		    environment: {PATH: "/bin:$pg/bin", PGDATA: /data, PGDATABASE: postgres, PGOPTIONS: -cjit=off, TZ: UTC}
@@ -100,6 +101,7 @@ project_pauses() {
 project_standby() {
 	local without with home standby
 	without=$(project_rate)
+	[ "$without" ] || fail "pgbench has failed"
 	project_failover on
 	home=$(database_node_cpu 4) standby=$(database_node_cpu 5)
 	with=$(project_rate)
