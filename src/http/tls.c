@@ -635,6 +635,8 @@ struct conn *tls_connect(int fd, const char *host, const struct tls_trust *trust
 			 struct err *e)
 {
 	struct tls *t = tls_new(fd);
+	struct tls_dialed *dialed = client ? client->dialed : NULL;
+	unsigned char key[TLS_SERVER_KEY];
 
 	br_ssl_client_zero(&t->client);
 	set_profile(t);
@@ -649,7 +651,9 @@ struct conn *tls_connect(int fd, const char *host, const struct tls_trust *trust
 	br_ssl_engine_set_x509(&t->eng, &t->check->vtable);
 	if (client)
 		set_client_identity(t, client);
-	if (!br_ssl_client_reset(&t->client, indicated(host), 0)) {
+	if (dialed)
+		tls_server_key(host, trust, key);
+	if (!br_ssl_client_reset(&t->client, indicated(host), dialed && tls_dialed_offer(dialed, key, t))) {
 		engine_failed(t, e);
 		conn_free(&t->c);
 		return NULL;
@@ -658,7 +662,11 @@ struct conn *tls_connect(int fd, const char *host, const struct tls_trust *trust
 		give_up(t);
 		return NULL;
 	}
-	tls_keep_cert(t, t->check->certs[0].p, t->check->certs[0].n);
+	if (t->check->ncerts) {                       /* else it was resumed, and the server has shown that it knows the session's secret */
+		tls_keep_cert(t, t->check->certs[0].p, t->check->certs[0].n);
+		if (dialed)
+			tls_dialed_save(dialed, key, t);
+	}
 	end_handshake(t);
 	return &t->c;
 }

@@ -14,6 +14,8 @@ void tls_identity_free(struct tls_identity *i);
 /* Before it is shared. As a server it asks for no client certificate, which would make browsers prompt. A client that names one of
  * `names` (SNI; "*." stands for one label) gets `other`, which may be NULL. Both are borrowed. */
 void tls_identity_for_browsers(struct tls_identity *i, const struct tls_identity *other, struct strs names);
+/* Before it is shared. As a client it resumes its session with each server for an hour. */
+void tls_identity_resume_sessions(struct tls_identity *i);
 /* At any time, from one thread: a client that asks for `name` gets `other` from now on; NULL ends that. `other` must never be freed. */
 void tls_identity_publish(struct tls_identity *i, struct tls_identity *other, struct str name);
 

@@ -8,8 +8,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define SESSION_MS (3600 * 1000)
-
 static int read_chain(struct tls_identity *i, struct str pem, struct err *e)
 {
 	struct pem block;
@@ -68,6 +66,7 @@ void tls_identity_free(struct tls_identity *i)
 		return;
 	privkey_wipe(&i->key);
 	tls_sessions_free(i->sessions);
+	tls_dialed_free(i->dialed);
 	arena_release(&i->arena);
 	free(i);
 }
@@ -96,7 +95,7 @@ static void save(const br_ssl_session_cache_class **ctx, br_ssl_server_context *
 	memcpy(s->master, p->master_secret, sizeof s->master);
 	s->version = p->version;
 	s->suite = p->cipher_suite;
-	s->until_ms = clock_mono_ms() + SESSION_MS;
+	s->until_ms = clock_mono_ms() + TLS_SESSION_MS;
 	if (valid) {
 		s->cert = malloc(t->capture->n);
 		if (!s->cert)

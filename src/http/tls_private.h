@@ -51,7 +51,8 @@ struct tls_session {
 	size_t        cert_n;
 };
 
-#define TLS_SESSIONS 256
+#define TLS_SESSIONS   256
+#define TLS_SESSION_MS (3600 * 1000)
 
 struct tls_sessions {
 	const br_ssl_session_cache_class *vtable;
@@ -68,6 +69,7 @@ struct tls_identity {
 	br_ec_private_key     ec_key;
 	br_rsa_private_key    rsa_key;
 	struct tls_sessions  *sessions;
+	struct tls_dialed    *dialed;                 /* NULL: as a client it resumes nothing */
 	bool                  for_browsers;
 	const struct tls_identity *other;
 	struct strs           other_names;
@@ -103,5 +105,12 @@ static inline struct tls *tls_of_server(br_ssl_server_context *s)
 struct tls_sessions *tls_sessions_new(void);
 void tls_sessions_free(struct tls_sessions *s);
 void tls_keep_cert(struct tls *t, const void *der, size_t n);  /* as c.cert, copied, instead of the one that was there; 0 bytes: none */
+
+/* http/tls_resume.c. A session is resumed only for the name and the trust by which its certificate was checked: those make the key. */
+#define TLS_SERVER_KEY 32
+void tls_server_key(const char *host, const struct tls_trust *trust, unsigned char key[TLS_SERVER_KEY]);
+bool tls_dialed_offer(struct tls_dialed *all, const unsigned char key[TLS_SERVER_KEY], struct tls *t); /* also sets c.cert */
+void tls_dialed_save(struct tls_dialed *all, const unsigned char key[TLS_SERVER_KEY], const struct tls *t);
+void tls_dialed_free(struct tls_dialed *all);
 
 #endif

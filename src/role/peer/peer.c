@@ -658,6 +658,7 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 	secret_wipe((char *)key.p, key.n);
 	if (!p->tls || peer_credentials_init(p, cert, e) || peer_authority_init(p, cert, e))
 		return err_wrap(e, "the node's certificate");
+	tls_identity_resume_sessions(p->tls);
 	l.tls = p->tls;
 	p->names = resolver_files_read(&a);
 	p->view = view_open(argv[1], VIEW_TIMEOUT_MS, e);

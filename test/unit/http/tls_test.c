@@ -629,3 +629,33 @@ TEST(identities_that_do_not_load)
 	CHECK(tls_identity_new(world.ca_pem, STR("x"), &e) == NULL);
 	tls_identity_free(NULL);
 }
+
+static bool meets_with_certificates(const struct tls_trust *trust, const struct tls_identity *client)
+{
+	struct conn *s, *c = meet(trust, "localhost", client, &s);
+
+	talk(c, s);
+	CHECK(str_eq(s->cert, world.client_der));
+	CHECK(str_eq(c->cert, world.server_der));
+	return handshake_message(&down, 11).n > 0;
+}
+
+TEST(a_client_resumes_only_what_it_has_checked_in_the_same_way)
+{
+	struct tls_trust trust, any = { .insecure = true };
+	struct conn *s;
+
+	world_certificates();
+	trust = by_ca();
+	tls_identity_resume_sessions(world.client_id);
+	CHECK(meets_with_certificates(&any, world.client_id));
+	CHECK(!meets_with_certificates(&any, world.client_id));
+	CHECK(meets_with_certificates(&trust, world.client_id));
+	CHECK(!meets_with_certificates(&trust, world.client_id));
+
+	/* A server that has restarted knows no session. */
+	world.server_id->sessions = tls_sessions_new();
+	CHECK(meets_with_certificates(&trust, world.client_id));
+	CHECK(!meets_with_certificates(&trust, world.client_id));
+	CHECK(meet(&trust, "another-name", world.client_id, &s) == NULL);
+}
