@@ -5,6 +5,7 @@
 
 #include "codec/json.h"
 #include "codec/text.h"
+#include "docker/builder/holds.h"
 #include "docker/builder/scratch.h"
 #include "docker/buildkit/buildkit.h"
 #include "image/manifest.h"
@@ -438,6 +439,9 @@ static int build(struct build *b, struct err *e)
 int image_build(struct req *r, struct err *e)
 {
 	struct build b = { .r = r, .a = &r->arena, .guard = -1 };
+	auto_fd holder = -1;
 
-	return options_of(&b, e) || build_node_choose(r, e) ? -1 : asks_for_buildkit(r) ? legacy_build(&b, e) : build(&b, e);
+	if (options_of(&b, e) || build_node_choose(r, e) || (build_node(r).n && (holder = holder_new(r, &b.holder, e)) < 0))
+		return -1;
+	return asks_for_buildkit(r) ? legacy_build(&b, e) : build(&b, e);
 }

@@ -60,7 +60,7 @@ struct build {
 	struct strs  warnings;
 	struct str   scratch;                         /* id of the scratch root with the context */
 	int          guard;                           /* it is there while this is open */
-	struct str   holder;                          /* a root that lasts until the export, if `scratch` does not (holds.h) */
+	struct str   holder;                          /* a root of this node that lasts until the export, if `scratch` is none (holds.h) */
 	struct dockerfile file;
 
 	/* where we are */

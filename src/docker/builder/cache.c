@@ -192,7 +192,7 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 	if (build_cache_sources(b, e))
 		return -1;
 	found = find_made(b, shared, own, &id, e);
-	if (found == 1 && build_image_here(b->r, id, &(struct err){ 0 })) /* a step has one copy, which may be lost with its node */
+	if (found == 1 && !build_step_is_here(b->r, id)) /* a step has one copy, which may be lost with its node */
 		found = 0;
 	if (found == 0 && (source = find_source(b, created_by))) {
 		if (take_source(b, source, own, &id, e))

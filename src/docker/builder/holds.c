@@ -2,13 +2,18 @@
 
 #include "base/clock.h"
 #include "docker/builder/build.h"
+#include "docker/builder/scratch.h"
 #include "model/node/failover.h"
-#include "model/node/group.h"
 #include "model/node/node_kind.h"
 
 #define ASK_MS     5000
 #define FRESH_MS   20
 #define FRESH_PART 4 /* times as long as the asking took, which may be a timeout */
+
+int holder_new(struct req *r, struct str *id, struct err *e)
+{
+	return scratch_new_on(r, STR_NONE, id, e);
+}
 
 int hold_add(struct build *b, struct str name, struct err *e)
 {
@@ -16,31 +21,25 @@ int hold_add(struct build *b, struct str name, struct err *e)
 		                       .id = b->holder.n ? b->holder : b->scratch,
 		                       .path = name };
 
-	return build_ask(b->r, OP_BUILD_HOLD, build_file_fields, &in, NULL, NULL, NULL, 0, NULL,
-	                 NULL, NODE_TIMEOUT_MS, e);
+	return api_node(b->r, OP_BUILD_HOLD, build_file_fields, &in, NULL, NULL, NULL, 0, NULL,
+	                NULL, NODE_TIMEOUT_MS, e);
 }
 
 static void holds_read(struct req *r, struct holds *h)
 {
 	const struct build_file in = { .account = who(r)->login };
 	struct nodes nodes = { 0 };
-	struct account owner = { 0 };
-	bool has_groups;
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
 	struct err ignored;
 
 	if (api_view(r, &t, &ignored) || view_nodes(&t, &a, &nodes, &ignored))
 		return;
-	has_groups = view_count(&t, STR(KEY_GROUPS)) &&
-	             view_get(&t, &a, key_make(&a, KEY_ACCOUNT, in.account), account_fields, &owner,
-	                      &ignored) == 1;
 	view_end(&t);
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
 		struct text_reply held = { 0 };
 
-		if (node_is_lost(n) ||
-		    !(node_is_manager(n) || (has_groups && node_knows(n, &owner))) ||
+		if (node_is_lost(n) || !node_is_manager(n) ||
 		    api_on(r, n->id, OP_BUILD_HOLDS, build_file_fields, &in, text_reply_fields,
 		           &held, NULL, 0, NULL, NULL, ASK_MS, &ignored))
 			continue;

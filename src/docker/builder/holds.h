@@ -1,6 +1,6 @@
 /* What running builds need, and no prune may take: their base images, steps, cache mounts and
- * containers. The node of a build keeps that list, so it ends with the build however that ends.
- * Everything blocks. */
+ * containers. The node that drives a build keeps that list, so it ends with the build however that
+ * ends. Everything blocks. */
 #ifndef DOCKER_BUILDER_HOLDS_H
 #define DOCKER_BUILDER_HOLDS_H
 
@@ -9,6 +9,8 @@
 
 struct build;
 
+/* Makes an empty root for that list, which exists while the returned descriptor is open. */
+int holder_new(struct req *r, struct str *id, struct err *e);
 /* `name` is an image's id, a volume's name, or the LABEL_BUILD of containers. */
 int hold_add(struct build *b, struct str name, struct err *e);
 
@@ -17,7 +19,7 @@ struct holds {
 	int64_t stale_ms;
 };
 
-/* Whether one of the caller's builds holds `name`. Asks all nodes at first,
+/* Whether one of the caller's builds holds `name`. Asks all managers at first,
  * and again when that is a moment ago. The builds of a node that does not answer count as ended. */
 bool holds_have(struct req *r, struct holds *h, struct str name);
 void holds_release(struct holds *h);

@@ -6,6 +6,7 @@
 #include "model/node/failover.h"
 #include "model/node/group.h"
 #include "model/node/node_kind.h"
+#include "store/backup/restored.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -72,6 +73,21 @@ int build_ask_stream(struct req *r, int op, const struct field *f, const void *i
 int build_image_here(struct req *r, struct str id, struct err *e)
 {
 	return image_there(r, build_node(r), id, e);
+}
+
+bool build_step_is_here(struct req *r, struct str id)
+{
+	struct arena *a = &r->arena;
+	struct str key = key_make(a, KEY_IMAGE_COPY, build_node_id(r), who(r)->login, id), nothing;
+	auto_view t = { 0 };
+	struct err ignored;
+
+	if (build_node(r).n && api_view(r, &t, &ignored) == 0 &&
+	    !restored_image_node(&t, a, who(r)->login, id).n &&
+	    view_get_raw(&t, a, key, &nothing, &ignored) == 1)
+		return true;
+	view_end(&t);
+	return build_image_here(r, id, &ignored) == 0;
 }
 
 /* The leader does not take a worker's word for a layer or an id that is known already

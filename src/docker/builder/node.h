@@ -28,6 +28,8 @@ int build_ask(struct req *r, int op, const struct field *f, const void *in, cons
               void *out, const int *fds, size_t nfds, int *got, size_t *ngot, int timeout_ms,
               struct err *e);
 int build_image_here(struct req *r, struct str id, struct err *e);
+/* The same for a step in the cache. Another node is not asked for one that it has reported. */
+bool build_step_is_here(struct req *r, struct str id);
 /* Returns the descriptor that the build's node answers with. */
 int build_ask_stream(struct req *r, int op, const struct field *f, const void *in, struct err *e);
 

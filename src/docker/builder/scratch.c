@@ -10,14 +10,19 @@
 
 int scratch_new(struct req *r, struct str *id, struct err *e)
 {
+	return scratch_new_on(r, build_node(r), id, e);
+}
+
+int scratch_new_on(struct req *r, struct str node, struct str *id, struct err *e)
+{
 	struct build_file in = { .account = who(r)->login };
 	struct by_id out = { 0 };
 	int guard[2];
 
 	if (pipe2(guard, O_CLOEXEC))
 		return err_sys(e, "pipe");
-	if (build_ask(r, OP_BUILD_OPEN, build_file_fields, &in, by_id_fields, &out, guard, 1, NULL,
-	              NULL, NODE_TIMEOUT_MS, e))
+	if (api_on(r, node, OP_BUILD_OPEN, build_file_fields, &in, by_id_fields, &out, guard, 1,
+	           NULL, NULL, NODE_TIMEOUT_MS, e))
 		fd_close(&guard[1]);
 	close(guard[0]);
 	*id = out.id;

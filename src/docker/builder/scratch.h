@@ -9,6 +9,7 @@ typedef int scratch_fill_fn(void *ctx, int tar, struct err *e);
 
 /* An empty root, which exists while the returned descriptor is open. */
 int scratch_new(struct req *r, struct str *id, struct err *e);
+int scratch_new_on(struct req *r, struct str node, struct str *id, struct err *e);
 /* Unpacks what `fill` writes over the root's files. A device 0:0 deletes its path. */
 int scratch_fill(struct req *r, struct str id, scratch_fill_fn *fill, void *ctx, struct err *e);
 int scratch_fill_from_body(struct req *r, struct str id, struct err *e);

@@ -7,13 +7,13 @@
  *
  * Each call has a thread and is authorized like a request, since the connection may last long. */
 #include "base/fd.h"
-#include "docker/builder/scratch.h"
 #include "docker/buildkit/buildkit.h"
 
 #include "base/budget.h"
 #include "base/cond.h"
 #include "base/map_values.h"
 #include "codec/crypto/sha256.h"
+#include "docker/builder/holds.h"
 #include "docker/builder/task.h"
 
 #include <errno.h>
@@ -262,7 +262,7 @@ static int solve_and_export(struct call *c, struct solve_request *q, struct err 
 	if (build_node_choose(&c->task.r, e))
 		return -1;
 	job_set(c, &c->job->has_node, &c->job->node, build_node(&c->task.r), NULL);
-	guard = scratch_new(&c->task.r, &holder, e);
+	guard = holder_new(&c->task.r, &holder, e);
 	if (guard < 0)
 		return -1;
 	job_set(c, &c->job->has_holder, &c->job->holder, holder, NULL);

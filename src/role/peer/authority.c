@@ -9,6 +9,7 @@
 
 #include "codec/base64.h"
 #include "codec/crypto/ca_bundle.h"
+#include "codec/crypto/sha256.h"
 #include "model/keys.h"
 #include "store/sealed.h"
 
@@ -41,6 +42,29 @@ struct str peer_authority_header(void)
 	return header;
 }
 
+/* The check takes longer than all the rest of a request, and its result never changes. */
+static bool is_signed_by_our_ca(const struct x509 *cert)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static unsigned char checked[256][32]; /* digests of certificates, by their first byte */
+	unsigned char digest[32];
+	struct sha256 sum;
+	bool is_known;
+
+	sha256_init(&sum);
+	sha256_add(&sum, cert->der.p, cert->der.n);
+	sha256_end(&sum, digest);
+	pthread_mutex_lock(&lock);
+	is_known = memcmp(checked[digest[0]], digest, sizeof digest) == 0;
+	pthread_mutex_unlock(&lock);
+	if (is_known || !x509_signed_by(cert, &ca.key))
+		return is_known;
+	pthread_mutex_lock(&lock);
+	memcpy(checked[digest[0]], digest, sizeof digest);
+	pthread_mutex_unlock(&lock);
+	return true;
+}
+
 bool peer_is_certified(struct req *r, const struct x509 *cert)
 {
 	struct str rest = req_header(r, CROSS_HEADER), text, der;
@@ -50,7 +74,7 @@ bool peer_is_certified(struct req *r, const struct x509 *cert)
 	struct x509 later;
 
 	if (str_eq(cert->issuer, ca.subject))
-		return x509_signed_by(cert, &ca.key);
+		return is_signed_by_our_ca(cert);
 	while (rest.n && str_next(&rest, ',', &text)) {
 		if (chain.n > CROSS_CERTIFICATES_MAX || !base64_decode(a, text, &der))
 			return false;

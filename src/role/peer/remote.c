@@ -84,9 +84,9 @@ static void catch_up(struct peer *p, int64_t seen, int64_t timeout_ms)
 {
 	auto_arena a = ARENA_INIT;
 
-	if (seen_here(p) >= seen || view_wait(p->view, seen, ON_ITS_WAY_MS))
+	if (seen_here(p) >= seen || (!p->worker && view_wait(p->view, seen, ON_ITS_WAY_MS)))
 		return;
-	/* Entries wait for the next batch unless a read asks for them (replica/feed.c). Its answer is not needed. */
+	/* Entries wait for the next batch, and a worker's mostly do, unless a read asks for them (replica/feed.c). Its answer is not needed. */
 	ipc_call(p->state, &a, &(struct ipc_call){ .op = OP_FRESH, .timeout_ms = ON_ITS_WAY_MS }, &(struct err){ 0 });
 	view_wait(p->view, seen, timeout_ms > 0 && timeout_ms / 2 < CATCH_UP_MS ? (int)(timeout_ms / 2) : CATCH_UP_MS);
 }
