@@ -69,11 +69,12 @@ test_a_limit_counts_files_and_logs_and_not_ceilings() {
 	((i > 10 && i <= 50)) || fail "the log has $i MiB"
 	bob rm chatty
 
-	bob run -d --name idle bb:1 sleep 1000
-	bob run -d --name writer -v large:/d bb:1 sh -c "$WRITER"
+	bob run -d --name writer -v large:/d bb:1 sh -c "until [ -e /go ]; do sleep 0.1; done; $WRITER"
+	for i in idle idle{2..5}; do bob run -d --name "$i" -v large:/d bb:1 sleep 1000; done
+	bob exec writer sh -c ': >/go'
 	until_is 20 paused state_of writer
+	is "$(bob ps -f status=paused --format '{{.Names}}')" writer
 	until_is 10 "disk-limit bob no-room writer" critical bob
-	is "$(state_of idle)" running
 	(($(held_mib) >= 50)) || fail "it holds $(held_mib) MiB"
 	head -c 3M /dev/urandom >"$C/file"
 	tar -C "$C" -cf "$C/image.tar" file
@@ -84,7 +85,7 @@ test_a_limit_counts_files_and_logs_and_not_ceilings() {
 	bob exec idle true
 	bob run --rm -v large:/d bb:1 sh -c 'rm /d/*; busybox ln -s / /d/$(($(ls /d | wc -l) + 200))'
 	until_ok 20 eval 'bob events --since 1m --until 0s -f event=unpause | grep -q writer'
-	bob rm -f writer
+	bob rm -f writer idle{2..5}
 	bob run --rm -v large:/d bb:1 sh -c 'rm -f /d/*'
 	until_is 20 "" critical bob
 	has "$(operator volume set large size=10m --account bob)" "has size=10m, "

@@ -113,6 +113,7 @@ static void measurement_end(struct disk_holder *h)
 		if (it->bytes < 0)
 			it->bytes = was ? was->bytes : 0;
 		it->base = was ? MIN(was->base, it->bytes) : 0;
+		it->cpu_base_ns = was && was->cpu_ns <= it->cpu_ns ? was->cpu_base_ns : 0;
 		h->bytes += it->bytes + it->log_bytes;
 		h->files += it->files;
 	}
@@ -195,21 +196,26 @@ int64_t disk_holder_room_left(const struct disk_holder *h)
 
 static void bases_reset(struct disk_holder *h)
 {
-	for (size_t i = 0; i < h->trees.n; i++)
-		h->trees.v[i].base = h->trees.v[i].bytes;
+	for (struct disk_tree *it = h->trees.v; it < h->trees.v + h->trees.n; it++) {
+		it->base = it->bytes;
+		it->cpu_base_ns = it->cpu_ns;
+	}
 }
 
 /* An entry that is still there stays, so that the container goes on with the others. */
 static void writer_pause(struct disk_holder *h, int64_t least, int64_t since_ns)
 {
 	struct str id = disk_trees_fastest(h->n, h->login, &h->trees, least, since_ns);
+	const struct local *l = id.n ? map_get(&h->n->locals, id) : NULL;
 
-	if (!id.n || h->paused.n == HOLDING_PAUSED_MAX)
+	if (!l || h->paused.n == HOLDING_PAUSED_MAX)
+		return;
+	bases_reset(h);
+	if (l->rec.want_paused) /* it wrote that before it was frozen */
 		return;
 	log_warn("an account has no room left on the disk: pausing its fastest-growing container",
 	         L("account", h->login), L("id", id));
 	strs_add(&h->paused_arena, &h->paused, arena_str(&h->paused_arena, id));
-	bases_reset(h);
 }
 
 void disk_holder_enforce(struct disk_holder *h, int64_t reserve, bool may_pause)

@@ -80,12 +80,16 @@ static void tree_add(struct node_role *n, struct arena *a, struct str account, s
 static struct disk_tree tree_of_container(struct node_role *n, const struct container *c)
 {
 	const struct local *l = map_get(&n->locals, c->id);
+	struct disk_tree it = { .name = c->id,
+		                .is_running = l && l->phase == RUNNING,
+		                .is_exempt = c->held || !l || l->phase != RUNNING,
+		                .fills_ceiling = container_is_vm(c),
+		                .ceiling = sizing_disk(c) };
+	auto_arena a = ARENA_INIT;
 
-	return (struct disk_tree){ .name = c->id,
-		                   .is_running = l && l->phase == RUNNING,
-		                   .is_exempt = c->held || !l || l->phase != RUNNING,
-		                   .fills_ceiling = container_is_vm(c),
-		                   .ceiling = sizing_disk(c) };
+	if (it.is_running && c->mounts.n && !n->rt.quotas)
+		it.cpu_ns = cgroup_cpu_ns(&n->rt.cgroups, arena_cstr(&a, c->id));
+	return it;
 }
 
 struct disk_trees disk_trees_read(struct node_role *n, struct view_txn *t, struct arena *a,
@@ -194,26 +198,55 @@ static int64_t growth_of(const struct map *trees, struct str name)
 	return it ? MAX(it->bytes - it->base, 0) : 0;
 }
 
+static bool is_writable_volume(const struct mount_point *m)
+{
+	return str_is(m->type, "volume") && m->rw;
+}
+
+static uint64_t busy_ns(const struct disk_tree *it)
+{
+	return it ? it->cpu_ns - it->cpu_base_ns : 0;
+}
+
+/* Maps each volume to the tree of its busiest writer. One that has used no CPU has written nothing.
+ */
+static void writers_find(struct node_role *n, const struct disk_trees *all, struct map *out)
+{
+	for (struct disk_tree *it = all->v; it < all->v + all->n; it++) {
+		const struct local *l = busy_ns(it) ? map_get(&n->locals, it->name) : NULL;
+
+		for (size_t i = 0; l && i < l->rec.mounts.n; i++) {
+			const struct mount_point *m = &l->rec.mounts.v[i];
+
+			if (is_writable_volume(m) && busy_ns(it) > busy_ns(map_get(out, m->name)))
+				map_put(out, m->name, it);
+		}
+	}
+}
+
 struct str disk_trees_fastest(struct node_role *n, struct str account, const struct disk_trees *all,
                               int64_t least, int64_t since_ns)
 {
 	struct str fastest = STR_NONE;
 	auto_map trees = { 0 };
+	auto_map writers = { 0 };
 	const struct local *l;
 
 	for (size_t i = 0; i < all->n; i++)
 		map_put(&trees, all->v[i].name, &all->v[i]);
+	writers_find(n, all, &writers);
 	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
 		const struct mount_points *mounts = &l->rec.mounts;
+		const struct disk_tree *own = map_get(&trees, l->id);
 		int64_t growth;
 
-		if (l->phase != RUNNING || l->rec.want_paused || l->rec.created.ns < since_ns ||
+		if (l->phase != RUNNING || l->rec.created.ns < since_ns ||
 		    !str_eq(l->account, account))
 			continue;
 		growth = growth_of(&trees, l->id);
 		for (const struct mount_point *m = mounts->v; m < mounts->v + mounts->n; m++)
-			growth +=
-				str_is(m->type, "volume") && m->rw ? growth_of(&trees, m->name) : 0;
+			if (is_writable_volume(m) && own && map_get(&writers, m->name) == own)
+				growth += growth_of(&trees, m->name);
 		if (growth >= least) {
 			least = growth;
 			fastest = l->id;

@@ -15,6 +15,7 @@ struct disk_tree {
 	int64_t bytes, files; /* `files` is known only with quotas */
 	int64_t log_bytes;
 	int64_t base; /* its bytes when the account last had room, or a writer was paused */
+	uint64_t cpu_ns, cpu_base_ns; /* of a running container with mounts, without quotas */
 };
 DEFINE_LIST(disk_trees, struct disk_tree);
 
@@ -31,7 +32,8 @@ void disk_trees_limit(struct node_role *n, struct str account, const struct disk
                       int64_t room, int64_t files);
 
 /* The running container that has grown most since the trees' bases, with its volumes, if that is
- * by `least` bytes. Otherwise empty. Those that were created before `since_ns` do not count. */
+ * by `least` bytes. Otherwise empty. Those that were created before `since_ns` do not count.
+ * Nothing tells who has written to a shared volume, so it counts for the busiest of its writers. */
 struct str disk_trees_fastest(struct node_role *n, struct str account, const struct disk_trees *all,
                               int64_t least, int64_t since_ns);
 
