@@ -170,7 +170,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_HTPASSWD "/", "htpasswd-note", NULL, 0, KIND_OF_ACCOUNT, SEEN_BY_MANAGERS },
 	{ KEY_DOMAIN "/", "domain", NULL, 0, KIND_OF_ACCOUNT, SEEN_BY_MANAGERS },
 	{ KEY_ORDERS "/", "order-allowance", NULL, 0, KIND_OF_ACCOUNT, SEEN_BY_MANAGERS },
-	{ KEY_SESSION "/", "session", portal_session_fields, sizeof(struct portal_session), KIND_OF_ACCOUNT, SEEN_BY_MANAGERS },
+	{ KEY_SESSION "/", "session", portal_session_fields, sizeof(struct portal_session), KIND_OF_ACCOUNT | KIND_NOT_RESTORED, SEEN_BY_MANAGERS },
 	{ "Y/", "usage-hour",      usage_total_fields, sizeof(struct usage_total), 0, SEEN_BY_MANAGERS },
 	{ "y/", "usage-day",       usage_total_fields, sizeof(struct usage_total), 0, SEEN_BY_MANAGERS },
 	{ KEY_USAGE_SEEN "/", "usage-seen",      usage_seen_fields,  sizeof(struct usage_seen), 0, SEEN_BY_NODE },

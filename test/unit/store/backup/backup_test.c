@@ -3,6 +3,7 @@
 
 #include "cluster/engine.h"
 #include "codec/rec.h"
+#include "model/account/session.h"
 #include "model/image/image.h"
 #include "model/object/bucket.h"
 #include "store/backup/restored.h"
@@ -40,6 +41,7 @@ static void state_make(struct db *db)
 	REQUIRE_OK(txn_put(&t, STR("D/older"), node_fields, &n, &e), e);
 	REQUIRE_OK(txn_put_raw(&t, STR("F/00/old"), STR(""), &e), e);
 	REQUIRE_OK(txn_put_raw(&t, STR("C/x"), STR("alice"), &e), e);
+	REQUIRE_OK(txn_put_raw(&t, STR(KEY_SESSION "/alice/signed-out-since"), STR(""), &e), e);
 	REQUIRE_OK(txn_commit(&t, 41, 3, &e), e);
 	REQUIRE_OK(db_ready(db, &e), e);
 }
@@ -111,6 +113,7 @@ TEST(what_is_backed_up_comes_back)
 	CHECK_STR(n.state, "lost");
 	CHECK(n.server == 0 && n.key.n == 0);
 	CHECK(!txn_has(&t, STR("D/older")) && !txn_has(&t, STR("F/00/old")) && !txn_has(&t, STR("!backup")));
+	CHECK(!txn_has(&t, STR(KEY_SESSION "/alice/signed-out-since")));
 	txn_abort(&t);
 	db_close(&again);
 	disk_dir_close(&d);
