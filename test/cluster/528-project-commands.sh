@@ -159,7 +159,7 @@ test_flags_outlast_an_unchanged_deploy_and_the_stack() {
 	sed -i 's|\[/data\]|[/data, /more]|' compose.yaml
 	by owner deploy --yes --host flags.example.test=web:80
 	has "$(by owner project restore last --to 1 --dry-run)" "No longer open: https://flags.example.test" \
-		"no longer see the data that it has in /more"
+		"written outside their mounts is lost" "no longer see the data that it has in /more"
 }
 
 # The project's own snapshot cannot end before the tree's has been asked for.

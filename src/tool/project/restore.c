@@ -99,6 +99,7 @@ static void plan_show(struct restore *r)
 	deploy_say(d, "Once the data is unpacked and verified, all services pause. %s",
 	           r->undo ? "A snapshot keeps the present state."
 	                   : "No snapshot keeps the present state.");
+	deploy_say(d, "What the containers have written outside their mounts is lost for good.");
 	running_migrations_note(d, &code);
 	mount_changes_note(d, &code);
 	copy_plan(d, r->release);
