@@ -214,7 +214,7 @@ test_an_account_has_no_more_containers_and_memory_than_its_limits() {
 }
 
 test_an_account_has_no_more_disk_than_its_limit() {
-	local image
+	local image id
 	small_account --disk 10g
 	image=$(holds disk)
 	docker run --name one -m 128m -v /a -v /b -v /c -v data:/data busybox touch /file # each may hold 3 GiB
@@ -229,6 +229,15 @@ test_an_account_has_no_more_disk_than_its_limit() {
 	sweep_now
 	wait_for 30 eval '[ -z "$(find_data -name file -size +20M)" ]'
 	is "$(($(holds disk) >> 20))" $((image >> 20))
+
+	truncate -s 8m "$TMP/file" && tar -C "$TMP" -cf "$TMP/large.tar" file
+	id=$(docker import "$TMP/large.tar" large)
+	docker create --name user large true
+	is "$(docker rmi -f "$id")" "Untagged: large:latest"
+	refused "cannot be forced*remove the container first" docker rmi -f "$id"
+	(($(holds disk) - image >= 8 << 20)) || fail "the layer of a container does not count"
+	docker rm user
+	docker rmi "$id"
 }
 
 # In the order of their coming the neighbour would wait for 32 of them each time. A measure of time would be one of the machine.

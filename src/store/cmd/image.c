@@ -549,6 +549,26 @@ static int remove_ref(struct family *f, struct image_remove *q, struct err *e)
 	return delete_image(f, q->image_id, !q->no_prune, e);
 }
 
+static bool has_disk_limit(struct command_env *c)
+{
+	struct account owner = { 0 };
+
+	return account_get(c, c->account, &owner, NULL) == 1 && owner.limits.disk;
+}
+
+/* A container keeps the layers of its image on the disk, and only the image's record makes them count. So that record stays. */
+static int untag_all(struct family *f, const struct kept *k, struct str id, struct err *e)
+{
+	if (!k->refs)
+		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - stopped container %.12s uses its layers, which count "
+		               "towards the account's disk limit; remove the container first", str_drop(id, 7).p, k->user);
+	for (const struct ref *r = k->refs; r && !is_full(f); r = r->next)
+		if (untag(f, r->name, id, e))
+			return -1;
+	f->out.more = is_full(f);
+	return 0;
+}
+
 static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 {
 	const struct kept *k = kept_of(f, q->image_id);
@@ -570,6 +590,8 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 	if (in_several_repositories(k) && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (must be forced) - image is referenced in multiple "
 		               "repositories", id);
+	if (k->user[0] && has_disk_limit(f->c))
+		return untag_all(f, k, q->image_id, e);
 	return delete_with_tags(f, q->image_id, !q->no_prune, e);
 }
 
