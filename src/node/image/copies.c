@@ -171,3 +171,11 @@ void copies_soon(struct node_role *n)
 	if (!n->copies_timer.slot)                    /* or who makes a tag every second would put it off for all */
 		loop_after(&n->loop, &n->copies_timer, SOON_MS + REST * n->copies_cpu_ms);
 }
+
+void copies_go_on(struct node_role *n)
+{
+	int64_t ms = REST * n->copies_cpu_ms;
+
+	if (!n->copies_timer.slot || clock_mono_ms() + ms < n->copies_timer.at_ms)
+		loop_after(&n->loop, &n->copies_timer, ms);
+}

@@ -81,7 +81,9 @@ static void ended(struct fetch *f, const struct err *e)
 		free(w);
 	}
 	scan_within(f->n, 0);
-	if (!e || !f->n->fetch_failed)                /* after two failures, at the next sweep */
+	if (!e)
+		copies_go_on(f->n);
+	else if (!f->n->fetch_failed)                 /* after two failures, at the next sweep */
 		copies_soon(f->n);
 	f->n->fetch_failed = e;
 	if (!e)
