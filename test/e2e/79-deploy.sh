@@ -472,9 +472,12 @@ test_a_deploy_opens_only_the_ports_that_are_meant() {
 	docker service update -d --publish-add 18072:5432 closed_db
 	is "$(named)" 1
 	is "$(opened --publish 18072 --unpublish 18071)" "port 18072/tcp (db:5432)"
-	has "$(deploy --rollback --dry-run)" "Newly open: port 18071/tcp"
 	is "$(named)" 0
 	is "$(opened)" "port 18072/tcp (db:5432)"
+	has "$(deploy --rollback)" "port 18071 stays closed*--publish 18071"
+	is "$(docker service inspect -f '{{len .Endpoint.Ports}}' closed_web)" 0
+	has_not "$(opened --dry-run)" 18071
+	has "$(opened --publish 18071)" "port 18071/tcp"
 	refused "--publish 5432: no service" deploy --publish 5432
 }
 

@@ -7,6 +7,7 @@
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/project/operations.h"
+#include "api/project/port_choices.h"
 #include "api/project/projects.h"
 #include "api/project/tree.h"
 #include "api/service/services.h"
@@ -155,10 +156,22 @@ static struct strs services_lost(struct req *r, struct view_txn *t,
 	return names;
 }
 
+static struct raw spec_to_return_to(struct arena *a, const struct service_spec *stored,
+                                    const struct port_choices *ports)
+{
+	struct raw spec = service_read_back(a, stored, false);
+	struct json *tree =
+		stored->ports.n && ports->unpublish.n ? json_parse(a, spec.json, NULL) : NULL;
+
+	port_choices_apply(a, ports, tree);
+	return tree ? (struct raw){ json_print(a, tree) } : spec;
+}
+
 int admin_release_show(struct req *r, struct err *e)
 {
 	auto_buf b = BUF_INIT(8 * RELEASE_SPECS_MAX);
 	struct release_record release;
+	struct port_choices ports;
 	auto_view t = { 0 };
 	struct str name;
 	int64_t number = RELEASE_FORMER;
@@ -169,13 +182,14 @@ int admin_release_show(struct req *r, struct err *e)
 	    api_view(r, &t, e) ||
 	    release_get(object_tree_of(&t, &r->arena), who(r)->login, name, number, &release, e))
 		return -1;
+	ports = port_choices_read(object_tree_of(&t, &r->arena), who(r)->login, name);
 	json_printf(&b, "{'lost':%s,'inputs':",
 	            json_strings(&r->arena, services_lost(r, &t, &release)).p);
 	buf_str(&b, release.inputs.json.n ? release.inputs.json : STR("null"));
 	json_printf(&b, ",'services':[");
 	for (const struct release_service *s = release.services.v;
 	     s < release.services.v + release.services.n; s++) {
-		struct raw spec = service_read_back(&r->arena, &s->spec, false);
+		struct raw spec = spec_to_return_to(&r->arena, &s->spec, &ports);
 
 		buf_puts(&b, s == release.services.v ? "" : ",");
 		buf_str(&b, service_variables_conceal(r, &t, &r->arena, s->name, spec).json);

@@ -2,34 +2,14 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "base/find.h"
-#include "codec/json.h"
+#include "api/project/port_choices.h"
 #include "model/project/private_ports.h"
-#include "store/project/read.h"
-
-struct choices { /* among a project's inputs (tool/deploy/inputs.c) */
-	struct strs publish;
-};
-static const struct field choices_fields[] = {
-	FIELD(0, choices, publish, "publish", 0),
-	FIELD_END,
-};
 
 static bool was_asked_for(struct object_tree state, const struct service *s, struct str port)
 {
-	struct release_record release = { 0 };
-	struct choices asked = { 0 };
-	struct project_record p;
-	struct err unknown;
+	struct port_choices asked = port_choices_read(state, s->account, service_project(&s->spec));
 
-	if (project_get(state, s->account, service_project(&s->spec), &p, &unknown) <= 0)
-		return false;
-	release.inputs = p.last_inputs;
-	if (!release.inputs.json.n &&
-	    release_get(state, s->account, p.name, p.current, &release, &unknown))
-		return false;
-	return json_decode(state.a, release.inputs.json, choices_fields, &asked, &unknown) == 0 &&
-	       strs_has(&asked.publish, port);
+	return strs_has(&asked.publish, port);
 }
 
 int check_open_ports(struct problem_search *s, const void *record, struct err *e)

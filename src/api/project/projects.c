@@ -4,6 +4,7 @@
 #include "api/container/create_steps.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
+#include "api/project/port_choices.h"
 #include "api/service/services.h"
 #include "base/find.h"
 #include "codec/json_tree.h"
@@ -175,7 +176,8 @@ static void spec_keep_present(struct arena *a, struct json *spec, const struct r
 
 static int request_make(struct arena *a, const struct release_return *q,
                         const struct release_service *stored, const struct service *present,
-                        struct service_request *out, struct err *e)
+                        const struct port_choices *ports, struct service_request *out,
+                        struct err *e)
 {
 	struct json *spec = json_parse(a, stored->spec.json.json, e);
 	struct service_request now = { 0 };
@@ -183,6 +185,7 @@ static int request_make(struct arena *a, const struct release_return *q,
 	if (!spec || (present && service_decode(a, present->spec.json.json, &now, e)))
 		return -1;
 	json_put(a, spec, "TaskTemplate/ForceUpdate", json_number(a, now.force + q->restart));
+	port_choices_apply(a, ports, spec);
 	if (q->idle && stored->spec.mode == MODE_REPLICATED_JOB)
 		json_put(a, spec, "Mode/ReplicatedJob/TotalCompletions", json_number(a, 0));
 	if (present && (q->keeps_routes || q->keeps_networks))
@@ -206,6 +209,7 @@ int api_release_apply(struct req *r, const struct release_return *q, struct strs
 	struct service_request request;
 	struct release_record release;
 	const struct service *present;
+	struct port_choices ports;
 	auto_view t = { 0 };
 	struct services all;
 
@@ -213,6 +217,7 @@ int api_release_apply(struct req *r, const struct release_return *q, struct strs
 	    release_get(object_tree_of(&t, &r->arena), who(r)->login, q->project, q->release,
 	                &release, e))
 		return -1;
+	ports = port_choices_read(object_tree_of(&t, &r->arena), who(r)->login, q->project);
 	view_end(&t);
 	if (!(stored = FIND_BY(&release.services, name, q->service)))
 		return err_set(e, ENOENT, "release %lld has no service %.*s", (long long)q->release,
@@ -220,7 +225,7 @@ int api_release_apply(struct req *r, const struct release_return *q, struct strs
 	present = FIND_BY(&all, spec.name, q->service);
 	apply.put.version = present ? present->version : 0;
 	if ((present && resource_authorize(r, "updateservice", STR("services"), present->id, e)) ||
-	    request_make(&r->arena, q, stored, present, &request, e) ||
+	    request_make(&r->arena, q, stored, present, &ports, &request, e) ||
 	    api_service_prepare(r, present, &request, &(struct pull_call){ 0 }, &apply.put, e) ||
 	    api_command(r, CMD_RELEASE_APPLY, release_apply_fields, &apply, service_stored_fields,
 	                &done, e))
