@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct address {
 	struct ip ip;
@@ -201,7 +202,13 @@ static void add_entry(const struct scope *s, struct fw_chain *chain, struct fw_e
 	chain->v[chain->n++] = entry;
 }
 
-static void add_rule(const struct scope *s, struct fw_chain *chain, const struct fwrule *rule,
+static uint32_t rank_of(const struct fw_match *m, bool in)
+{
+	return m->priority * RANKS + (m->allow == in ? RANK_EXCEPTION : RANK_DEFAULT);
+}
+
+/* False: it is left out for the limits. */
+static bool add_rule(const struct scope *s, struct fw_chain *chain, const struct fwrule *rule,
                      bool in)
 {
 	const struct fw_match *m = &rule->match;
@@ -209,13 +216,14 @@ static void add_rule(const struct scope *s, struct fw_chain *chain, const struct
 		.protocol = (uint8_t)m->protocol,
 		.allow = m->allow,
 		.opens = in && m->allow,
-		.rank = m->priority * RANKS + (m->allow == in ? RANK_EXCEPTION : RANK_DEFAULT),
+		.rank = rank_of(m, in),
 	};
 
-	if (m->protocol == (s->family == 4 ? IPPROTO_ICMPV6 : IPPROTO_ICMP) ||
-	    !resolve(s, &m->from, in ? PEER : SENDER, &entry.from) ||
-	    !resolve(s, &m->to, in ? RECEIVER : PEER, &entry.to))
-		return;
+	if (m->protocol == (s->family == 4 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
+		return true;
+	if (!resolve(s, &m->from, in ? PEER : SENDER, &entry.from) ||
+	    !resolve(s, &m->to, in ? RECEIVER : PEER, &entry.to) || !within_limits(s->c))
+		return within_limits(s->c);
 	for (const struct fw_port *p = m->ports.v; p < m->ports.v + m->ports.n; p++)
 		range_set_add(s->a, &entry.ports,
 		              range_of_ports((uint16_t)p->first, (uint16_t)p->last));
@@ -224,6 +232,7 @@ static void add_rule(const struct scope *s, struct fw_chain *chain, const struct
 		entry.log = fw_log_tag(rule) | (m->allow ? FW_LOG_ALLOWED : 0) |
 		            (in ? FW_LOG_INBOUND : 0);
 	add_entry(s, chain, entry);
+	return true;
 }
 
 static void add_published(const struct scope *s, struct fw_chain *in, const struct fw_member *m)
@@ -260,11 +269,31 @@ static int by_rank(const void *a, const void *b)
 	return !x->log != !y->log ? !x->log - !y->log : (int)x->position - (int)y->position;
 }
 
+static bool names_containers(const struct fw_targets *side)
+{
+	for (const struct fw_target *t = side->v; t < side->v + side->n; t++)
+		if (t->kind != FW_ANY && t->kind != FW_IP && t->kind != FW_SUBNET)
+			return true;
+	return false;
+}
+
+/* One entry that blocks everything stands for the BLOCK rules that are left out. */
 static void compile_chain(const struct scope *s, struct fw_chain *chain, bool in)
 {
-	for (size_t i = 0; i < s->c->rules.n; i++)
-		if (s->c->rules.v[i].enabled)
-			add_rule(s, chain, &s->c->rules.v[i], in);
+	struct fw_entry stand_in = { 0 };
+	bool closes = false;
+
+	for (const struct fwrule *r = s->c->rules.v; r < s->c->rules.v + s->c->rules.n; r++) {
+		const struct fw_match *m = &r->match;
+
+		if (!r->enabled || add_rule(s, chain, r, in) || m->allow ||
+		    !names_containers(in ? &m->to : &m->from))
+			continue;
+		closes = true;
+		stand_in.rank = MAX(stand_in.rank, rank_of(m, in));
+	}
+	if (closes)
+		add_entry(s, chain, stand_in);
 	qsort(chain->v, chain->n, sizeof *chain->v, by_rank);
 	range_set_merge(&chain->guarded);
 }
@@ -341,6 +370,6 @@ int fw_compile(struct fw_compiler *c, struct arena *a, struct str network, struc
 	if (within_limits(c))
 		return 0;
 	return err_set(e, E2BIG,
-	               "the account's rules expand to too many addresses; "
-	               "combine rules, or use subnets in place of tags");
+	               "the account's rules expand to too many addresses, so more is blocked "
+	               "than they say; combine rules, or use subnets in place of tags");
 }

@@ -24,7 +24,7 @@ struct fw_compiler {
 
 struct fw_entry {
 	struct range_set from, to, ports; /* empty: any */
-	uint8_t protocol;
+	uint8_t protocol;                 /* 0: any */
 	bool allow;
 	bool opens;   /* also a port that is not published */
 	uint32_t log; /* a tag of firewall/log.h, or 0 */
@@ -54,7 +54,8 @@ void fw_compiler_init(struct fw_compiler *c, struct fwrules rules); /* borrows t
 void fw_compiler_add(struct fw_compiler *c, const struct container *ct, bool guarded, bool local);
 void fw_compiler_release(struct fw_compiler *c);
 
-/* `relays`: the addresses of nodes in the network. `out` lives in `a`. E2BIG beyond the limits. */
+/* `relays`: the addresses of nodes in the network. `out` lives in `a`. E2BIG beyond the limits:
+ * `out` is then a filter that admits nothing that the rules block, but blocks more. */
 int fw_compile(struct fw_compiler *c, struct arena *a, struct str network, struct strs relays,
                struct fw_filter *out, struct err *e);
 

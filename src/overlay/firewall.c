@@ -69,7 +69,8 @@ static void begin_entry(struct writer *w, const struct fw_entry *entry)
 	const char *to = declare(w, NFT_DADDR, entry->to);
 
 	nft_rule(w->n, w->chain);
-	nft_l4proto(w->n, entry->protocol);
+	if (entry->protocol)
+		nft_l4proto(w->n, entry->protocol);
 	match(w, field, NFT_IS, entry->ports, ports);
 	match(w, NFT_SADDR, NFT_IS, entry->from, from);
 	match(w, NFT_DADDR, NFT_IS, entry->to, to);

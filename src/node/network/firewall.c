@@ -124,8 +124,10 @@ static int update_network(struct node_role *n, struct view_txn *t, struct fw_com
 	struct fw_filter f;
 
 	map_put(&tenant->networks, id, tenant);
-	if (read_relays(t, &a, id, &relays, e) || fw_compile(c, &a, id, relays, &f, e))
+	if (read_relays(t, &a, id, &relays, e))
 		return -1;
+	/* Beyond the limits it is loaded too: the former one may admit what is blocked now. */
+	fw_compile(c, &a, id, relays, &f, e);
 	buf_str(&key, id);
 	buf_add(&key, f.digest, sizeof f.digest);
 	if (overlay_firewall_set(n->overlay, id, &f, map_get(before, buf_as_str(&key)), e))

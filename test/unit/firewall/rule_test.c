@@ -4,6 +4,8 @@
 
 #define WEB "FROM any TO tag web ALLOW "
 
+#include <netinet/in.h>
+
 static struct arena a;
 static struct err e;
 static struct fw_match m;
@@ -83,6 +85,45 @@ TEST(the_size_of_a_filter_is_limited)
 {
 	CHECK_OK(compile_with_containers(10), e);
 	CHECK_ERR(compile_with_containers(250), e, "too many addresses");
+}
+
+static bool passes(const struct fw_chain *chain, uint8_t protocol, bool otherwise)
+{
+	for (const struct fw_entry *entry = chain->v; entry < chain->v + chain->n; entry++)
+		if (!entry->protocol || entry->protocol == protocol)
+			return entry->allow;
+	return otherwise;
+}
+
+TEST(a_filter_beyond_the_limit_admits_nothing_that_a_rule_blocks)
+{
+	static struct fwrule rules[FWRULES_MAX];
+	static const char *const last[] = { "FROM all vms TO any BLOCK udp PORT all",
+		                            "FROM any TO all vms BLOCK tcp PORT 80 PRIORITY 1",
+		                            "FROM all vms TO all vms ALLOW esp" };
+	struct published_port web = { .proto = STR("tcp"), .container_port = 80 };
+	auto_fw_compiler c = { 0 };
+	struct fw_filter f;
+
+	for (size_t i = 0; i < FWRULES_MAX; i++) {
+		size_t left = FWRULES_MAX - 1 - i;
+
+		canonical(left < 3 ? last[left] : "FROM all vms TO all vms ALLOW ah");
+		rules[i] = (struct fwrule){ .enabled = true, .match = m };
+	}
+	fw_compiler_init(&c, (struct fwrules){ rules, FWRULES_MAX });
+	for (int i = 0; i < 250; i++) {
+		struct endpoint_settings ep = { .network_id = STR("net"),
+			                        .ip = arena_printf(&a, "10.0.%d.2", i) };
+		struct container ct = { .endpoints = { &ep, 1 }, .ports = { &web, 1 } };
+
+		fw_compiler_add(&c, &ct, true, true);
+	}
+	CHECK(fw_compile(&c, &a, STR("net"), (struct strs){ 0 }, &f, &e));
+	CHECK(!passes(&f.table[0].out, IPPROTO_UDP, true));
+	CHECK(!passes(&f.table[0].in, IPPROTO_TCP, false));
+	CHECK(!passes(&f.table[0].in, IPPROTO_ESP, false));
+	CHECK(c.ranges < FW_RANGES_MAX + 2000);
 }
 
 static bool is_filtered_on_other_nodes(const char *label)
