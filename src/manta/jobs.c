@@ -2,6 +2,7 @@
 #include "manta/manta.h"
 
 #include "api/auth/access.h"
+#include "api/auth/source_ip.h"
 #include "api/job/jobs.h"
 #include "api/object/blobs.h"
 #include "base/budget.h"
@@ -47,12 +48,11 @@ static struct job_caller caller_of(struct req *r)
 		.role_ids = api_active_role_ids(r),
 	};
 	struct strs names = { 0 };
-	struct str port;
 
 	for (size_t i = 0; i < who(r)->roles.n; i++)
 		strs_add(&r->arena, &names, who(r)->roles.v[i].name);
 	c.roles = strs_join(&r->arena, &names, ',');
-	host_port_cut(str_of(r->conn->peer), &c.address, &port);
+	c.address = api_source_ip(r);
 	return c;
 }
 

@@ -15,8 +15,6 @@
 #define ETHER_IPV6 0x86dd
 #define ICMP_PING  8
 #define DNS_PORT   53
-#define HTTP_PORT  80
-#define HTTPS_PORT 443
 
 /* Broadcast and multicast of one network that leave a node each second: the node sends a copy to every other. */
 #define FLOOD_PACKETS 1000
@@ -145,14 +143,14 @@ static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_dnat_map(n, RULES_PORTS_ANY, false);
 }
 
-/* Towards a door, containers get only the ports that no program of the node chooses, by which the door tells them from it (door/haproxy.cfg). */
-static void door_snat(struct nft *n, const struct rules_node *r, uint16_t port)
+/* Towards a door or an object store, containers get only the ports that no program of the node chooses, by which those tell them from it
+ * (door/haproxy.cfg, api/auth/source_ip.h). */
+static void stores_snat(struct nft *n, const struct rules_node *r)
 {
 	nft_rule(n, "postrouting");
 	nft_saddr(n, NFT_IS, r->pool);
 	nft_service_in(n, RULES_STORES);
 	nft_l4proto(n, IPPROTO_TCP);
-	nft_dport(n, port);
 	nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 }
 
@@ -169,8 +167,7 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_saddr(n, NFT_IS, loopback);
 	nft_masquerade(n);
-	door_snat(n, r, HTTP_PORT);
-	door_snat(n, r, HTTPS_PORT);
+	stores_snat(n, r);
 	for (size_t i = 0; i < sizeof dns_protos; i++) {
 		nft_rule(n, "postrouting");
 		nft_saddr(n, NFT_IS, r->pool);

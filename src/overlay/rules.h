@@ -15,7 +15,7 @@
 #define RULES_GROUPED   "grouped"                     /* the peers that are workers, once there are groups -> the number of their group */
 #define RULES_GROUP_VNIS "group_vnis"                 /* such a number, and a network that those may send into */
 #define RULES_PEERS     "peers"                       /* those of them that may send VXLAN */
-#define RULES_NAT_LAST  32767                         /* containers' ports towards a door or a name server end here, below those that programs choose */
+#define RULES_NAT_LAST  32767                         /* containers' ports towards a door, a store or a name server end here, below those that programs choose */
 #define RULES_STORES    "stores"                      /* proto . address . port of the other nodes' object stores, and of all doors */
 
 /* In a network's tables, all called OVERLAY_NET_TABLE (one for each family, one bridge). */

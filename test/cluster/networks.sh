@@ -70,6 +70,15 @@ test_containers_reach_the_store_by_address_and_by_name() {
 	local name=manta.dc1.triton.local at
 	store() { in_net "$1" curl -s --noproxy '*' --max-time 5 --cacert "$C/1/data/ca/cert.pem" -o /dev/null -w '%{exitcode}' "${@:2}"; }
 	addresses() { docker_at 1 exec "$1" nslookup -type=a $name | sed -n 's/^Address: \([0-9.]*\)$/\1/p' | xargs; }
+	admitted_from() ( # SUBNET
+		local curl=(curl -s --noproxy '*' --max-time 5 --cacert "$C/1/data/ca/cert.pem" -o /dev/null -w '%{http_code}\n') url=https://10.77.0.1:8444/near
+		eval "$("$TRITON" accesskey add --account operator --run-dir "$RUN/1")"
+		put() { on 1 "${curl[@]}" -f -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@" >/dev/null; }
+		put $url || true
+		put "$url?policy=" -d '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket",
+			"Resource": "arn:aws:s3:::near", "Condition": {"IpAddress": {"aws:SourceIp": "'"$1"'"}}}]}'
+		{ on 2 "${curl[@]}" $url; in_net probe "${curl[@]}" $url; in_net probe "${curl[@]}" ${url/0.1:/0.2:}; } | xargs
+	)
 	docker_at 1 network create --internal inner >/dev/null
 	on_node 2 probe bb:1 sleep 1000
 	on_node 2 shut --network inner bb:1 sleep 1000
@@ -79,6 +88,8 @@ test_containers_reach_the_store_by_address_and_by_name() {
 	for at in {172.17.0.1,10.77.0.2,10.77.0.3}:{8443,9163}; do is "$(store probe "https://$at")" 7 "$at"; done
 	is "$(name=bucket.$name addresses probe | cut -d' ' -f1)" 172.17.0.1
 	is "$(addresses shut)" ""
+	is "$(admitted_from 10.77.0.0/24)" "200 403 403" "a node, and a container at another node's store and at its own"
+	is "$(admitted_from 198.19.0.0/16)" "403 200 200"
 	[ "$(store shut --max-time 0.3 https://10.77.0.2:8444)" != 0 ] || fail "an internal network reaches the store"
 	has "$(on_node 2 clash -p 8443:80 bb:1 true 2>&1)" "CloudAPI; choose another, or have an operator move it with"
 }

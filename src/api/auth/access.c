@@ -1,5 +1,6 @@
 #include "api/auth/access.h"
 
+#include "api/auth/source_ip.h"
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/ip.h"
@@ -228,18 +229,14 @@ int api_reauthenticate(struct req *r, struct view_txn *t, struct err *e)
 
 struct policy_request api_policy_request(struct req *r)
 {
-	struct policy_request q = {
+	return (struct policy_request){
 		.user = who(r)->user,
+		.source_ip = api_source_ip(r),
 		.method = r->head.method,
 		.user_agent = str_head(req_header(r, "User-Agent"), USER_AGENT_MAX),
 		.datacenter = api_of(r)->datacenter,
 		.now_ns = agreed_request_ns(),
 	};
-	struct str port;
-
-	if (r->conn)
-		host_port_cut(str_of(r->conn->peer), &q.source_ip, &port);
-	return q;
 }
 
 int api_authorize(struct req *r, const char *action, const struct policy_resource *o, struct err *e)

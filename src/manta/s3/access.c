@@ -3,9 +3,9 @@
 #include "manta/s3/s3.h"
 
 #include "api/auth/access.h"
+#include "api/auth/source_ip.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/ip.h"
 
 #include <errno.h>
 
@@ -59,11 +59,9 @@ static struct pairs facts_of(struct s3 *s, struct arena *a)
 		{ "s3:if-none-match", "If-None-Match" },
 	};
 	static const char *const parameters[] = { "s3:prefix", "s3:delimiter", "s3:max-keys" };
-	struct str address = STR(""), port;
 	struct pairs facts = { 0 };
 
-	host_port_cut(str_of(s->r->conn->peer), &address, &port);
-	pairs_add(a, &facts, STR("aws:SourceIp"), address);
+	pairs_add(a, &facts, STR("aws:SourceIp"), api_source_ip(s->r));
 	pairs_add(a, &facts, STR("aws:SecureTransport"), STR("true"));
 	pairs_add(a, &facts, STR("aws:CurrentTime"),
 	          clock_rfc3339(agreed_request_ns(), arena_alloc(a, RFC3339_MAX)));
