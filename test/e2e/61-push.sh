@@ -262,3 +262,34 @@ test_a_registry_on_loopback_sends_nobody_to_its_neighbours() {
 	refused "has the registry's port" docker pull 127.0.0.1:28995/x
 	refused "connect to 192.0.2.2:28996" docker pull 127.0.0.1:28995/far   # another machine's may have any
 }
+
+test_a_pulled_image_draws_no_requests() {
+	need_registry
+	local image=$REGISTRY/push/routed:1 builder
+	labels() { docker inspect -f '{{json .Config.Labels}}' "$1" | jq -r '[. // {} | keys[] | select(test("^triton.(http|cns)"))] | join(" ")'; }
+	trap 'docker service rm routed; "$TRITON" account domain remove me example.test --run-dir "$RUN"' EXIT
+	"$TRITON" account domain add me example.test --run-dir "$RUN"
+	login
+	docker import -c 'CMD ["sleep", "100"]' -c 'LABEL triton.cns.services=db triton.http.host=shop.example.test' \
+		-c 'LABEL triton.http.allow=192.0.2.0/24 triton.http.redirect=www.example.test' "$E2E/busybox.tar" "$image"
+	docker service create -d --no-resolve-image --name routed --replicas 0 "$image"
+	docker push "$image"
+	docker tag "$image" kept
+	docker rmi "$image"
+	docker pull "$image"
+
+	exits 0 docker create --name unasked "$image"
+	is "$(labels unasked)" ""
+	has "$out" "triton.http.host*pulled"
+	docker create --name asked -l triton.http.host=shop.example.test "$image"
+	is "$(labels asked)" "triton.http.allow triton.http.host"
+	for builder in 1 2; do
+		printf 'FROM %s\nLABEL triton.http.own.host=own.example.test by=%s\n' "$image" $builder >"$TMP/Dockerfile"
+		tar -cC "$TMP" Dockerfile | api POST "/build?version=$builder&session=none&t=derived$builder" --data-binary @-
+		is "$(labels "$(docker create derived$builder)")" triton.http.own.host
+	done
+
+	docker service update -d --no-resolve-image --replicas 1 --stop-signal KILL routed
+	wait_for 20 sh -c 'docker ps -q -f name=routed | grep .'
+	has "$(labels "$(docker ps -q -f name=routed)")" triton.http.host
+}

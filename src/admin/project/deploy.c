@@ -3,6 +3,7 @@
 #include "api/auth/access.h"
 #include "api/auth/resource.h"
 #include "api/container/create_steps.h"
+#include "api/container/image_labels.h"
 #include "api/container/labels.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
@@ -184,12 +185,27 @@ static int files_check(struct req *r, struct service_request *q, struct err *e)
 	               ?: secret_files_decode(&r->arena, q->configs, true, &files, e);
 }
 
+/* Those of the tasks of the service that has this name now, if there is one. */
+static struct pairs present_labels(struct req *r, struct view_txn *t, struct str name)
+{
+	struct task_template template = { 0 };
+	const struct service *s;
+	struct services all;
+	struct err absent;
+
+	if (services_read(r, t, &all, &absent) == 0 && (s = FIND_BY(&all, spec.name, name)))
+		view_get(t, &r->arena, task_template_key(&r->arena, s, s->spec.template),
+		         task_template_fields, &template, &absent);
+	return template.container.config.labels;
+}
+
 /* Has the labels that its tasks would have, with those of the image if that exists already. */
 static struct container labelled(struct req *r, const struct service_request *q)
 {
 	struct container c = { .config = q->create.config };
 	struct image image = { 0 };
 	auto_view t = { 0 };
+	struct pairs former;
 	struct err absent;
 
 	c.config.labels = (struct pairs){ 0 };
@@ -200,6 +216,9 @@ static struct container labelled(struct req *r, const struct service_request *q)
 	if (api_view(r, &t, &absent) ||
 	    image_find(r, &t, service_image_reference(&r->arena, q), &image, &absent))
 		return c;
+	former = present_labels(r, &t, q->spec.name);
+	image.config.labels =
+		image_labels_admit(&r->arena, &image, &c.config.labels, &former, NULL);
 	for (const struct pair *l = image.config.labels.v;
 	     l < image.config.labels.v + image.config.labels.n; l++)
 		if (str_starts(l->key, STR(LABEL_HTTP)) && !pairs_get(&c.config.labels, l->key))

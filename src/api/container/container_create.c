@@ -3,6 +3,7 @@
 
 #include "api/container/create_steps.h"
 #include "api/container/create.h"
+#include "api/container/image_labels.h"
 #include "api/container/labels.h"
 #include "api/network/ports.h"
 #include "api/auth/resource.h"
@@ -223,6 +224,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		return -1;
 	if (q->no_traffic)
 		image.config.labels = labels_without_traffic(&r->arena, &image.config.labels);
+	image.config.labels = image_labels_admit(&r->arena, &image, &q->config.labels, &q->former_labels, &q->warnings);
 	image_labels_warn(&r->arena, &image, q);
 	q->node_paths = who(r)->operator_;
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))

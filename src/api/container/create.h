@@ -35,6 +35,7 @@ struct create_request {
 	bool        without_image;                    /* it is only checked, as if its image were empty */
 	struct str  author;                           /* model/account/author.h; empty: the caller */
 	bool        no_traffic;                       /* its image's labels give it no routes, DNS names or pool addresses */
+	struct pairs former_labels;                   /* of the tasks that it replaces; see image_labels_admit() */
 	struct strs warnings;                         /* added by api_container_create() */
 };
 

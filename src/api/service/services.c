@@ -420,23 +420,18 @@ static int scale_read(struct req *r, const struct service *old, bool from_stack,
 
 /* A service can be scaled to 0 after its account has lost a grant. It keeps the options that need
  * the grant, which is checked again whenever a task starts. */
-static int grants_keep(struct req *r, const struct service *old, struct service_request *q,
-                       struct err *e)
+static void grants_keep(struct req *r, const struct service *old, const struct container *was,
+                        struct service_request *q)
 {
-	struct task_template was = { 0 };
 	struct account *account;
 
 	if (!old || !old->spec.replicas || q->spec.replicas || q->spec.scale.max ||
 	    !who(r)->account)
-		return 0;
-	if (api_get(r, task_template_key(&r->arena, old, old->spec.template), task_template_fields,
-	            &was, e) < 0)
-		return -1;
+		return;
 	q->create.account = account = arena_new(&r->arena, struct account);
 	*account = *who(r)->account;
-	account->nesting |= was.container.nesting;
-	account->net_admin |= was.container.net_admin;
-	return 0;
+	account->nesting |= was->nesting;
+	account->net_admin |= was->net_admin;
 }
 
 static int template_plan(struct req *r, struct service_request *q, struct container *out,
@@ -455,6 +450,7 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 {
 	struct arena *a = &r->arena;
 	struct container *c = &put->template.container;
+	struct task_template was = { 0 };
 	struct str image_id;
 	bool by_name = false;
 
@@ -472,8 +468,13 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	q->image_name = q->create.config.image;
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
-	if (scale_read(r, old, by_name, q, e) || grants_keep(r, old, q, e) ||
-	    service_plan_as_author(r, old, template_plan, q, c, e))
+	if (scale_read(r, old, by_name, q, e) ||
+	    (old && api_get(r, task_template_key(a, old, old->spec.template), task_template_fields,
+	                    &was, e) < 0))
+		return -1;
+	grants_keep(r, old, &was.container, q);
+	q->create.former_labels = was.container.config.labels;
+	if (service_plan_as_author(r, old, template_plan, q, c, e))
 		return -1;
 	if (service_mounts_replicate(r, c, q, e))
 		return -1;

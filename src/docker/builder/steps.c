@@ -4,6 +4,7 @@
 #include "base/budget.h"
 #include "codec/crypto/sha256.h"
 #include "api/container/create_steps.h"
+#include "api/container/image_labels.h"
 #include "docker/builder/holds.h"
 #include "docker/builder/run.h"
 
@@ -177,6 +178,7 @@ int build_image(struct build *b, struct str ref, bool pull, struct image *out, s
 	if (image_name_authorize(b->r, &t, ref, STR_NONE, e))
 		return -1;
 	view_end(&t);
+	img.config.labels = image_labels_admit(b->a, &img, &(struct pairs){ 0 }, &(struct pairs){ 0 }, NULL); /* the result counts as built */
 	*out = img;
 	return hold_add(b, img.id, e) ?: build_image_here(b->r, img.id, e);
 }
