@@ -25,6 +25,7 @@ left_out("network setup on a node", "It takes containers on hundreds of networks
 left_out("starts, stops and removals", "It has a benchmark of its own: test/bench/accounts churn.")
 left_out("deleting files", "No request waits for it; see test/unit/runtime/trash_test.c.")
 left_out("DNS server", "bob's service looks up no names.")
+left_out("the door's routes", "It takes seven accounts; see test/unit/store/gate/route_book_test.c.")
 left_out("a busy link", "The tests' wire has no fixed rate; see test/bench/shares.sh.")
 left_out("a node's source ports", "It needs a server outside; see test/cluster/813-source-ports.sh.")
 

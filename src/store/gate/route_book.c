@@ -10,6 +10,9 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
+
+#define ROUTES_FEW 4 /* an account gets these as long as any are left */
 
 struct route_book {
 	struct map holders;  /* by route: how many backends have it */
@@ -117,6 +120,19 @@ static int routes_refuse(struct err *e)
 	               DOOR_NAMES_PER_ACCOUNT, DOOR_NAMES_MAX);
 }
 
+/* Once three quarters are taken, each account that takes all it can leaves most of the rest. */
+static int share_check(struct str account, size_t own, size_t all, struct err *e)
+{
+	size_t left = DOOR_NAMES_MAX - all, share = MAX(ROUTES_FEW, left / 8);
+
+	if (left >= DOOR_NAMES_MAX / 4 || own <= share)
+		return 0;
+	return err_set(e, EPERM,
+	               "most of the door's %d routes are taken, so account %.*s can have only %zu "
+	               "now; remove some, or serve several names with a wildcard",
+	               DOOR_NAMES_MAX, STR_ARG(account), share);
+}
+
 static int backends_refuse(struct str account, struct err *e)
 {
 	return err_set(e, EPERM,
@@ -188,10 +204,12 @@ static int turnover_check(const struct turnover *x, const struct route_book *boo
 	size_t taken = sole_routes(book, &x->is, true, &x->was) + wanted;
 	size_t given = sole_routes(book, &x->was, false, &x->is);
 	size_t waiting = map_count(&x->wanted.backends, account);
+	size_t own = map_count(&book->routes, account) + wanted, all = book->holders.n + wanted;
 
-	if (taken > given && (map_count(&book->routes, account) + wanted > DOOR_NAMES_PER_ACCOUNT ||
-	                      book->holders.n + wanted > DOOR_NAMES_MAX))
+	if (taken > given && (own > DOOR_NAMES_PER_ACCOUNT || all > DOOR_NAMES_MAX))
 		return routes_refuse(e);
+	if (taken > given && share_check(account, own, all, e))
+		return -1;
 	if (map_count(&x->is.backends, account) + waiting > map_count(&x->was.backends, account) &&
 	    map_count(&book->backends, account) + waiting > DOOR_BACKENDS_PER_ACCOUNT)
 		return backends_refuse(account, e);

@@ -35,6 +35,13 @@ static int routes_in_all(void)
 	return n;
 }
 
+static bool is_beyond_share(int routes)
+{
+	int left = DOOR_NAMES_MAX - routes_in_all();
+
+	return left < 0 || (left < DOOR_NAMES_MAX / 4 && routes > 4 && routes > left / 8);
+}
+
 static void backend_write(struct txn *t, int i)
 {
 	auto_arena a = ARENA_INIT;
@@ -73,7 +80,7 @@ TEST(only_a_change_that_takes_routes_beyond_a_limit_is_refused)
 		after = routes_of(i % ACCOUNTS);
 		refused = routes_check_limits(&t, mark, &f.e) != 0;
 		CHECK_INT(refused, after > before && (after > DOOR_NAMES_PER_ACCOUNT ||
-		                                      routes_in_all() > DOOR_NAMES_MAX));
+		                                      is_beyond_share(after)));
 		if (!refused)
 			continue;
 		beyond_own += after > DOOR_NAMES_PER_ACCOUNT;
@@ -82,6 +89,34 @@ TEST(only_a_change_that_takes_routes_beyond_a_limit_is_refused)
 		held[i] = was;
 	}
 	CHECK(beyond_own && beyond_all);
+	txn_abort(&t);
+	fixture_close(&f);
+}
+
+TEST(thirty_accounts_that_take_all_they_can_leave_routes_for_the_next)
+{
+	auto_arena a = ARENA_INIT;
+	struct txn t;
+	int got = 0;
+
+	fixture_open(&f);
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	for (int account = 0; account <= 30; account++)
+		for (got = 0;; got++) {
+			struct door_backend b = { .account = arena_printf(&a, "a%d", account) };
+			struct str name = arena_printf(&a, "n%d.a%d.test", got, account);
+			struct txn_mark mark = txn_mark(&t);
+
+			b.route.names = (struct strs){ &name, 1 };
+			REQUIRE_OK(txn_put(&t, door_backend_key(&a, name, STR_NONE),
+			                   door_backend_fields, &b, &f.e),
+			           f.e);
+			if (routes_check_limits(&t, mark, &f.e)) {
+				REQUIRE_OK(txn_undo(&t, mark, &f.e), f.e);
+				break;
+			}
+		}
+	CHECK_INT(got, 4);
 	txn_abort(&t);
 	fixture_close(&f);
 }
