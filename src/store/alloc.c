@@ -3,6 +3,7 @@
 #include "store/service/backend.h"
 #include "store/cmd.h"
 #include "base/ip.h"
+#include "base/map_values.h"
 #include "os/ns.h"
 #include "store/volume/drbd_volume.h"
 #include "store/network/pool.h"
@@ -196,17 +197,38 @@ static int add_published(struct command_env *c, const struct container *but, siz
 	return s.rc;
 }
 
+static int ephemeral_share(struct command_env *c, const struct container *ct, struct port_share *share, struct err *e)
+{
+	auto_map wanted = { 0 };                      /* by protocol */
+
+	for (const struct published_port *p = ct->ports.v; p < ct->ports.v + ct->ports.n; p++) {
+		int64_t lowest = p->first ?: p->host_port, highest = p->first ? p->last : p->host_port;
+
+		if (!p->own && (!lowest || (highest >= share->first && lowest <= share->last)))
+			map_count_set(&wanted, p->proto, map_count(&wanted, p->proto) + 1);
+	}
+	for (struct map_entry it = { 0 }; map_next_entry(&wanted, &it);)
+		if (port_share_lower(c, share, it.key, map_count(&wanted, it.key), e))
+			return -1;
+	return 0;
+}
+
 /* A published port is taken on every node, from everybody. */
 static int ports_left(struct command_env *c, const struct container *ct, struct err *e)
 {
+	struct port_share share = { EPHEMERAL_FIRST, EPHEMERAL_LAST, SIZE_MAX };
 	size_t all = ct->ports.n;
 	struct account a = { 0 };
 
-	if (all <= PORTS_FEW)
+	if (!all)
 		return 0;
 	if (txn_get(c->t, c->a, key_make(c->a, "a", ct->account, STR_NONE, STR_NONE), account_fields, &a, e) != 1 || a.operator_)
 		return 0;
-	if (add_published(c, ct, &all, e))
+	if (ephemeral_share(c, ct, &share, e))
+		return -1;
+	if (all <= PORTS_FEW && share.most == SIZE_MAX)
+		return 0;
+	if (add_published(c, ct, &all, e) || port_share_check(&share, ct->account, all, e))
 		return -1;
 	return all <= PORTS_ACCOUNT ? 0 : err_set(e, EBUSY, "account %.*s would publish %zu ports, at most %d", STR_ARG(ct->account), all, PORTS_ACCOUNT);
 }

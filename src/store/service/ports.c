@@ -2,10 +2,12 @@
  */
 #include "store/service/endpoint.h"
 
+#include "base/map_values.h"
 #include "model/node/listeners.h"
 #include "model/project/project.h"
 #include "store/network/address_use.h"
 #include "store/network/pool.h"
+#include "store/network/ports.h"
 #include "store/service/backend.h"
 #include "store/volume/drbd_volume.h"
 
@@ -403,6 +405,26 @@ static int numbers_give(struct command_env *c, const struct service *s,
 	return 0;
 }
 
+static int share_check(struct command_env *c, const struct service_endpoint *was,
+                       const struct service_endpoint *now, size_t published, struct err *e)
+{
+	struct port_share share = { CHOSEN_FIRST, CHOSEN_LAST, SIZE_MAX };
+	auto_map wanted = { 0 }; /* by protocol */
+	struct account owner = { 0 };
+
+	for (const struct endpoint_port *p = now->ports.v; p < now->ports.v + now->ports.n; p++)
+		if (p->number >= share.first && p->number <= share.last &&
+		    port_is_on_nodes(now, p) && !is_among(was, p, true))
+			map_count_set(&wanted, p->asked.protocol,
+			              map_count(&wanted, p->asked.protocol) + 1);
+	for (struct map_entry it = { 0 }; map_next_entry(&wanted, &it);)
+		if (port_share_lower(c, &share, it.key, map_count(&wanted, it.key), e))
+			return -1;
+	if (account_get(c, now->account, &owner, e) < 0)
+		return -1;
+	return owner.operator_ ? 0 : port_share_check(&share, now->account, published, e);
+}
+
 /* Each port takes entries in the kernel of every node. */
 static int limit_check(struct command_env *c, const struct service_endpoint *was,
                        const struct service_endpoint *now, struct err *e)
@@ -416,7 +438,7 @@ static int limit_check(struct command_env *c, const struct service_endpoint *was
 	while (SCAN_NEXT(&s, &each))
 		count += each.ports.n;
 	if (s.rc || count <= PORTS_ACCOUNT)
-		return s.rc;
+		return s.rc ?: share_check(c, was, now, count, e);
 	return err_set(e, EBUSY, "the services of account %.*s would publish %zu ports, at most %d",
 	               STR_ARG(now->account), count, PORTS_ACCOUNT);
 }
