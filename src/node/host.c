@@ -23,14 +23,15 @@
 #include <sys/xattr.h>
 
 #define SETTLE_MS   500  /* a firewall loads its rules in several steps */
+#define ADDRESS_MS  200  /* each new network's uplink is an event too */
 #define REST_MS     2000 /* between two tests, and twice as long after each further one */
 #define REST_MAX_MS 300000
 #define CALM_MS     60000 /* without a change: the backoff ends */
 
 static struct {
 	struct node_role *n;
-	struct loop_watch events, verdict;
-	struct loop_timer timer;
+	struct loop_watch events, verdict, addresses;
+	struct loop_timer timer, addresses_timer;
 	uint64_t tested; /* the digest of the host's filters, plus 1 with a door and 2 with its name
 	                  */
 	uint64_t admitted; /* their digest when Docker Engine was last looked for */
@@ -173,6 +174,34 @@ static void on_events(struct loop_watch *w, uint32_t ready)
 	addresses_repair_tables();
 }
 
+static void addresses_look_soon(void)
+{
+	if (!self.addresses_timer.slot)
+		loop_after(&self.n->loop, &self.addresses_timer, ADDRESS_MS);
+}
+
+/* Other nodes keep their containers from an address only once it is in this node's record. */
+static void addresses_look(struct loop_timer *timer)
+{
+	auto_view t = { 0 };
+	struct err e;
+
+	(void)timer;
+	if (self.n->stopping)
+		return;
+	if (self.n->ips_telling)
+		addresses_look_soon();
+	else if (self.n->registered && view_begin(self.n->view, &t, &e) == 0)
+		node_record_refresh(self.n, &t);
+}
+
+static void on_addresses(struct loop_watch *w, uint32_t ready)
+{
+	(void)ready;
+	net_events_read(w->fd);
+	addresses_look_soon();
+}
+
 int host_open(struct node_role *n, struct err *e)
 {
 	self.n = n;
@@ -181,7 +210,12 @@ int host_open(struct node_role *n, struct err *e)
 	self.events = (struct loop_watch){ .fd = net_events_nftables(e), .ready = on_events };
 	look_within(SETTLE_MS);
 	connectivity_open(n);
-	return self.events.fd < 0 ? -1 : loop_add(&n->loop, &self.events, EPOLLIN, e);
+	if (self.events.fd < 0 || loop_add(&n->loop, &self.events, EPOLLIN, e))
+		return -1;
+	self.addresses_timer.fire = addresses_look;
+	self.addresses =
+		(struct loop_watch){ .fd = net_events_addresses(e), .ready = on_addresses };
+	return self.addresses.fd < 0 ? -1 : loop_add(&n->loop, &self.addresses, EPOLLIN, e);
 }
 
 void host_sweep(void)

@@ -136,7 +136,7 @@ test_cloudapi_moves_and_frees_its_port() {
 	"$TRITON" account rm mover --run-dir "$RUN/1" >/dev/null
 }
 
-# A server has several: one for the rack, one for the world, some of IPv6. Nodes look for new ones every 20 s.
+# A server has several: one for the rack, one for the world, some of IPv6.
 test_N06_other_nodes_are_closed_at_all_their_addresses() {
 	docker_at 1 network create --ipv6 both >/dev/null
 	on_node 1 probe --network both bb:1 sleep 1000
@@ -144,11 +144,12 @@ test_N06_other_nodes_are_closed_at_all_their_addresses() {
 	mkdir -p "$C/www" && echo secret >"$C/www/x"
 	nsenter --net="/run/netns/$NS-3" timeout 100 busybox httpd -f -p '[::]:8090' -h "$C/www" >/dev/null 2>&1 & server=$!
 	further() { for i in 1 3; do on $i ip addr "$1" "10.78.0.$i/24" dev e0 && on $i ip addr "$1" "fd00:78::$i/64" dev e0 $2; done; }
-	further add nodad
 	sweep_now
+	sleep 1 # the next sweep is now far off
+	further add nodad
 	for at in 10.78.0.3 '[fd00:78::3]'; do
 		until_is 10 secret on 1 curl -gs --max-time 2 "http://$at:8090/x"
-		until_is 30 7 in_net probe curl -gs --max-time 2 -o /dev/null -w '%{exitcode}' "http://$at:8090/x"
+		until_is 5 7 in_net probe curl -gs --max-time 2 -o /dev/null -w '%{exitcode}' "http://$at:8090/x"
 		until_is 10 hi in_net probe curl -gs --max-time 2 "http://$at:8080/x"
 		has "$(build_add "$at")" "not allowed"
 	done

@@ -29,6 +29,11 @@ int net_events_routing_rules(struct err *e)
 	return subscribe(NETLINK_ROUTE, BIT(RTNLGRP_IPV4_RULE) | BIT(RTNLGRP_IPV6_RULE), e);
 }
 
+int net_events_addresses(struct err *e)
+{
+	return subscribe(NETLINK_ROUTE, BIT(RTNLGRP_IPV4_IFADDR) | BIT(RTNLGRP_IPV6_IFADDR), e);
+}
+
 static unsigned event_of(int type)
 {
 	switch (type) {

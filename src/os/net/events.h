@@ -1,4 +1,5 @@
-/* Notices when another program takes away what a node has put into the kernel. */
+/* Notices when another program takes away what a node has put into the kernel, or changes the
+ * machine's addresses. */
 #ifndef OS_NET_EVENTS_H
 #define OS_NET_EVENTS_H
 
@@ -7,6 +8,7 @@
 /* Non-blocking sockets for the caller's network namespace. */
 int net_events_nftables(struct err *e);
 int net_events_routing_rules(struct err *e);
+int net_events_addresses(struct err *e); /* it has only to be read empty */
 
 enum net_event {
 	NET_TABLE_DELETED = 1,  /* of nftables */
