@@ -36,6 +36,7 @@ static struct {
 	                  */
 	uint64_t admitted; /* their digest when Docker Engine was last looked for */
 	int64_t tested_ms, rest_ms;
+	bool bridges_failed;
 	char warning[1024];
 } self;
 
@@ -174,6 +175,16 @@ static void on_events(struct loop_watch *w, uint32_t ready)
 	addresses_repair_tables();
 }
 
+/* Docker Engine gives a new bridge its address before any container joins it. */
+static void bridges_follow(void)
+{
+	struct err e;
+
+	self.bridges_failed = docker_engine_close_bridges(self.n->overlay, &e) != 0;
+	if (self.bridges_failed)
+		log_failed("the bridges of Docker Engine could not be closed to containers", &e);
+}
+
 static void addresses_look_soon(void)
 {
 	if (!self.addresses_timer.slot)
@@ -189,6 +200,7 @@ static void addresses_look(struct loop_timer *timer)
 	(void)timer;
 	if (self.n->stopping)
 		return;
+	bridges_follow();
 	if (self.n->ips_telling)
 		addresses_look_soon();
 	else if (self.n->registered && view_begin(self.n->view, &t, &e) == 0)
@@ -221,6 +233,8 @@ int host_open(struct node_role *n, struct err *e)
 void host_sweep(void)
 {
 	self.admitted = 0; /* an attempt may have failed */
+	if (self.bridges_failed)
+		addresses_look_soon();
 	look_within(0);
 }
 

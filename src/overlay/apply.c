@@ -5,6 +5,7 @@
 #include "os/path.h"
 #include "os/tunable.h"
 #include "overlay/balance.h"
+#include "overlay/docker_engine.h"
 #include "overlay/door_source.h"
 #include "overlay/fast_path.h"
 #include "overlay/outgoing.h"
@@ -190,7 +191,7 @@ int node_table(struct overlay *o, enum nft_family f, struct err *e)
 	kept_put(n, k, sizeof k / sizeof *k);
 	if (f == NFT_IPV4)
 		door_source_put(o);
-	return nft_commit(n, e);
+	return docker_engine_queue_bridges(o, e) ?: nft_commit(n, e);
 }
 
 #define IPV6_HEADER_EXTRA 20                          /* bytes more than that of IPv4 */

@@ -2,6 +2,8 @@
 
 #include "os/subprocess.h"
 #include "overlay/plan.h"
+#include "overlay/rules.h"
+#include "overlay/state.h"
 
 #define CHAIN_PREFIX "TRITON-"
 #define DOCKER_CHAIN "DOCKER-USER"
@@ -105,4 +107,35 @@ bool docker_engine_is_bridge(const char *link)
 
 	return str_starts(name, STR("docker")) ||
 	       (str_starts(name, STR("br-")) && str_is_hex(str_drop(name, 3), 12));
+}
+
+int docker_engine_queue_bridges(struct overlay *o, struct err *e)
+{
+	auto_netlink nl = NETLINK_INIT;
+	auto_arena a = ARENA_INIT;
+	struct link_infos links;
+
+	if (netlink_open(&nl, o->netns, e) || link_list(&nl, &a, &links, e))
+		return -1;
+	nft_set_flush(&o->nft, RULES_DOCKER);
+	for (const struct link_info *l = links.v; l < links.v + links.n; l++) {
+		struct nft_tuple key = { 0 };
+
+		nft_add_ifname(&key, l->name);
+		if (docker_engine_is_bridge(l->name))
+			nft_elem(&o->nft, RULES_DOCKER, &key, NULL);
+	}
+	return 0;
+}
+
+int docker_engine_close_bridges(struct overlay *o, struct err *e)
+{
+	if (nft_again(&o->nft, o->netns, e))
+		return -1;
+	for (int f = 0; f <= o->v6; f++) {
+		nft_table_use(&o->nft, families[f].nft, o->table);
+		if (docker_engine_queue_bridges(o, e))
+			return -1;
+	}
+	return nft_commit(&o->nft, e);
 }

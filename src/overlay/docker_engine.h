@@ -18,4 +18,10 @@ void docker_engine_withdraw(const char *instance);
 
 bool docker_engine_is_bridge(const char *link); /* by its name. Pure. */
 
+/* Whatever iptables admits, the node's tables keep containers from the ports that Docker has not
+ * published. For that they must know its bridges, which this looks for. It runs no program. */
+struct overlay;
+int docker_engine_close_bridges(struct overlay *o, struct err *e);
+int docker_engine_queue_bridges(struct overlay *o, struct err *e); /* into the table in use */
+
 #endif

@@ -211,6 +211,21 @@ static void refuse(struct nft *n, const char *chain, const char *from, struct ci
 	}
 }
 
+/* Before version 28, only the policy of iptables protects the ports that Docker Engine has not published, and a host firewall that admits the
+ * uplinks overrides that. */
+static void docker_forward(struct nft *n, const struct rules_node *r)
+{
+	for (int tcp = 1; tcp >= 0; tcp--) {
+		nft_rule(n, "forward");
+		nft_iif(n, NFT_IS, r->uplinks);
+		nft_oif_in(n, RULES_DOCKER);
+		nft_ct_not_dnat(n);
+		if (tcp)
+			nft_l4proto(n, IPPROTO_TCP);
+		(tcp ? nft_reject_tcp : nft_reject)(n);
+	}
+}
+
 static void node_forward(struct nft *n, const struct rules_node *r)
 {
 	struct ip backends;
@@ -256,6 +271,7 @@ static void node_forward(struct nft *n, const struct rules_node *r)
 	if (r->family == NFT_IPV4 && ip_parse(STR(DOOR_BACKENDS_IP), &backends))
 		refuse(n, "forward", r->uplinks, host_prefix(backends), NULL);
 	refuse(n, "forward", r->uplinks, anywhere, RULES_NODES); /* they would take it for this node */
+	docker_forward(n, r);
 	if (r->closed.n) {
 		nft_rule(n, "forward");
 		nft_between(n, RULES_CLOSED);
@@ -328,6 +344,7 @@ void rules_node(struct nft *n, const struct rules_node *r)
 	nft_set(n, RULES_PEERS, s->address, NULL);
 	nft_set(n, RULES_GROUPED, s->address, (const enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_END });
 	nft_set(n, RULES_GROUP_VNIS, (const enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_NUMBER, NFT_KEY_END }, NULL);
+	nft_set(n, RULES_DOCKER, interface, NULL);
 	if (r->closed.n)
 		nft_set(n, RULES_CLOSED, interface, NULL);
 	for (size_t i = 0; i < r->closed.n; i++) {

@@ -11,6 +11,7 @@
 #define RULES_PORTS_ANY "ports"                       /* proto . port            -> uplink address . port */
 #define RULES_PORTS_IP  "ports_ip"                    /* proto . address . port  -> the same */
 #define RULES_CLOSED    "closed"                      /* interfaces: see rules_node.closed */
+#define RULES_DOCKER    "docker"                      /* interfaces: the bridges of Docker Engine */
 #define RULES_NODES     "nodes"                       /* all addresses of other nodes */
 #define RULES_GROUPED   "grouped"                     /* the peers that are workers, once there are groups -> the number of their group */
 #define RULES_GROUP_VNIS "group_vnis"                 /* such a number, and a network that those may send into */

@@ -301,11 +301,16 @@ void nft_iif_in(struct nft *n, const char *set)
 	lookup(n, NFT_IS, set, false);
 }
 
+void nft_oif_in(struct nft *n, const char *set)
+{
+	meta(n, NFT_META_OIFNAME, SLOT(0));
+	lookup(n, NFT_IS, set, false);
+}
+
 void nft_between(struct nft *n, const char *set)
 {
 	nft_iif_in(n, set);
-	meta(n, NFT_META_OIFNAME, SLOT(0));
-	lookup(n, NFT_IS, set, false);
+	nft_oif_in(n, set);
 }
 
 void nft_saddr(struct nft *n, enum nft_cmp c, struct cidr net)

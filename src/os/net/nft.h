@@ -90,6 +90,7 @@ void nft_rule(struct nft *n, const char *chain);
 void nft_iif(struct nft *n, enum nft_cmp c, const char *name);   /* a trailing '*' matches every rest */
 void nft_oif(struct nft *n, enum nft_cmp c, const char *name);
 void nft_iif_in(struct nft *n, const char *set);                 /* a set of NFT_KEY_IFNAME */
+void nft_oif_in(struct nft *n, const char *set);
 void nft_between(struct nft *n, const char *set);                /* from and to interfaces that are in this set (NFT_KEY_IFNAME) */
 void nft_saddr(struct nft *n, enum nft_cmp c, struct cidr net);
 void nft_daddr(struct nft *n, enum nft_cmp c, struct cidr net);

@@ -7,6 +7,7 @@
 #include "os/net/conntrack.h"
 #include "os/net/netlink.h"
 #include "os/net/netns.h"
+#include "overlay/docker_engine.h"
 #include "overlay/rules.h"
 
 #include <arpa/inet.h>
@@ -970,6 +971,42 @@ TEST(forwarding_between_others_stays_as_it_was)
 		CHECK_INT(reach(later, OUTSIDE, 80, out, NULL), 0);
 		REQUIRE_OK(overlay_remove_all(o, &e), e);
 	}
+}
+
+/* No chain of iptables is here, as none that drops is with `ufw route allow in on tr+`. */
+TEST(only_published_ports_of_docker_engine_are_open_to_containers)
+{
+	int engine, custom, lan, a, s;
+	auto_nft n = NFT_INIT;
+	struct ip published;
+
+	setup();
+	ensure("one", "172.17.0.0/16");
+	a = container("one", "172.17.0.2/16");
+	engine = netns_new(&e), custom = netns_new(&e), lan = netns_new(&e);
+	wire_as("docker0", 901, node, engine, "203.0.113.1/28", "203.0.113.2/28");
+	wire_as("br-lan", 902, node, lan, "198.51.100.1/24", "198.51.100.2/24");
+	overlay_close(o);
+	o = open_at("", (struct ip){ 0 });
+	REQUIRE(o);
+	s = serve(engine, "0.0.0.0", 80);
+	CHECK_INT(reach(a, "203.0.113.2", 80, -1, NULL), ECONNREFUSED);
+	CHECK_INT(reach(a, "198.51.100.2", 80, serve(lan, "0.0.0.0", 80), NULL), 0);
+
+	wire_as("br-0123456789ab", 903, node, custom, "203.0.113.17/28", "203.0.113.18/28");
+	serve(custom, "0.0.0.0", 80);
+	REQUIRE_OK(docker_engine_close_bridges(o, &e), e);
+	CHECK_INT(reach(a, "203.0.113.18", 80, -1, NULL), ECONNREFUSED);
+
+	ip_parse(STR("203.0.113.2"), &published);
+	REQUIRE_OK(nft_again(&n, node, &e), e);
+	nft_table_replace(&n, NFT_IPV4, "docker");
+	nft_chain(&n, "published", NFT_NAT, NFT_PREROUTING, -100, NFT_ACCEPT);
+	nft_rule(&n, "published");
+	nft_daddr_local(&n);
+	nft_dnat(&n, published);
+	REQUIRE_OK(nft_commit(&n, &e), e);
+	CHECK_INT(reach(a, NODE, 80, s, NULL), 0);
 }
 
 TEST(gateway_sockets_for_dns)
