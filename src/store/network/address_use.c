@@ -1,12 +1,16 @@
 #include "store/network/address_use.h"
 
 #include "base/clock.h"
+#include "codec/rec.h"
 #include "model/service/service_endpoint.h"
 #include "store/cmd.h"
 #include "store/state_walk.h"
 #include "store/volume/places.h"
 
+#include <errno.h>
 #include <sys/param.h>
+
+#define REST_NS NS_PER_HOUR
 
 static struct str since_key(struct arena *a, const struct pool *p, struct str ip)
 {
@@ -126,6 +130,31 @@ static int use_end(struct command_env *c, const struct pool *p, struct str ip, s
 	use.until.ns = c->now_ns;
 	return history_trim(c, ip, e)
 	               ?: txn_put(c->t, use_key(c->a, &use), address_use_fields, &use, e);
+}
+
+bool address_rests(struct command_env *c, struct str ip, struct str account)
+{
+	struct str uses = key_prefix(c->a, KEY_ADDRESS_USE, ip);
+	struct address_use last = { .ip = ip, .until.ns = c->now_ns + 1 };
+	auto_scan s = scan_keys_below(c->t, uses, use_key(c->a, &last), NULL);
+	struct account taker = { 0 };
+	struct err unread;
+
+	return scan_keys_next(&s) &&
+	       rec_decode(&s.scratch, s.val, address_use_fields, &last, &unread) == 0 &&
+	       c->now_ns - last.until.ns < REST_NS &&
+	       account_get(c, account, &taker, &unread) >= 0 && !str_eq(last.account_id, taker.id);
+}
+
+int address_rest_check(struct command_env *c, struct str ip, struct str account, struct err *e)
+{
+	if (c->operator_ || !address_rests(c, ip, account))
+		return 0;
+	return err_set(
+		e, EBUSY,
+		"another account had address %.*s less than an hour ago, and its visitors may "
+		"still come; name another address or none, or wait",
+		STR_ARG(ip));
 }
 
 int address_holder_set(struct command_env *c, const struct pool *p, struct str ip,

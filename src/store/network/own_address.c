@@ -77,7 +77,8 @@ static void set_address(struct command_env *c, struct container *ct, const struc
 	ct->own.ip6 = r[1].size ? text_of(c, ip_plus(r[1].first, index)) : STR_NONE;
 }
 
-/* Round robin, so that a released address rests as long as possible. */
+/* Round robin, so that a released address rests as long as possible. Anybody can move the cursor,
+ * so the first round passes over what another account has just had. */
 static int take_next(struct command_env *c, const struct pool *p, struct container *ct,
                      struct err *e)
 {
@@ -88,16 +89,19 @@ static int take_next(struct command_env *c, const struct pool *p, struct contain
 
 	if (pool_parse(p, r, e))
 		return -1;
-	for (uint32_t i = 0; i < r[0].size; i++) {
+	for (uint32_t i = 0; i < 2 * r[0].size; i++) {
 		uint32_t index = (uint32_t)((next + i) % r[0].size);
+		bool first_round = i < r[0].size;
 		struct str ip = text_of(c, ip_plus(r[0].first, index));
 
 		if (txn_has(c->t, holder_key(c, p, ip)))
 			continue;
 		if (is_foreign(c, p, ip)) {
-			foreign++;
+			foreign += first_round;
 			continue;
 		}
+		if (first_round && address_rests(c, ip, ct->account))
+			continue;
 		set_address(c, ct, r, index);
 		return number_put(c, cursor, index + 1, e) ?: hold(c, p, ip, ct->id, e);
 	}
@@ -108,10 +112,10 @@ static int take_next(struct command_env *c, const struct pool *p, struct contain
 	               STR_ARG(p->name), r[0].size, r[0].size - foreign, foreign);
 }
 
-int pool_take_next(struct command_env *c, const struct pool *p, struct str holder, struct str *ip,
-                   struct err *e)
+int pool_take_next(struct command_env *c, const struct pool *p, struct str account,
+                   struct str holder, struct str *ip, struct err *e)
 {
-	struct container ct = { .id = holder };
+	struct container ct = { .id = holder, .account = account };
 	int rc = take_next(c, p, &ct, e);
 
 	*ip = ct.own.ip;
@@ -219,6 +223,8 @@ static int take_named(struct command_env *c, const struct pool *p, const struct 
 			"a free one",
 			STR_ARG(ct->own.ip), ours ? "container " : "another account or a service",
 			STR_ARG(ours ? holder.name : STR("")));
+	if (!held && address_rest_check(c, ct->own.ip, ct->account, e))
+		return -1;
 	return hold(c, p, ct->own.ip, ct->id, e);
 }
 

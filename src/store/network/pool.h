@@ -14,8 +14,8 @@ int pools_forget_node(struct command_env *c, struct str node, struct err *e);
 int pools_forget_account(struct command_env *c, const struct account *gone, struct err *e);
 
 /* The next free IPv4 address becomes `holder`'s. ENOSPC. */
-int pool_take_next(struct command_env *c, const struct pool *p, struct str holder, struct str *ip,
-                   struct err *e);
+int pool_take_next(struct command_env *c, const struct pool *p, struct str account,
+                   struct str holder, struct str *ip, struct err *e);
 
 /* The container that holds an IPv4 address of the pool. 1, 0 if there is none, or -1. If a
  * service holds it: 1, and `out` stays as it is. */

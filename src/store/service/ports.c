@@ -103,14 +103,15 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 		return err_set(e, EINVAL, "account %.*s has no address pool %.*s; ask an operator",
 		               STR_ARG(now->account), STR_ARG(str_head(own->pool, 64)));
 	if (!own->ip.n)
-		return pool_take_next(c, &p, service_holder(c->a, now), &own->ip, e);
+		return pool_take_next(c, &p, now->account, service_holder(c->a, now), &own->ip, e);
 	key = key_make(c->a, KEY_ADDRESS, p.id, own->ip);
 	if (txn_has(c->t, key))
 		return err_set(e, EBUSY,
 		               "address %.*s is already in use; leave out " LABEL_ADDRESS
 		               " to get a free one",
 		               STR_ARG(own->ip));
-	return address_holder_set(c, &p, own->ip, service_holder(c->a, now), e);
+	return address_rest_check(c, own->ip, now->account, e)
+	               ?: address_holder_set(c, &p, own->ip, service_holder(c->a, now), e);
 }
 
 /* A service's ports answer on every address. Clients of a pool address in the network's subnet

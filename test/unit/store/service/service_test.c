@@ -1,7 +1,9 @@
 /* Copies of a Compose service: where they go, and which addresses they keep. */
 #include "store/service/service.h"
 
+#include "base/clock.h"
 #include "base/version.h"
+#include "model/network/address_use.h"
 #include "model/network/pool.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
@@ -211,5 +213,43 @@ TEST(a_replacement_that_runs_beside_the_old_copy_takes_another_address_within_th
 	CHECK_STR(started(created(copy_of("web", 1))).own.ip, "192.0.2.11");
 	CHECK(RUN(&f, CMD_CONTAINER_START, by_id, { created(copy_of("web", 1)).id }));
 	CHECK_INT(f.e.code, EPERM);
+	fixture_close(&f);
+}
+
+TEST(an_address_rests_for_an_hour_before_another_account_gets_it)
+{
+	struct published_port port = { .proto = STR("tcp"),
+		                       .host_ip = STR("192.0.2.10"),
+		                       .host_port = 80,
+		                       .container_port = 80 };
+	struct container_create naming;
+	struct container filler;
+
+	open_pool("192.0.2.10-192.0.2.12", 0);
+	naming =
+		(struct container_create){ .c = { .image_id = f.image_id, .ports = { &port, 1 } } };
+	for (int i = 10; i <= 11; i++) {
+		struct address_use use = { .ip = arena_printf(&f.a, "192.0.2.%d", i),
+			                   .account = STR("bob"),
+			                   .account_id = STR("id of bob"),
+			                   .until.ns = f.now_ns };
+
+		fixture_put(&f,
+		            arena_printf(&f.a, KEY_ADDRESS_USE "/%s/%020lld", use.ip.p,
+		                         (long long)f.now_ns),
+		            address_use_fields, &use);
+	}
+	CHECK_ERR(
+		fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &naming, NULL, NULL),
+		f.e, "another account");
+	filler = created(copy_of("web", 1));
+	CHECK_STR(filler.own.ip, "192.0.2.12");
+	f.now_ns += NS_PER_SECOND;
+	removed(filler);
+	CHECK_STR(created(copy_of("db", 1)).own.ip, "192.0.2.12");
+	f.now_ns += NS_PER_HOUR;
+	CHECK_OK(
+		fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &naming, NULL, NULL),
+		f.e);
 	fixture_close(&f);
 }
