@@ -6,6 +6,9 @@
 #include "object/reserved.h"
 
 #include <errno.h>
+#include <sys/param.h>
+
+#define OBJECTS_FEW 1000 /* an account gets these as long as any are left */
 
 struct str object_key(struct arena *a, struct str login, struct str directory, struct str name)
 {
@@ -226,7 +229,7 @@ int object_quota_check(struct object_tree t, struct str login, int64_t objects, 
 	struct storage all = STORAGE_DEFAULTS;
 	struct object_usage used = { 0 };
 	struct account owner = { 0 };
-	int64_t most;
+	int64_t most, left;
 
 	if (account_get(t, login, &owner, e) ||
 	    t.get(t.txn, t.a, key, object_usage_fields, &used, e) < 0 ||
@@ -249,6 +252,15 @@ int object_quota_check(struct object_tree t, struct str login, int64_t objects, 
 		               "the data center has reached its ceiling of %lld objects and "
 		               "directories; remove some or ask an operator",
 		               (long long)all.ceiling);
+	left = all.ceiling - all.objects - objects;
+	if (objects > 0 && !owner.operator_ && left < all.ceiling / 4 &&
+	    used.objects + objects > MAX(left, OBJECTS_FEW))
+		return err_set(
+			e, EDQUOT,
+			"the data center is near its ceiling of %lld objects and directories, "
+			"and account %.*s has its share of them; remove some or ask an "
+			"operator",
+			(long long)all.ceiling, STR_ARG(login));
 	return 0;
 }
 

@@ -24,6 +24,7 @@ left_out("builds that send or copy files", "Each needs a client that speaks Buil
 left_out("network setup on a node", "It takes containers on hundreds of networks, and so minutes.")
 left_out("starts, stops and removals", "It has a benchmark of its own: test/bench/accounts churn.")
 left_out("deleting files", "No request waits for it; see test/unit/runtime/trash_test.c.")
+left_out("names in the object store", "It takes millions; see test/unit/store/cmd/object_test.c.")
 left_out("DNS server", "bob's service looks up no names.")
 left_out("the door's routes", "It takes seven accounts; see test/unit/store/gate/route_book_test.c.")
 left_out("a busy link", "The tests' wire has no fixed rate; see test/bench/shares.sh.")

@@ -87,6 +87,22 @@ TEST(the_ceiling_stops_only_growth)
 	fixture_close(&f);
 }
 
+TEST(an_account_leaves_room_below_the_ceiling)
+{
+	struct storage all = STORAGE_DEFAULTS;
+
+	begin();
+	f.operator_ = false;
+	all.objects = 2900000;
+	fixture_put(&f, STR(KEY_STORAGE), storage_fields, &all);
+	fixture_put(&f, STR(KEY_STORED "/alice"), object_usage_fields,
+	            &(struct object_usage){ .objects = 99998 });
+	CHECK_OK(put(STR("/alice/stor/a"), 1, 0), f.e);
+	CHECK_ERR(put(STR("/alice/stor/b"), 2, 0), f.e, "near its ceiling");
+	CHECK_OK(put(STR("/alice/stor/a"), 3, 0), f.e);
+	fixture_close(&f);
+}
+
 /* Writes `parts` blobs from `*blob` on. Commits the first `used`, or with 0 leaves it open. */
 static void upload(struct str path, int parts, int used, int *blob)
 {
