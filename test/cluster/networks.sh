@@ -70,6 +70,15 @@ test_containers_reach_the_store_by_address_and_by_name() {
 	local name=manta.dc1.triton.local at
 	store() { in_net "$1" curl -s --noproxy '*' --max-time 5 --cacert "$C/1/data/ca/cert.pem" -o /dev/null -w '%{exitcode}' "${@:2}"; }
 	addresses() { docker_at 1 exec "$1" nslookup -type=a $name | sed -n 's/^Address: \([0-9.]*\)$/\1/p' | xargs; }
+	admitted_from() ( # SUBNET
+		local curl=(curl -s --noproxy '*' --max-time 5 --cacert "$C/1/data/ca/cert.pem" -o /dev/null -w '%{http_code}\n') url=https://10.77.0.1:8444/near
+		eval "$("$TRITON" accesskey add --account operator --run-dir "$RUN/1")"
+		put() { on 1 "${curl[@]}" -f -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@" >/dev/null; }
+		put $url || true
+		put "$url?policy=" -d '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket",
+			"Resource": "arn:aws:s3:::near", "Condition": {"IpAddress": {"aws:SourceIp": "'"$1"'"}}}]}'
+		{ on 2 "${curl[@]}" $url; in_net probe "${curl[@]}" $url; in_net probe "${curl[@]}" ${url/0.1:/0.2:}; } | xargs
+	)
 	docker_at 1 network create --internal inner >/dev/null
 	on_node 2 probe bb:1 sleep 1000
 	on_node 2 shut --network inner bb:1 sleep 1000
@@ -79,6 +88,8 @@ test_containers_reach_the_store_by_address_and_by_name() {
 	for at in {172.17.0.1,10.77.0.2,10.77.0.3}:{8443,9163}; do is "$(store probe "https://$at")" 7 "$at"; done
 	is "$(name=bucket.$name addresses probe | cut -d' ' -f1)" 172.17.0.1
 	is "$(addresses shut)" ""
+	is "$(admitted_from 10.77.0.0/24)" "200 403 403" "a node, and a container at another node's store and at its own"
+	is "$(admitted_from 198.19.0.0/16)" "403 200 200"
 	[ "$(store shut --max-time 0.3 https://10.77.0.2:8444)" != 0 ] || fail "an internal network reaches the store"
 	has "$(on_node 2 clash -p 8443:80 bb:1 true 2>&1)" "CloudAPI; choose another, or have an operator move it with"
 }
@@ -125,7 +136,7 @@ test_cloudapi_moves_and_frees_its_port() {
 	"$TRITON" account rm mover --run-dir "$RUN/1" >/dev/null
 }
 
-# A server has several: one for the rack, one for the world, some of IPv6. Nodes look for new ones every 20 s.
+# A server has several: one for the rack, one for the world, some of IPv6.
 test_N06_other_nodes_are_closed_at_all_their_addresses() {
 	docker_at 1 network create --ipv6 both >/dev/null
 	on_node 1 probe --network both bb:1 sleep 1000
@@ -133,11 +144,12 @@ test_N06_other_nodes_are_closed_at_all_their_addresses() {
 	mkdir -p "$C/www" && echo secret >"$C/www/x"
 	nsenter --net="/run/netns/$NS-3" timeout 100 busybox httpd -f -p '[::]:8090' -h "$C/www" >/dev/null 2>&1 & server=$!
 	further() { for i in 1 3; do on $i ip addr "$1" "10.78.0.$i/24" dev e0 && on $i ip addr "$1" "fd00:78::$i/64" dev e0 $2; done; }
-	further add nodad
 	sweep_now
+	sleep 1 # the next sweep is now far off
+	further add nodad
 	for at in 10.78.0.3 '[fd00:78::3]'; do
 		until_is 10 secret on 1 curl -gs --max-time 2 "http://$at:8090/x"
-		until_is 30 7 in_net probe curl -gs --max-time 2 -o /dev/null -w '%{exitcode}' "http://$at:8090/x"
+		until_is 5 7 in_net probe curl -gs --max-time 2 -o /dev/null -w '%{exitcode}' "http://$at:8090/x"
 		until_is 10 hi in_net probe curl -gs --max-time 2 "http://$at:8080/x"
 		has "$(build_add "$at")" "not allowed"
 	done

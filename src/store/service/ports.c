@@ -2,10 +2,12 @@
  */
 #include "store/service/endpoint.h"
 
+#include "base/map_values.h"
 #include "model/node/listeners.h"
 #include "model/project/project.h"
 #include "store/network/address_use.h"
 #include "store/network/pool.h"
+#include "store/network/ports.h"
 #include "store/service/backend.h"
 #include "store/volume/drbd_volume.h"
 
@@ -101,14 +103,15 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 		return err_set(e, EINVAL, "account %.*s has no address pool %.*s; ask an operator",
 		               STR_ARG(now->account), STR_ARG(str_head(own->pool, 64)));
 	if (!own->ip.n)
-		return pool_take_next(c, &p, service_holder(c->a, now), &own->ip, e);
+		return pool_take_next(c, &p, now->account, service_holder(c->a, now), &own->ip, e);
 	key = key_make(c->a, KEY_ADDRESS, p.id, own->ip);
 	if (txn_has(c->t, key))
 		return err_set(e, EBUSY,
 		               "address %.*s is already in use; leave out " LABEL_ADDRESS
 		               " to get a free one",
 		               STR_ARG(own->ip));
-	return address_holder_set(c, &p, own->ip, service_holder(c->a, now), e);
+	return address_rest_check(c, own->ip, now->account, e)
+	               ?: address_holder_set(c, &p, own->ip, service_holder(c->a, now), e);
 }
 
 /* A service's ports answer on every address. Clients of a pool address in the network's subnet
@@ -403,6 +406,26 @@ static int numbers_give(struct command_env *c, const struct service *s,
 	return 0;
 }
 
+static int share_check(struct command_env *c, const struct service_endpoint *was,
+                       const struct service_endpoint *now, size_t published, struct err *e)
+{
+	struct port_share share = { CHOSEN_FIRST, CHOSEN_LAST, SIZE_MAX };
+	auto_map wanted = { 0 }; /* by protocol */
+	struct account owner = { 0 };
+
+	for (const struct endpoint_port *p = now->ports.v; p < now->ports.v + now->ports.n; p++)
+		if (p->number >= share.first && p->number <= share.last &&
+		    port_is_on_nodes(now, p) && !is_among(was, p, true))
+			map_count_set(&wanted, p->asked.protocol,
+			              map_count(&wanted, p->asked.protocol) + 1);
+	for (struct map_entry it = { 0 }; map_next_entry(&wanted, &it);)
+		if (port_share_lower(c, &share, it.key, map_count(&wanted, it.key), e))
+			return -1;
+	if (account_get(c, now->account, &owner, e) < 0)
+		return -1;
+	return owner.operator_ ? 0 : port_share_check(&share, now->account, published, e);
+}
+
 /* Each port takes entries in the kernel of every node. */
 static int limit_check(struct command_env *c, const struct service_endpoint *was,
                        const struct service_endpoint *now, struct err *e)
@@ -416,7 +439,7 @@ static int limit_check(struct command_env *c, const struct service_endpoint *was
 	while (SCAN_NEXT(&s, &each))
 		count += each.ports.n;
 	if (s.rc || count <= PORTS_ACCOUNT)
-		return s.rc;
+		return s.rc ?: share_check(c, was, now, count, e);
 	return err_set(e, EBUSY, "the services of account %.*s would publish %zu ports, at most %d",
 	               STR_ARG(now->account), count, PORTS_ACCOUNT);
 }
