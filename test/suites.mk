@@ -24,3 +24,5 @@ test-all: rest-programs ## both of those: about an hour
 
 test-long: rest-programs ## test-all with exhaustive walks, more seeds, fuzzing, a long soak and test/long/*: hours; RESUME=1 goes on
 	@TEST_LONG=1 test/run
+
+-include $(wildcard build/obj/test/*.d build/obj/test/bench/*.d build/obj/test/debian13/*.d)
