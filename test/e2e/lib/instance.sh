@@ -313,7 +313,7 @@ holds_take() {
 	while read -r role pid rest; do
 		echo "descriptors-of-$role $(ls -l "/proc/$pid/fd" | grep -vc "$DATA/state/log/")"
 	done <"$RUN/roles"
-	echo "records $("$TRITON" state dump --run-dir "$RUN" | grep -vE '^bill/(charge|prices|settings)' | grep -c '^[^eqUYy ]')" # bills stay, events and totals of usage come by themselves, addresses rest a minute
+	echo "records $("$TRITON" state dump --run-dir "$RUN" | grep -vE '^(bill/(charge|prices|settings)|loss/)' | grep -c '^[^eqUYy ]')" # bills and losses stay, events and totals of usage come by themselves, addresses rest a minute
 }
 
 sweep_now() { kill -USR1 "$(awk '$1 == "node" && $2 { print $2 }' "$RUN/roles")" 2>/dev/null || true; } # the node role's housekeeping, otherwise every 20 s
