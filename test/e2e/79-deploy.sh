@@ -72,7 +72,7 @@ test_a_failure_takes_the_whole_stack_back() {
 	folder_begin back
 	compose_file <<-'END'
 		services:
-		  db: {<<: *idle, environment: [V], volumes: [data:/data]}
+		  db: {<<: *idle, environment: [V], volumes: [data:/data, ./seed:/seed]}
 		  migrate:
 		    image: busybox
 		    command: sh -c 'echo >>/data/runs; echo migrating; exit ${MIGRATION:-0}'
@@ -88,10 +88,11 @@ test_a_failure_takes_the_whole_stack_back() {
 		  extra: {<<: *idle, profiles: [extra]}
 		volumes: {data: }
 	END
-	mkdir code && echo 'sleep 1000' >code/start
+	mkdir code seed && echo 'sleep 1000' >code/start && echo row >seed/rows
 	docker volume create back_data # it has no files for a snapshot
 	V=1 MIGRATION=3 exits 1 deploy
 	has "$out" "migrate | migrating*non-zero exit (3)*A first deploy stays"
+	has "$(V=1 planned)" "db unchanged"
 	V=1 deploy
 	is "$(V=1 planned)" "db unchanged, migrate unchanged, once unchanged, web unchanged"
 

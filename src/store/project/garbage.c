@@ -136,13 +136,31 @@ static struct strs pinned_starts(struct command_env *c, struct str project,
 	return all;
 }
 
+/* The services of a failed first deploy are in no release, and the next plan compares the folder
+ * with their versions. */
+static int versions_in_use(struct command_env *c, struct str project, struct pairs *needed,
+                           struct err *e)
+{
+	struct stack_members members;
+	struct strs images = { 0 };
+
+	if (stack_members_read(command_state(c), c->account, project, &members, e))
+		return -1;
+	for (size_t i = 0; i < members.n; i++)
+		versions_need(c->a, &members.v[i].template, &images);
+	for (size_t i = 0; i < images.n; i++)
+		pairs_add(c->a, needed, images.v[i], STR(""));
+	return 0;
+}
+
 int project_collect_garbage(struct command_env *c, struct str project, const struct strs *names,
                             struct err *e)
 {
 	struct strs starts = pinned_starts(c, project, names);
 	struct pairs needed = { 0 };
 
-	if (secrets_remove(c, project, e) || service_images_txn(c->t, c->a, c->account, &needed, e))
+	if (secrets_remove(c, project, e) || versions_in_use(c, project, &needed, e) ||
+	    service_images_txn(c->t, c->a, c->account, &needed, e))
 		return -1;
 	for (size_t i = 0; i < starts.n; i++)
 		if (tags_remove(c, starts.v[i], &needed, e))

@@ -60,6 +60,9 @@ struct stack_digests {
 	struct str code;  /* of their containers alone */
 };
 struct stack_digests stack_digests_of(struct arena *a, const struct stack_members *members);
+/* Adds the images that hold the versions of a service's writable binds. They are not mounted; a
+ * label has their paths. */
+void versions_need(struct arena *a, const struct container *template, struct strs *images);
 
 /* Makes the current release of these services, with the author, commit and inputs of `deploy`.
  * Without inputs, it gets those of the one before. */

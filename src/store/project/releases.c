@@ -41,9 +41,9 @@ static void need(struct arena *a, struct strs *ids, struct str id)
 		strs_add(a, ids, id);
 }
 
-/* The versions of writable binds are not mounted; a label has their paths. */
-static void versions_need(struct arena *a, struct str label, struct strs *images)
+void versions_need(struct arena *a, const struct container *template, struct strs *images)
 {
+	struct str label = pairs_value(&template->config.labels, LABEL_DEPLOY_FILES);
 	const struct str mark = STR(PROJECT_IMAGES "/");
 
 	for (ptrdiff_t at; (at = str_find_str(label, mark)) >= 0;) {
@@ -61,7 +61,7 @@ static void member_add(struct arena *a, const struct stack_member *m, struct rel
 	ARENA_APPEND(a, &r->services,
 	             (struct release_service){ spec->name, ct->author, ct->image_id, *spec });
 	need(a, &r->images, ct->image_id);
-	versions_need(a, pairs_value(&ct->config.labels, LABEL_DEPLOY_FILES), &r->images);
+	versions_need(a, ct, &r->images);
 	for (size_t i = 0; i < ct->mounts.n; i++)
 		need(a, &r->images, ct->mounts.v[i].image_id);
 	for (size_t i = 0; i < ct->secrets.n; i++)
