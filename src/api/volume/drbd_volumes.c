@@ -1,6 +1,7 @@
 #include "api/volume/drbd_volumes.h"
 
 #include "model/keys.h"
+#include "model/node/group.h"
 
 static struct node node_of(struct view_txn *t, struct arena *a, struct str id)
 {
@@ -18,7 +19,7 @@ static bool has_both(struct view_txn *t, struct arena *a, const struct drbd_volu
 }
 
 static struct str error_of(struct arena *a, const struct drbd_volume *m, const struct node *home,
-                           const struct node *standby)
+                           const struct node *standby, bool has_groups)
 {
 	bool lost = str_is(home->state, "lost");
 
@@ -34,7 +35,10 @@ static struct str error_of(struct arena *a, const struct drbd_volume *m, const s
 	if (m->standby_error.n)
 		return arena_printf(a, "%.*s: %.*s", STR_ARG(standby->name),
 		                    STR_ARG(m->standby_error));
-	return m->standby.n ? STR_NONE : STR("no other active node has DRBD and room");
+	if (m->standby.n)
+		return STR_NONE;
+	return has_groups ? STR("no other active node in its account's group has DRBD and room")
+	                  : STR("no other active node has DRBD and room");
 }
 
 int drbd_volume_summarize(struct view_txn *t, struct arena *a, const struct volume *v,
@@ -59,7 +63,7 @@ int drbd_volume_summarize(struct view_txn *t, struct arena *a, const struct volu
 		                 "snapshot of it");
 	} else {
 		out->copies = has_both(t, a, &m) ? drbd_volume_state(a, &m) : out->copies;
-		out->error = error_of(a, &m, &home, &standby);
+		out->error = error_of(a, &m, &home, &standby, view_count(t, STR(KEY_GROUPS)));
 	}
 	return 0;
 }

@@ -60,7 +60,7 @@ static int choose_node(struct command_env *c, const struct volume_standby *s, st
 
 	if (nodes_list(c, &all, e))
 		return -1;
-	err_set(e, ENOSPC, "there is no other active node");
+	group_lacks_node(c, STR(""), e);
 	for (size_t i = 0; i < all.n && tried < CANDIDATES_MAX; i++) {
 		const struct node *n = &all.v[(first + i) % all.n];
 

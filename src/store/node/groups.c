@@ -6,6 +6,8 @@
 #include "store/record.h"
 #include "store/service/task.h"
 
+#include <errno.h>
+
 int group_admit(struct command_env *c, struct str *group, struct err *e)
 {
 	if (str_is(*group, GROUP_DEFAULT))
@@ -171,4 +173,23 @@ bool group_takes_on(struct command_env *c, struct str node, struct str login)
 bool group_suits_on(struct command_env *c, struct str node, struct str login)
 {
 	return holds(c, node, login, group_suits);
+}
+
+int group_lacks_node(struct command_env *c, struct str purpose, struct err *e)
+{
+	const char *blank = purpose.n ? " " : "";
+	struct account owner = { 0 };
+	struct str group;
+
+	if (!txn_has(c->t, STR(KEY_GROUPS)) ||
+	    txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, c->account), account_fields, &owner,
+	            NULL) != 1)
+		return err_set(e, ENOSPC, "there is no other active node%s%.*s", blank,
+		               STR_ARG(purpose));
+	group = group_name(owner.group);
+	return err_set(e, ENOSPC,
+	               "there is no other active node in group %.*s of account %.*s%s%.*s; an "
+	               "operator adds one with `triton node group NODE %.*s`",
+	               STR_ARG(group), STR_ARG(c->account), blank, STR_ARG(purpose),
+	               STR_ARG(group));
 }

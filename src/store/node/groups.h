@@ -29,4 +29,8 @@ bool group_knows_on(struct command_env *c, struct str node, struct str login);
 bool group_takes_on(struct command_env *c, struct str node, struct str login);
 bool group_suits_on(struct command_env *c, struct str node, struct str login);
 
+/* ENOSPC: the command's account has no other active node. With groups, the message names the
+ * account's. `purpose` is empty, or continues the sentence after a blank. */
+int group_lacks_node(struct command_env *c, struct str purpose, struct err *e);
+
 #endif

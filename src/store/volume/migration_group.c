@@ -8,6 +8,7 @@
 #include "model/container/reach.h"
 #include "model/volume/share.h"
 #include "sched/rules.h"
+#include "store/node/groups.h"
 #include "store/project/gather.h"
 #include "store/service/service.h"
 #include "store/volume/drbd_volume.h"
@@ -384,7 +385,7 @@ static int choose_any(struct command_env *c, struct migration *m, struct err *e)
 	if (movers.n && place_alone(c, m, movers.v, elsewhere, &m->target, e) == 0 &&
 	    group_check_target(c, m, e) == 0)
 		return 0;
-	err_set(e, ENOSPC, "there is no other active node to move %.*s to", STR_ARG(m->name));
+	group_lacks_node(c, arena_printf(c->a, "to move %.*s to", STR_ARG(m->name)), e);
 	for (size_t i = 0; i < open.n && e->code == ENOSPC; i++) {
 		m->target = open.v[i];
 		if (!str_eq(m->target, m->source) && group_check_target(c, m, e) == 0)

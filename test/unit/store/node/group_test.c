@@ -106,6 +106,18 @@ TEST(a_node_gets_nothing_of_its_new_group_until_the_old_work_has_left)
 	fixture_close(&f);
 }
 
+TEST(a_move_that_the_group_prevents_names_the_group)
+{
+	struct container c;
+
+	begin();
+	REQUIRE_OK(fixture_create(&f, "", &c), f.e);
+	CHECK_ERR(RUN(&f, CMD_MIGRATION_BEGIN, migration_begin, { .container = c.id }), f.e,
+	          "no other active node in group red of account alice to move");
+	CHECK(strstr(f.e.msg, "`triton node group NODE red`"));
+	fixture_close(&f);
+}
+
 TEST(only_an_operator_on_a_manager_changes_groups)
 {
 	begin();

@@ -1,5 +1,6 @@
 #include "store/volume/restore.h"
 
+#include "model/node/group.h"
 #include "model/volume/volume_snapshot.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
@@ -135,6 +136,15 @@ TEST(a_standby_that_is_lost_or_drained_is_replaced_at_once)
 	CHECK_STR(standby("aa").problem, "there is no other active node");
 	set_node(third.node, NULL, "active");
 	CHECK_STR(after_review("aa").problem, "");
+	fixture_close(&f);
+}
+
+TEST(a_standby_that_the_group_prevents_names_the_group)
+{
+	open_datacenter(2);
+	REQUIRE_OK(RUN(&f, CMD_NODE_GROUP, group_change, { STR("node2"), STR("red"), false }), f.e);
+	run("a", "none");
+	CHECK(str_contains(after_snapshot("aa").problem, "no other active node in group default"));
 	fixture_close(&f);
 }
 
