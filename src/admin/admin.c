@@ -82,16 +82,27 @@ static int keys_read(struct req *r, struct view_txn *t, struct str login, struct
 	return view_list(t, &r->arena, key_prefix(&r->arena, "k", login, STR_NONE), account_key_fields, sizeof(*keys->v), keys, e);
 }
 
+/* Whoever writes a small number without a unit does not mean bytes. */
+static int size_limit_read(struct str s, int64_t *out, struct err *e)
+{
+	if (size_parse(s, out, e))
+		return -1;
+	if (!*out)
+		return err_set(e, EINVAL, "a limit must be above 0; 'none' removes it");
+	if (*out < 1 << 20 && str_to_i64(s, &(int64_t){ 0 }))
+		return err_set(e, EINVAL, "%lld has no unit; write it as 512m, 1.5g or 2GiB", (long long)*out);
+	return 0;
+}
+
 /* Not 0: whoever writes that means "nothing", and the state means "no limit". */
 static int limit_read(struct str s, const char *what, bool is_size, int64_t *out, struct err *e)
 {
-	struct err bad;
-
 	if (str_is(s, "none"))
 		*out = 0;
-	else if (s.n && ((is_size ? size_parse(s, out, &bad) != 0 : !str_to_i64(s, out)) || *out < (is_size ? 1 << 20 : 1)))
-		return err_set(e, EINVAL, "%s: '%.*s' is neither %s nor 'none'", what, STR_ARG(str_head(s, 40)),
-		               is_size ? "a size such as 512m, 64g or 2t" : "a number above 0");
+	else if (s.n && is_size)
+		return size_limit_read(s, out, e) ? err_wrap(e, "%s", what) : 0;
+	else if (s.n && (!str_to_i64(s, out) || *out < 1))
+		return err_set(e, EINVAL, "%s: '%.*s' is neither a number above 0 nor 'none'", what, STR_ARG(str_head(s, 40)));
 	return 0;
 }
 

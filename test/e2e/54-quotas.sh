@@ -204,7 +204,11 @@ test_an_account_has_no_more_containers_and_memory_than_its_limits() {
 	docker update -m 128m --memory-swap 256m one >/dev/null
 	docker rm -f one two >/dev/null
 	docker run --rm -m 128m busybox true
-	refused "memory: '0' is neither a size" account limit small --memory 0
+	for size in 1k 1K 1kb 1KiB; do has "$(account limit small --storage $size)" "Storage *; limit 1.0K"; done
+	has "$(account limit small --storage 1.5g)" "Storage *; limit 1.5G"
+	refused "memory: 512 has no unit" account limit small --memory 512
+	refused "memory: a limit must be above 0" account limit small --memory 0
+	refused "disk: invalid size: 'much'" account limit small --disk much
 	refused "containers: 'many' is neither a number" account limit small --containers many
 	refused "say --containers, --memory or --disk" account limit small
 	refused "show takes no --disk" account show small --disk 1g
