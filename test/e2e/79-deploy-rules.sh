@@ -281,7 +281,8 @@ test_the_commands_of_compose_work_or_say_what_to_type() {
 		  worker: {<<: *idle, depends_on: [web]}
 	END
 	exits 0 deploy
-	has "$out" 'worker: `docker compose run` needs --no-deps*once*compose restart` skips*once*run only once'
+	has "$out" 'Note: once*run only once'
+	has_not "$out" 'docker compose'
 	has_not "$(deploy --dry-run)" Note:
 	id=$(docker ps -qf name=tools_web)
 	wait_for 10 has_started "$id" $starts
