@@ -71,8 +71,8 @@ int project_snapshot(struct project_call *c, struct err *e)
 		return -1;
 	RESULT_SET(c, "label", "'%s'", c->label);
 	RESULT_SET(c, "volumes", "%s", json_strings(d->a, volumes).p);
-	deploy_say(d, "Saving %s as \"%s\": its release%s%s", name, c->label,
-	           volumes.n ? ", and the data of " : "", words_join(d->a, volumes));
+	deploy_say(d, "Saving the release%s of %s as \"%s\"", volumes.n ? " and the data" : "",
+	           name, c->label);
 	JSON_EACH (path, json_at(c->shown, "shared_paths"))
 		note(&d->findings,
 		     "%s is in the account's tree, which all projects share, and is not in the "
