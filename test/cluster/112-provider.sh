@@ -63,7 +63,8 @@ the_door_is_renewed_between_requests() {
 	(until [ -e "$LAPTOP/enough" ]; do site 1 && site 3 && sleep 0.1 || exit; done) >"$C/visits" &
 	visitor=$!
 	rm "$C/release"/triton-backup-*
-	has "$(triton_install --yes $N1)" "replace the door's image of 2025-01-01"
+	has "$(triton_install --yes $N1)" "replace the door's image of 2025-01-01" \
+		"triton setup -a deploy 'https://198.51.100.1:8443,198.51.100."
 	touch "$LAPTOP/enough"
 	wait $visitor || fail "a request has failed"
 	is "$(sort -u "$C/visits")" hello
@@ -113,8 +114,7 @@ road_follow() {
 	compose_install "$LAPTOP"
 	cdn_start 198.51.100.2
 	has "$(RELEASE=$(old_release) triton_install --yes --domain example.test $N1 $N2 $N3)" \
-		"example.test. A 198.51.100.3" "no security update since 2025-01-01" \
-		"triton setup -a deploy 'https://198.51.100.1:8443,198.51.100."
+		"example.test. A 198.51.100.3" "no security update since 2025-01-01"
 	a_folder_of_a_mac_is_deployed_before_its_dns_record
 	the_certificate_follows_the_record_through_the_cdn
 	the_door_is_renewed_between_requests

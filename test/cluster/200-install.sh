@@ -9,13 +9,13 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	local out pid
 	world_create 1 2 3
 	ufw_enable 3
-	out=$(triton_install --domain example.test --yes $N1 $N2 $N3)
+	out=$(install_typing y --domain example.test $N1 $N2 $N3)
+	[ "$(grep -vc ^warning: <<<"$out")" -le 32 ] || fail "it prints more than one screen: $out"
 	has "$out" "$N3: open ufw"
 	has "$out" "*.example.test. A 198.51.100.3"
 	has "$out" "docker context use triton-deploy"
 	[[ $out != *"and the same for node"* ]] || fail "$out"
 	has "$out" "alerts: repeat this command with --alert"
-	has "$out" "triton setup -a deploy 'https://198.51.100.1:8443," ":8443#sha256:"
 	is "$(logins 1) $(logins 2)" "1 1"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
@@ -37,7 +37,8 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	is "$(server 1 cat /run/triton/serve.pid)" "$pid"
 	server 1 test ! -e /usr/local/lib/triton-install
 
-	has "$(triton_install --domain example.test $N1)" "and the same for node n3"
+	has "$(triton_install --domain example.test $N1)" "and the same for node n3" \
+		"triton setup -a deploy 'https://198.51.100.1:8443," ":8443#sha256:"
 	has "$(server 1 triton key list deploy)" "@$(hostname | cut -c 1-24)-"
 
 	server_off 1

@@ -132,10 +132,10 @@ test_the_operator_gets_the_key_that_ssh_uses() {
 	has "$(plan $N1)" "admin, with the key $key ($ssh/work)"
 
 	touch "$ssh/token" && echo 'sk-ssh-ed25519@openssh.com AAAA' >"$ssh/token.pub"
-	has "$(plan -k "$ssh/token" $N1)" "make the SSH key $ssh/triton-admin"
+	has "$(plan -k "$ssh/token" $N1)" "admin, with the new key $ssh/triton-admin"
 	rm "$ssh/work" # now only a password logs in
 	has "$(RELEASE=$(release_bare) install_typing 'secret secret y' bob@198.51.100.1)" \
-		"make the SSH key $ssh/triton-admin"
+		"admin, with the new key $ssh/triton-admin"
 	has "$(laptop "$TRITON" key list admin --as admin --json)" "$(fingerprint "$ssh/triton-admin")"
 }
 

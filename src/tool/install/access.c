@@ -92,6 +92,14 @@ static int account_add(struct install *i, const struct step *step, struct err *e
 	return key_send(i, step, e) ?: hosts_note(i, KEY_NOTE, key_fingerprint(i, step->login), e);
 }
 
+static const char *grants_text(struct install *i, const struct login *l)
+{
+	if (l->is_operator)
+		return "";
+	return install_is_for_tenants(i) ? "; it may reach your own networks"
+	                                 : "; it may overcommit memory and reach your own networks";
+}
+
 static int plan_account(struct install *i, struct login *l, struct err *e)
 {
 	const struct account *there = FIND_BY(&i->dc.accounts, login, str_of(l->name));
@@ -106,8 +114,8 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 	if ((key_exists = login_key_choose(i, l, e)) < 0)
 		return -1;
 	if (!key_exists)
-		plan_add(i, (struct step){ .run = key_make, .login = l }, "make the SSH key %s",
-		         l->key);
+		plan_add(i, (struct step){ .run = key_make, .login = l, .is_implied = true },
+		         "make the SSH key %s", l->key);
 	else if (there && (has = key_is_on(i, there->login, l, e)) < 0)
 		return -1;
 	if (!has && key_exists && hosts_have_note(i, KEY_NOTE, key_fingerprint(i, l)))
@@ -118,15 +126,11 @@ static int plan_account(struct install *i, struct login *l, struct err *e)
 		                            : "delete its file to get a new one");
 	if (!has)
 		plan_add(i, (struct step){ .run = account_add, .login = l },
-		         there            ? "give the %s account %s the key %s"
-		         : l->is_operator ? "add the %s account %s, with the key %s"
-		         : install_is_for_tenants(i)
-		                 ? "add the %s account %s, with the key %s, and allow it to reach "
-		                   "your own networks"
-		                 : "add the %s account %s, with the key %s, and allow it "
-		                   "to overcommit memory, as Docker does, and always to reach your "
-		                   "own networks",
-		         kind, l->name, key_exists ? l->setup.key.shown.p : l->key);
+		         there ? "give the %s account %s the %s %s%s"
+		               : "add the %s account %s, with the %s %s%s",
+		         kind, l->name, key_exists ? "key" : "new key",
+		         key_exists ? l->setup.key.shown.p : l->key,
+		         there ? "" : grants_text(i, l));
 	return 0;
 }
 
@@ -291,6 +295,7 @@ static void plan_profile_mend(struct install *i, struct login *l, struct profile
 
 static int plan_login(struct install *i, struct login *l, struct err *e)
 {
+	size_t before = i->plan.n;
 	struct profile other;
 	bool exists = profile_load(i->a, l->name, &other, NULL) == 0;
 
@@ -307,8 +312,9 @@ static int plan_login(struct install *i, struct login *l, struct err *e)
 		             l->is_operator ? "operator" : "account", STR_ARG(other.dir));
 	if (plan_account(i, l, e))
 		return -1;
-	plan_add(i, (struct step){ .run = profile_make, .login = l }, "set this machine up for %s",
-	         l->name);
+	plan_add(i,
+	         (struct step){ .run = profile_make, .login = l, .is_implied = i->plan.n > before },
+	         "set this machine up for %s", l->name);
 	return 0;
 }
 
@@ -450,7 +456,7 @@ static int plan_images(struct install *i, struct err *e)
 	if (!sent && manager_call(i, &due, e, "system", "update", "--dry-run"))
 		return -1;
 	if (sent || due.n || door_loses_its_cpu(i))
-		plan_add(i, (struct step){ .run = images_update },
+		plan_add(i, (struct step){ .run = images_update, .is_implied = !i->manager },
 		         "use this release's images for the door and for backups");
 	else
 		plan_door_renewal(i);
@@ -516,7 +522,7 @@ static void plan_door(struct install *i)
 		             i->flags.domain, STR_ARG(owner), STR_ARG(owner));
 	if (!i->dc.door.enabled)
 		plan_add(i, (struct step){ .run = door_enable },
-		         "open the door at ports 80 and 443, by which you accept the terms of %s",
+		         "open the door at ports 80 and 443, and accept the terms of %s",
 		         i->dc.door.acme.n ? arena_cstr(i->a, i->dc.door.acme) : "Let's Encrypt");
 	if (is_shared)
 		plan_shared_domain(i);

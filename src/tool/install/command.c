@@ -185,13 +185,13 @@ static int log_in(struct install *i, const char *sockets, char **targets, struct
 {
 	const char *key = i->flags.key && access(i->flags.key, F_OK) == 0 ? i->flags.key : NULL;
 
+	install_say(i, "Checking %s%s", targets[0], i->hosts.n > 1 ? " and the other hosts" : "");
 	allow_more_files(i->hosts.n);
 	EACH_HOST (h, i) {
 		ptrdiff_t number = h - i->hosts.v;
 
 		h->name = h->remote.target = targets[number];
 		h->remote.socket = arena_printf(i->a, "%s/%td", sockets, number).p;
-		install_say(i, "Logging in to %s", h->name);
 		if (remote_open(i->a, &h->remote, key, e))
 			return err_wrap(e, "%s%s", h->name, login_hint(i, h->name));
 	}
@@ -225,10 +225,12 @@ static int plan_confirm(struct install *i, struct err *e)
 	}
 	for (size_t k = 0; k < i->warnings.n; k++)
 		install_say(i, "warning: %.*s", STR_ARG(i->warnings.v[k]));
-	fputc('\n', i->out);
+	if (i->warnings.n || i->done.n)
+		fputc('\n', i->out);
 	install_say(i, i->plan.n ? "Plan:" : "There is nothing to do.");
 	for (size_t k = 0; k < i->plan.n; k++)
-		install_say(i, "  %s", i->plan.v[k].text.p);
+		if (!i->plan.v[k].is_implied)
+			install_say(i, "  %s", i->plan.v[k].text.p);
 	if (i->plan_is_partial)
 		install_say(i, "Another plan follows this one.");
 	effects_print(i);
@@ -255,7 +257,7 @@ static void step_show(struct install *i, size_t at)
 
 static int plan_run(struct install *i, struct err *e)
 {
-	if (i->plan.n)
+	if (i->plan.n && !isatty(fileno(i->out)))
 		fputc('\n', i->out);
 	for (size_t k = 0; k < i->effects.n; k++)
 		strs_add(i->a, &i->announced, i->effects.v[k]);
@@ -298,6 +300,8 @@ static int install(struct install *i, const char **outcome, struct err *e)
 		*outcome = "When that is mended, the same command goes on from here.";
 		if (plan_run(i, e))
 			return -1;
+		if (i->plan_is_partial)
+			install_say(i, "Checking the hosts again");
 	} while (i->plan_is_partial);
 	if (i->plan.n && survey_again(i, e))
 		return -1;

@@ -99,6 +99,7 @@ struct step {
 	struct host *host;           /* or NULL */
 	struct login *login;         /* or NULL */
 	const struct leaver *leaver; /* or NULL */
+	bool is_implied;             /* by another step, so the plan does not list it */
 };
 
 struct install {
@@ -135,6 +136,7 @@ struct install {
 	} dns;
 	LIST_OF(struct step) plan;
 	bool plan_is_partial; /* the rest can be planned only after it */
+	bool is_first_run;    /* it makes a new data center */
 	bool has_new_nodes, has_new_addresses;
 	bool has_new_domain;          /* that of --domain, which has no DNS records yet */
 	struct strs former_addresses; /* public ones, of managers that stay */

@@ -313,7 +313,8 @@ void plan_replacements(struct install *i)
 		managers += h->promoted || (h->state == HOST_FRESH && !h->worker);
 	}
 	if (before < INSTALL_MANAGERS && managers >= INSTALL_MANAGERS)
-		plan_add(i, (struct step){ .run = await_voters }, "wait until three managers vote");
+		plan_add(i, (struct step){ .run = await_voters, .is_implied = true },
+		         "wait until three managers vote");
 }
 
 int plan_nodes(struct install *i, struct err *e)

@@ -35,6 +35,7 @@ static int plan_changes(struct install *i, struct err *e)
 {
 	int nodes_change;
 
+	i->is_first_run |= !i->manager && !i->flags.restore;
 	if (i->flags.restore && restore_check(i, e))
 		return -1;
 	if (!i->failures.n)
@@ -75,7 +76,6 @@ int install_plan(struct install *i, struct err *e)
 {
 	i->plan.n = i->warnings.n = i->effects.n = 0;
 	i->plan_is_partial = false;
-	install_say(i, "Checking the hosts");
 	if (survey_all(i, e))
 		return -1;
 	if (data_disks_are_unmounted(i)) {

@@ -325,21 +325,17 @@ static void print_text(struct install *i, const struct summary *s)
 
 	printf("\nData center %s has %zu node%s.\n",
 	       arena_cstr(i->a, table_clean(i->a, s->datacenter)), nodes, nodes == 1 ? "" : "s");
-	if (s->account.n)
-		printf("\nPoint the docker command at it:\n  eval \"$(triton env -a %s)\"\n",
-		       s->account.p);
 	if (s->context.n)
-		printf("or, for all shells:\n  docker context use %s\n", s->context.p);
-	if (s->account.n && nodes > 1)
-		puts("docker talks to one node. If that is lost, `triton status` points the "
-		     "context at another.");
+		printf("  Point docker at it:  docker context use %s\n", s->context.p);
+	else if (s->account.n)
+		printf("  Point docker at it:  eval \"$(triton env -a %s)\"\n", s->account.p);
 	if (s->operator_.n)
-		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
+		printf("  Administer it:       triton status --as %s\n", s->operator_.p);
 	if (install_is_for_tenants(i))
-		printf("\nAdd a tenant, and send it the lines that this prints:\n"
-		       "  triton account add LOGIN --key KEY.pub%s%s\n",
+		printf("  Add a tenant:        triton account add LOGIN --key KEY.pub%s%s\n",
 		       s->operator_.n ? " --as " : "", i->operator_.name ?: "");
-	print_setup(i);
+	if (!i->is_first_run)
+		print_setup(i);
 	print_list(i, "Make these DNS records before you deploy a site:", s->records);
 	if (s->records.n && !i->dc.door.address.n)
 		print_unnamed_doors(i);
