@@ -28,7 +28,7 @@ B     := build/$(ARCH)
 CROSS := $(ARCH)-linux-gnu-
 MUSL  := $B/sysroot/usr/lib/$(ARCH)-linux-musl
 SPECS := $B/musl.specs
-$(foreach goal,$(filter-out all deb deps images install clean help $B/%,$(MAKECMDGOALS)),$(error run `make $(goal)` without ARCH))
+$(foreach goal,$(filter-out all compiler deb deps images install clean help $B/%,$(MAKECMDGOALS)),$(error run `make $(goal)` without ARCH))
 else
 $(error cannot build for ARCH=$(ARCH); it must be x86_64 or aarch64)
 endif
