@@ -28,6 +28,7 @@ critical() { told "$1" '.problems[]? | select(.severity == "critical") | .type +
 lost() { told "$1" '.losses[]? | .kind + " " + .name'; }
 held_mib() { operator account show bob --json | jq '.held.disk / 1048576 | floor'; }
 snapshots() { operator volume snapshots data --account "$1" --json | jq length; }
+newest() { operator volume snapshots data --account "$1" --json | jq -r 'map(.name) | max'; }
 WRITER='while busybox fallocate -l 8M /d/$((n += 1)); do sleep 0.05; done; sleep 1000'
 
 test_five_services_and_six_volumes_fit_a_new_tenant() {
@@ -120,6 +121,11 @@ test_the_account_that_fills_a_disk_pays_and_a_small_one_loses_nothing() {
 	(($(snapshots ann) >= had)) || fail "ann has lost a snapshot"
 	operator volume undelete old --account ann
 	is "$(ann run --rm -v old:/d bb:1 sh -c 'busybox fallocate -l 20M /d/more && cat /d/file')" kept
+	had=$(newest ann)
+	operator datacenter set default-snapshot 1s
+	until_ok 15 eval '[ "$(newest ann)" != "$had" ]'
+	until_ok 15 eval 'operator volume list --account bob --json | grep -q "too full"'
+	operator datacenter set default-snapshot 1h
 
 	rm "$C/1/data/filler"
 	until_is 20 running state_of writer

@@ -65,6 +65,8 @@ struct object_write {
 	bool parents; /* make missing ones */
 	/* For a part of an upload: its MD5 is left until somebody asks for it. */
 	bool late_md5;
+	/* For a default snapshot: if all nodes are short of room, it takes room as others do. */
+	bool is_fair_share;
 };
 
 /* Stores all of `from` (see source_of_fd); success means that the copies are synced. Checks parent,

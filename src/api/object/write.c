@@ -206,11 +206,21 @@ static int bucket_add(struct put *p, struct blob_writer *w, struct err *e)
 	return blob_writer_add_bucket(w, p->storage.settings.bucket, e);
 }
 
+static int copies_open(struct put *p, struct blob_writer *w, struct err *e)
+{
+	struct strs skip = { 0 };
+
+	while ((int64_t)w->holders.n < p->copies)
+		if (blob_writer_add(w, &p->storage.holders, &w->holders, &skip, p->o.api->node_id,
+		                    p->w->size, e))
+			return -1;
+	return 0;
+}
+
 static int write_blob(struct put *p, struct str ahead, struct err *e)
 {
 	auto_writer w = { .o = p->o, .id = rand_hex(p->o.a, BLOB_ID_DIGITS) };
 	struct object *obj = &p->change->object;
-	struct strs skip = { 0 };
 	struct blob_label label = {
 		.generation = p->storage.generation,
 		.account_id = p->owner.id,
@@ -223,10 +233,11 @@ static int write_blob(struct put *p, struct str ahead, struct err *e)
 	w.expendable = str_is(p->owner.login, EXPENDABLE_LOGIN);
 	if (p->storage.settings.bucket.n && bucket_add(p, &w, e))
 		return -1;
-	while ((int64_t)w.holders.n < p->copies)
-		if (blob_writer_add(&w, &p->storage.holders, &w.holders, &skip, p->o.api->node_id,
-		                    p->w->size, e))
+	if (copies_open(p, &w, e)) {
+		w.expendable = false;
+		if (!p->w->is_fair_share || copies_open(p, &w, e))
 			return -1;
+	}
 	if (stream(p, &w, ahead, e) || content_check(p, e))
 		return -1;
 	label.size = obj->size;

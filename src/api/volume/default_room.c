@@ -147,6 +147,7 @@ static int holder_judge(struct objects o, const struct snapshot_room *room, cons
 {
 	LIST_OF(struct disk_share) shares = { 0 };
 	bool *is_named = arena_new_n(o.a, bool, all->n);
+	int64_t total = 0, holders = 0;
 	struct disk_holding it;
 	auto_view t = { 0 };
 
@@ -170,6 +171,10 @@ static int holder_judge(struct objects o, const struct snapshot_room *room, cons
 		}
 	}
 	disk_shares_judge(shares.v, shares.n, 0, 0);
+	for (size_t i = 0; i < shares.n; i++) {
+		total += shares.v[i].bytes;
+		holders += shares.v[i].bytes > 0;
+	}
 	for (size_t i = 0; i < all->n; i++) {
 		const struct disk_share *s = &shares.v[i];
 		bool is_over = (int64_t)map_count(&bytes[i], h->id) >
@@ -179,26 +184,33 @@ static int holder_judge(struct objects o, const struct snapshot_room *room, cons
 			strs_add(o.a, &all->v[i].pays_on, h->id);
 		all->v[i].is_small &= !s->is_large;
 		all->v[i].has_neighbour |= s->room != DISK_ROOM_ANY;
+		all->v[i].growth = MIN(all->v[i].growth, total / MAX(holders, 1) - s->bytes);
 	}
 	return held.failed ? -1 : 0;
 }
 
-int snapshot_owners_read(struct objects o, const struct snapshot_room *room, int64_t used,
-                         struct snapshot_owners *out, struct err *e)
+/* `newcomer` is listed even if it has no default snapshot yet. */
+static int owners_read(struct objects o, const struct snapshot_room *room, int64_t used,
+                       struct str newcomer, struct snapshot_owners *out, struct err *e)
 {
 	bool is_short = snapshot_pressure(room, used) != PRESSURE_NONE;
-	struct strs accounts;
+	struct strs known, accounts = { 0 };
 	struct map *bytes;
 	int rc = 0;
 
-	if (snapshot_directories_get(o, STR(DEFAULT_SNAPSHOT_ROOT), &accounts, e))
+	if (snapshot_directories_get(o, STR(DEFAULT_SNAPSHOT_ROOT), &known, e))
 		return -1;
+	for (size_t i = 0; i < known.n; i++)
+		strs_add(o.a, &accounts, known.v[i]);
+	if (newcomer.n && !strs_has(&known, newcomer))
+		strs_add(o.a, &accounts, newcomer);
 	*out = (struct snapshot_owners){ arena_new_n(o.a, struct snapshot_owner, accounts.n + 1),
 		                         accounts.n };
 	bytes = arena_new_n(o.a, struct map, accounts.n + 1);
 	for (size_t i = 0; i < out->n; i++) {
-		out->v[i] = (struct snapshot_owner){ accounts.v[i], .is_small = true };
-		if (is_short && !rc)
+		out->v[i] = (struct snapshot_owner){ accounts.v[i], .is_small = true,
+			                             .growth = INT64_MAX };
+		if (is_short && !rc && i < known.n)
 			rc = owner_measure(o.api, accounts.v[i], &bytes[i], e);
 	}
 	for (size_t i = 0; i < room->holders.n && out->n && !rc; i++)
@@ -207,6 +219,27 @@ int snapshot_owners_read(struct objects o, const struct snapshot_room *room, int
 	for (size_t i = 0; i < out->n; i++)
 		map_release(&bytes[i]);
 	return rc;
+}
+
+int snapshot_owners_read(struct objects o, const struct snapshot_room *room, int64_t used,
+                         struct snapshot_owners *out, struct err *e)
+{
+	return owners_read(o, room, used, STR_NONE, out, e);
+}
+
+int64_t default_snapshots_fair_share(struct api *api, struct str account)
+{
+	auto_arena a = ARENA_INIT;
+	const struct objects o = { .api = api, .a = &a };
+	struct snapshot_owners all;
+	struct snapshot_room room;
+	struct err ignored;
+	int64_t used;
+
+	if (snapshot_room_measure(o, &room, &used, &ignored) || !snapshot_pressure(&room, used) ||
+	    owners_read(o, &room, used, account, &all, &ignored))
+		return 0;
+	return FIND_BY(&all, account, account)->growth;
 }
 
 /* The newest snapshots of large accounts never go, so they could keep a small one out for good. */

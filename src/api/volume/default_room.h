@@ -37,6 +37,7 @@ struct snapshot_owner {
 	struct strs pays_on; /* the ids of the holders under pressure for which it gives them up */
 	bool is_small;       /* it holds less than the average on each holder under pressure */
 	bool has_neighbour;
+	int64_t growth; /* that it can have on each of those and stay small */
 };
 DEFINE_LIST(snapshot_owners, struct snapshot_owner);
 

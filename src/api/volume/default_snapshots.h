@@ -36,5 +36,8 @@ int default_snapshots_prune(struct api *api, struct str account, struct str volu
 /* default_room.c: ENOSPC if so many more bytes would exceed their share of a single server's disk.
  */
 int default_snapshots_admit(struct api *api, struct str account, int64_t bytes, struct err *e);
+/* The bytes that the account may add although the disks are short, since it then still holds less
+ * than the average there. Not positive if there are none, or if no disk is short. */
+int64_t default_snapshots_fair_share(struct api *api, struct str account);
 
 #endif

@@ -39,6 +39,7 @@ struct taker {
 	struct str current;            /* the name of the default snapshot that equals its base */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
+	int64_t fair_share, admitted;  /* bytes of a default one */
 	int attempts;
 	bool has_ended, has_failed;
 	struct err why;
@@ -188,10 +189,15 @@ static struct str default_equal_to(struct taker *k, const struct volume_snapshot
 static int admit_default(struct snapshot_store *s, int64_t bytes, struct err *e)
 {
 	const struct transfer *t = &s->packing.transfer;
+	struct taker *k = (struct taker *)s;
 
+	if (!k->admitted)
+		k->fair_share = default_snapshots_fair_share(api_of(t->r), who(t->r)->login);
+	k->admitted += bytes;
 	/* A first snapshot that cannot fit is not even begun. */
 	if (!s->parts.n)
 		bytes = MAX(bytes, t->status.progress.total);
+	s->is_fair_share = MAX(bytes, k->admitted) <= k->fair_share;
 	return default_snapshots_admit(api_of(t->r), who(t->r)->login, bytes, e);
 }
 

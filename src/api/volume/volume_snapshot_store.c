@@ -85,6 +85,7 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 		return -1;
 	/* The manifest has a SHA-256 of each block, and an MD5 would cost more than that. */
 	w.late_md5 = true;
+	w.is_fair_share = s->is_fair_share;
 	w.path = arena_printf(&a, "%.*s/%zu", STR_ARG(s->upload), s->parts.n - s->shared);
 	if (object_put((struct objects){ .api = objects_of(s).api, .a = &a }, &w, bytes, &part, e))
 		return -1;

@@ -14,6 +14,7 @@ struct snapshot_store {
 	bool may_skip; /* nothing is stored if the base is still current */
 	int (*confirm)(struct snapshot_store *s, struct err *e); /* before it gets its name */
 	int (*admit)(struct snapshot_store *s, int64_t bytes, struct err *e); /* may be NULL */
+	bool is_fair_share; /* for the next pack, as in struct object_write */
 
 	bool is_stored, skipped;
 	bool lost_base; /* it has failed, because that was removed meanwhile */
