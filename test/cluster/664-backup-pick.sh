@@ -122,3 +122,32 @@ test_snapshots_and_layers_are_read_once() {
 	admin volume remove-snapshot shared@damaged --account bob
 	as bob volume rm shared again
 }
+
+# A proxy spoils each request that asks for several volumes at once.
+test_a_project_of_several_instants_makes_a_backup_incomplete() {
+	local name
+	begin
+	for name in shop_db shop_files; do
+		as bob volume create --label com.docker.compose.project=shop $name
+		in_volume $name 'echo row >file' -e constraint:node==n1
+	done
+	mkdir proxy
+	python3 - "$RUN/1/docker.sock" <<-'END' &
+		import asyncio, sys
+		async def pour(source, sink, old, new):
+		    while data := await source.read(65536):
+		        sink.write(data.replace(old, new))
+		    sink.close()
+		async def serve(asks, answers):
+		    reader, writer = await asyncio.open_unix_connection(sys.argv[1])
+		    await asyncio.gather(pour(asks, writer, b"&volumes=s", b"&volumes=x"), pour(reader, answers, b"", b""))
+		async def main():
+		    await (await asyncio.start_unix_server(serve, "proxy/docker.sock")).serve_forever()
+		asyncio.run(main())
+	END
+	proxy=$!
+	trap 'kill $proxy; as bob volume rm shop_db shop_files' EXIT
+	until_ok 10 test -S proxy/docker.sock
+	refused "volume bob/shop_db is not of the same instant" "$TRITON" backup --run-dir proxy --key key --data apart
+	is "$(backup list apart --json | jq -c 'map(.complete)')" "[false]"
+}

@@ -5,12 +5,14 @@
 #include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
 #include "base/map_values.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/messages.h"
 #include "model/object/bucket.h"
 #include "model/project/project.h"
 #include "store/backup/backup.h"
 #include "tool/backup/expand.h"
+#include "tool/table.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -347,7 +349,24 @@ static struct tree_set set_of(const struct saver *s, const struct state_tree *fi
 	return set;
 }
 
-/* Returns how many it has tried. In the last round, a project that cannot be read as a whole is
+/* The backup is then incomplete, so that it pushes out none that has the project at one instant.
+ * But nodes of 0.8.0 can make no better one. */
+static void note_apart(struct saver *s, const struct state_tree *w, struct str why)
+{
+	auto_arena a = ARENA_INIT;
+	struct err e;
+
+	err_set(&e, EIO, "volume %.*s is not of the same instant as the rest of its project: %.*s",
+	        STR_ARG(w->shown), STR_ARG(why));
+	if (s->contents.cluster.records >= RECORDS_0_9) {
+		buf_str(&s->next.problems, backup_problem(s->next.totals, &a, &e));
+		return;
+	}
+	backup_progress_end();
+	fprintf(stderr, "triton: warning: %.*s\n", STR_ARG(table_clean(&a, str_of(e.msg))));
+}
+
+/* Returns how many it has tried. In the last round, a project that could not be read as a whole is
  * read volume by volume, which is better than nothing. */
 static int add_missing_trees(struct saver *s, bool is_last, struct err *e)
 {
@@ -357,23 +376,23 @@ static int add_missing_trees(struct saver *s, bool is_last, struct err *e)
 
 	for (size_t i = 0; i < s->contents.trees.n; i++) {
 		const struct state_tree *w = &s->contents.trees.v[i];
+		const struct str *why = pairs_get(&s->failures, w->name);
 		struct tree_set set;
+		bool is_apart;
 
 		if (saved_as(s, w) || map_get(&failed, w->name))
 			continue;
 		tried++;
 		scratch_remove(&s->next.state); /* it holds secrets, and will be out of date */
 		set = set_of(s, w);
-		if (is_last && set.n > 1) {
-			backup_progress_end();
-			fprintf(stderr,
-			        "triton: warning: volume %.*s is not of the same instant as the "
-			        "rest of its project\n",
-			        STR_ARG(w->shown));
+		is_apart = is_last && set.n > 1 && why;
+		if (is_apart)
 			set.n = 1;
-		}
-		if (add_set(s, &set, e) == 0)
+		if (add_set(s, &set, e) == 0) {
+			if (is_apart)
+				note_apart(s, w, *why);
 			continue;
+		}
 		if (!backup_was_rejected(e))
 			return -1;
 		for (size_t k = 0; k < set.n; k++) {
