@@ -1,6 +1,7 @@
 #include "volume/copy/index.h"
 
 #include "volume/copy/page_sums.h"
+#include "volume/copy/parts.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -60,7 +61,7 @@ struct copy_node *copy_node_find_child(const struct copy_node *n, struct str nam
 	return n->nchildren ? bsearch(&name, n->children, n->nchildren, sizeof *n, by_name) : NULL;
 }
 
-void copy_index_hash(const struct copy_node *n, struct sha256 *sum)
+void copy_node_hash(const struct copy_node *n, struct sha256 *sum)
 {
 	static const unsigned char zeros[COPY_HASH];
 	const int64_t head[] = { n->kind, n->size }, end = -1;
@@ -71,6 +72,11 @@ void copy_index_hash(const struct copy_node *n, struct sha256 *sum)
 		if (memcmp(n->blocks[i].hash, zeros, COPY_HASH) != 0)
 			sha256_add(sum, &n->blocks[i], sizeof *n->blocks);
 	sha256_add(sum, &end, sizeof end);
+}
+
+void copy_index_hash(const struct copy_node *n, struct sha256 *sum)
+{
+	copy_node_hash(n, sum);
 	for (size_t i = 0; i < n->nchildren; i++) {
 		const struct copy_node *child = &n->children[i];
 

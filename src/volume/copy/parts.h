@@ -47,7 +47,11 @@ struct copy_scan_options {
 	bool last; /* no scan follows */
 };
 
-/* Brings the indexes and the digest up to date. The sender also sends the differences. */
+/* What copy_index_hash() adds before the node's children. */
+void copy_node_hash(const struct copy_node *n, struct sha256 *sum);
+
+/* Brings the indexes and the digest up to date. The sender also sends the differences. The receiver
+ * of an archive gets only the digest, so that it can restore any number of files. */
 int copy_scan(struct copy *c, struct copy_scan_options options, struct err *e);
 /* Adds the trees' disk space and inodes to f->size and f->count. */
 int copy_measure(struct copy *c, struct copy_frame *f, struct err *e);

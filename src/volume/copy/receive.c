@@ -66,6 +66,8 @@ static void touch(struct receiver *r, ino_t inode, enum copy_touch how)
 {
 	struct str key = str_make(&inode, sizeof inode);
 
+	if (r->copy->archive && how != COPY_TOUCHED_PATCHED) /* all of it is read back */
+		return;
 	r->touched_inodes += !map_count(&r->touched, key);
 	if (map_count(&r->touched, key) < how)
 		map_count_set(&r->touched, key, how);

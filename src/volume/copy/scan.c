@@ -23,6 +23,7 @@ struct scan {
 	struct buf path;  /* "./a/b" */
 	struct map links; /* device and inode -> struct first_link */
 	struct arena arena, scratch;
+	struct sha256 *sum; /* if it keeps no index: the digest, which grows as it goes */
 	char *block;
 	bool patched;    /* the open file */
 	int64_t changes; /* frames so far */
@@ -570,6 +571,31 @@ static int children_update(struct scan *s, struct copy_node *n, int fd, const st
 	return rc;
 }
 
+/* Adds to the digest what copy_index_hash() would, and forgets each entry at once. */
+static int digest_dir(struct scan *s, struct copy_node *n, int fd, const struct strs *skip,
+                      struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+	int rc = path_list(&a, fd, ".", &names, e);
+
+	copy_node_hash(n, s->sum);
+	for (size_t i = 0; !rc && i < names.n; i++) {
+		struct copy_node child = { 0 };
+
+		if (strs_has(skip, names.v[i]))
+			continue;
+		copy_node_set_name(&child, names.v[i]);
+		sha256_add(s->sum, child.name, names.v[i].n + 1);
+		rc = visit(s, &child, fd, e);
+		if (child.kind != COPY_IS_DIR)
+			copy_index_hash(&child, s->sum);
+		copy_node_release(&child);
+	}
+	sha256_add(s->sum, "", 1);
+	return rc;
+}
+
 static int scan_dir(struct scan *s, struct copy_node *n, int fd, const struct strs *skip,
                     struct err *e)
 {
@@ -578,6 +604,8 @@ static int scan_dir(struct scan *s, struct copy_node *n, int fd, const struct st
 
 	if (fstat(fd, &st))
 		return err_sys(e, "stat");
+	if (s->sum)
+		return scan_attrs(s, n, fd, &st, false, e) ?: digest_dir(s, n, fd, skip, e);
 	if (!(s->options.touched ? n->settled : is_unchanged(n, &st))) {
 		remember(n, &st, s->options.touched || copy_ctime_has_passed(&st));
 		if (children_update(s, n, fd, skip, e))
@@ -598,13 +626,15 @@ int copy_scan(struct copy *c, struct copy_scan_options options, struct err *e)
 	s.block = arena_alloc(&s.arena, COPY_BLOCK);
 	buf_char(&s.path, '.');
 	sha256_init(&sum);
+	s.sum = c->archive && options.touched ? &sum : NULL;
 	for (size_t i = 0; !rc && i < c->count; i++) {
 		struct copy_tree *t = &c->trees[i];
 
 		t->index.kind = COPY_IS_DIR;
 		rc = emit(&s, (struct copy_frame){ .type = COPY_TREE, .count = (int64_t)i }, e) ||
 		     scan_dir(&s, &t->index, t->read_fd, &t->skip, e);
-		copy_index_hash(&t->index, &sum);
+		if (!s.sum)
+			copy_index_hash(&t->index, &sum);
 		map_release(&s.links);
 	}
 	sha256_end(&sum, c->digest);

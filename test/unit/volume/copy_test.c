@@ -287,6 +287,7 @@ static int restore(struct str archive)
 	shutdown(pair[0], SHUT_WR);
 	c.stream = copy_stream_of(pair[1]);
 	rc = copy_receive(&c, &e);
+	CHECK_INT(target.index.nchildren, 0); /* millions of files would not fit into memory */
 	copy_release(&c);
 	return rc;
 }
