@@ -318,7 +318,7 @@ bool has_ports(struct command_env *c, const struct container *ct)
 	return true;
 }
 
-int free_ports(struct command_env *c, struct container *ct, struct err *e)
+static int ports_give_back(struct command_env *c, struct container *ct, struct err *e)
 {
 	for (size_t i = 0; i < ct->ports.n; i++) {
 		struct published_port *p = &ct->ports.v[i];
@@ -332,6 +332,12 @@ int free_ports(struct command_env *c, struct container *ct, struct err *e)
 	return 0;
 }
 
+/* A suspended container starts again by itself, so nobody may take its visitors meanwhile. */
+int free_ports(struct command_env *c, struct container *ct, struct err *e)
+{
+	return ct->suspended ? 0 : ports_give_back(c, ct, e);
+}
+
 int free_all(struct command_env *c, struct container *ct, struct err *e)
 {
 	for (size_t i = 0; i < ct->endpoints.n; i++)
@@ -340,7 +346,7 @@ int free_all(struct command_env *c, struct container *ct, struct err *e)
 	for (size_t i = 0; i < ct->leaving.n; i++)
 		if (free_address(c, &ct->leaving.v[i], ct->id, e))
 			return -1;
-	return own_address_release(c, ct, e) || free_slot(c, ct, e) || free_ports(c, ct, e) ? -1 : 0;
+	return own_address_release(c, ct, e) || free_slot(c, ct, e) || ports_give_back(c, ct, e) ? -1 : 0;
 }
 
 /* --- the data center's record --- */

@@ -452,6 +452,7 @@ const struct field container_published_fields[] = {
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD_LIST(14, container, ports,     "ports",     0, published_port_fields, struct published_port),
 	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
+	FIELD(151, container, suspended,     "suspended", 0),
 	FIELD_END
 };
 

@@ -370,6 +370,8 @@ static void far_ports(struct node_role *n, struct view_txn *t, bool anew)
 		if (view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) != 1 ||
 		    view_get(t, &a, key_make(&a, "c", account, id, STR_NONE), container_published_fields, &c, &e) != 1 || str_eq(c.node, n->id))
 			continue;
+		if (c.suspended)                      /* its ports are only kept for it */
+			continue;
 		if (far_container(n, t, &had, &c, &e))
 			log_failed("a port that is published elsewhere does not answer here", &e, L("id", id));
 	}

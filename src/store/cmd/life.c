@@ -58,12 +58,13 @@ static int begin_start(struct command_env *c, struct container *ct, bool waits, 
 		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
 	if (container_join_awaited(c, ct, e) || booking_start(c, ct, e) || addresses_inherit(c, ct, e))
 		return -1;
+	ct->suspended = false;                        /* before its ports are freed */
 	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || ports_bind(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;
 	ct->want = WANT_RUNNING;
 	ct->start_gen++;
 	ct->host.auto_remove |= ct->suspended_auto_remove;
-	ct->stopped_by_user = ct->want_paused = ct->suspended = ct->suspended_auto_remove = false;
+	ct->stopped_by_user = ct->want_paused = ct->suspended_auto_remove = false;
 	ct->restart_count = ct->backoff_ms = 0;
 	ct->crashes = (struct crashes){ 0 };
 	ct->next_start.ns = 0;
@@ -184,7 +185,7 @@ COMMAND(cmd_container_stop)
 		return -1;
 	if (ct.suspended && c->actor.n) {             /* the operator keeps it from starting with the others */
 		ct.suspended = false;
-		return container_save(c, &ct, e);
+		return (container_is_running(&ct) ? 0 : free_ports(c, &ct, e)) ?: container_save(c, &ct, e);
 	}
 	if (ct.want == WANT_REMOVED || (!is_up(&ct) && ct.want != WANT_RUNNING))
 		return err_set(e, EALREADY, "container %.*s is not running", STR_ARG(ct.id));

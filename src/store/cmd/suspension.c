@@ -220,7 +220,10 @@ static int container_resume(struct step *s, struct str id, struct err *e)
 		return err_set(e, why.code, "%s", why.msg);
 	*c->event_n = events;
 	refused.error = arena_str(c->a, str_of(why.msg));
-	return txn_undo(c->t, mark, e) ?: container_save(c, &refused, e);
+	if (txn_undo(c->t, mark, e) ||
+	    (!container_is_running(&refused) && free_ports(c, &refused, e)))
+		return -1;
+	return container_save(c, &refused, e);
 }
 
 COMMAND(cmd_account_resume)

@@ -7,9 +7,10 @@ bool task_keeps_files(struct object_tree state, const struct container *ct)
 {
 	struct service s = { 0 };
 	struct task t = { 0 };
+	bool is_suspended = ct->task.dormant && !ct->task.retired;
 	struct err damaged;
 
-	if (!ct->task.id.n || ct->want != WANT_RUNNING ||
+	if (!ct->task.id.n || (ct->want != WANT_RUNNING && !is_suspended) ||
 	    state_get(state, service_key(state.a, ct->account, ct->task.service), service_fields,
 	              &s, &damaged) <= 0)
 		return false;
@@ -18,7 +19,7 @@ bool task_keeps_files(struct object_tree state, const struct container *ct)
 		return false;
 	return state_get(state, task_key(state.a, ct->account, s.id, ct->task.id), task_fields, &t,
 	                 &damaged) > 0 &&
-	       t.goal == GOAL_RUN &&
+	       (t.goal == GOAL_RUN || is_suspended) &&
 	       (str_eq(t.template, s.spec.template) || s.status.state == UPDATE_PAUSED ||
 	        s.status.state == ROLLBACK_PAUSED);
 }

@@ -1,6 +1,7 @@
 /* The only task of a project's service keeps what it has written outside its mounts, as Compose's
  * container does. So it leaves a node as a plain container does (store/container/vacate.h), and the
- * planner does not replace it. */
+ * planner does not replace it. While its account is suspended it is dormant, but is not retired, so
+ * that the same container can start again. */
 #ifndef STORE_TASK_FILES_H
 #define STORE_TASK_FILES_H
 

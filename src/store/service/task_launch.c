@@ -8,9 +8,11 @@
 #include "model/node/failover.h"
 #include "model/service/template.h"
 #include "model/volume/binds.h"
+#include "store/account/suspension.h"
 #include "store/backup/restored.h"
 #include "store/billing/ledger.h"
 #include "store/gate/gate.h"
+#include "store/service/task_files.h"
 #include "store/volume/migration.h"
 #include "store/volume/node_volume.h"
 #include "store/volume/places.h"
@@ -373,6 +375,51 @@ static int moves_check(struct command_env *c, const struct rollout *r, const str
 	return 0;
 }
 
+/* The task that a suspension has stopped runs again. On failure the caller undoes it. */
+static int resume(struct command_env *c, struct task *t, struct container *ct, struct err *e)
+{
+	if (ct->held)
+		return err_set(e, EBUSY, "it waits until container %.*s has moved",
+		               STR_ARG(ct->name));
+	t->goal = GOAL_RUN;
+	t->state = TASK_PREPARING;
+	t->changed.ns = c->now_ns;
+	t->draining.ns = t->exit_code = 0;
+	t->dormant = t->signalled = t->faulty = t->log_complete = false;
+	ct->task.dormant = ct->task.held = false;
+	if (task_save_and_wake(c, t, e) || task_probe_again(c, ct, e))
+		return -1;
+	return place_reachable(c, ct, e) ?: container_wish_start(c, ct, e);
+}
+
+/* A dormant task that has kept its files goes on in place of the pending one, which waits for as
+ * long as that is refused. Returns 1 if that settles the step, 0 or -1. */
+static int resumption_try(struct command_env *c, const struct rollout *r,
+                          const struct rollout_step *step, struct err *e)
+{
+	struct task *pending = &r->tasks.v[step->task], resumed = *step->dormant;
+	struct str key = task_key(c->a, pending->account, pending->service, pending->id);
+	struct txn_mark mark = txn_mark(c->t);
+	int64_t events = *c->event_n;
+	struct container ct = { 0 };
+	struct err why;
+
+	if (resumed.retired || !task_has_ended(&resumed))
+		return 0;
+	if (container_load(c, resumed.container, &ct, e))
+		return -1;
+	if (!step->wakes || !task_keeps_files(command_state(c), &ct))
+		return task_retire(c, step->dormant, &ct, e);
+	if (resume(c, &resumed, &ct, &why) == 0)
+		return txn_del(c->t, key, e) ?: 1;
+	if (why.code == EINPROGRESS || c->t->broken)
+		return err_set(e, why.code, "%s", why.msg);
+	*c->event_n = events;
+	if (txn_undo(c->t, mark, e) || refuse(c, r, step, &why, e))
+		return -1;
+	return task_save_and_wake(c, pending, e) ?: 1;
+}
+
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e)
 {
@@ -388,6 +435,9 @@ int task_launch(struct command_env *c, const struct rollout *r, const struct rol
 		t->fits = false;
 		return refuse(c, r, step, &why, e) ?: task_save_and_wake(c, t, e);
 	}
+	rc = step->may_start && step->dormant ? resumption_try(c, r, step, e) : 0;
+	if (rc)
+		return MIN(rc, 0);
 	rc = step->may_start ? attempt(c, r, t, false, STR_NONE, woken, &why, e) : 0;
 	if (rc < 0)
 		return -1;

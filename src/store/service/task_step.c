@@ -381,6 +381,8 @@ static int step_take(struct command_env *c, const struct rollout *r,
 		return txn_del(c->t, task_key(c->a, t->account, t->service, t->id), e);
 	if (container_load(c, t->container, &ct, e))
 		return -1;
+	if (step->kind == STEP_RETIRE && task_keeps_files(command_state(c), &ct))
+		return 0;
 	if (step->kind == STEP_RETIRE)
 		return keeps_room(c, r, t) ? 0 : task_retire(c, t, &ct, e);
 	return ct.want == WANT_REMOVED && !place_lost(c, ct.node) ? 0 : task_abandon(c, &ct, e);

@@ -184,3 +184,34 @@ TEST(a_paused_container_stays_stopped_and_is_not_removed)
 	CHECK(c.want == WANT_STOPPED && !c.suspended);
 	fixture_close(&f);
 }
+
+static struct container publisher(void)
+{
+	static struct published_port port;
+
+	port = (struct published_port){ .proto = STR("tcp"), .container_port = 80 };
+	port.host_port = 8080;
+	return (struct container){ .ports = { &port, 1 } };
+}
+
+TEST(a_suspended_container_keeps_its_ports_for_as_long_as_it_is_to_resume)
+{
+	struct str id;
+
+	open_node();
+	id = run(publisher());
+	for (int round = 0; round < 2; round++) {
+		CHECK_INT(fixture_count(&f, KEY_PORT "/"), 1);
+		suspend();
+		fixture_exited(&f, id, 0);
+		CHECK_INT(fixture_count(&f, KEY_PORT "/"), 1);
+		if (round)
+			break;
+		CHECK_INT(resume().containers, 1);
+		fixture_started(&f, id);
+	}
+	f.actor = STR("operator");
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop, { .id = id }), f.e);
+	CHECK_INT(fixture_count(&f, KEY_PORT "/"), 0);
+	fixture_close(&f);
+}

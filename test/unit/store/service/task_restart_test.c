@@ -2,6 +2,7 @@
 #include "sched/compose.h"
 
 #include "base/version.h"
+#include "model/account/suspension.h"
 #include "model/service/service_endpoint.h"
 #include "unit/store/fixture.h"
 
@@ -253,5 +254,39 @@ TEST(compose_rules_leave_a_new_version_its_time_while_it_listens_nowhere_and_is_
 		CHECK(task_with(2 + i).faulty && task_with(1).serving);
 		EXITS(2 + i, 1);
 		put.version++; /* it has gone back */
+	}
+}
+
+static void suspended_set(bool on)
+{
+	f.operator_ = true;
+	REQUIRE_OK(on ? RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = f.account })
+	              : RUN(&f, CMD_ACCOUNT_RESUME, account_resume, { .login = f.account }),
+	           f.e);
+	f.operator_ = false;
+	pass(1);
+}
+
+TEST(compose_rules_keep_the_container_through_a_suspension)
+{
+	struct str id;
+
+	begin(RULE_BACKOFF, false);
+	id = task_with(1).container;
+	for (int resumes_early = 0; resumes_early < 2; resumes_early++) {
+		suspended_set(true);
+		if (resumes_early)
+			suspended_set(false);
+		EXITS(1, 0);
+		pass(60);
+		if (!resumes_early) {
+			CHECK_INT(fixture_container(&f, id).want, WANT_STOPPED);
+			suspended_set(false);
+		}
+		REQUIRE(fixture_container(&f, id).want == WANT_RUNNING);
+		STARTS(1);
+		pass(10);
+		CHECK(task_with(1).serving && !task_with(1).dormant);
+		CHECK_INT(fixture_count(&f, KEY_TASK "/"), 1);
 	}
 }
