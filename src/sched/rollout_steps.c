@@ -58,8 +58,9 @@ static void step_stop(struct plan *p, const struct task *t)
 static void step_ended(struct plan *p, const struct task *t, bool keep)
 {
 	const struct rollout_node *n = node_of(p, t->node);
-	/* This makes the service due, which is how api/service/log_collect.c finds the task. */
-	bool unsaved = task_log_is_open(t) && !p->s->removed && n && !n->lost &&
+	/* This makes the service due, which is how api/service/log_collect.c finds the task. The
+	 * client of a removal does not wait for a store that refuses the log. */
+	bool unsaved = task_log_is_open(t) && !(p->s->removed && t->log_error.n) && n && !n->lost &&
 	               !has_come(p, t->changed.ns + LOG_PATIENCE_NS);
 	bool leaves =
 		n && n->drained && !n->returns && (!t->anchored || mode_is_global(p->s->spec.mode));

@@ -185,3 +185,11 @@ test_a_failed_update_shows_its_last_lines_also_when_the_task_is_gone() {
 	until_ok 30 eval "! ann inspect --type task $said"
 	refused "$lines" laptop service wait api
 }
+
+test_a_removed_service_keeps_its_last_lines() {
+	logs_begin
+	create brief bb:1 sh -c 'trap "echo last; exit" TERM; echo first; sleep 1000 & wait'
+	until_is 20 first logs brief
+	ann service rm brief
+	is "$(kept_lines)" 2
+}

@@ -284,7 +284,7 @@ COMMAND(cmd_task_log_error)
 	if (!task_log_is_open(&t))
 		return err_set(e, ESTALE, "the task has changed meanwhile");
 	t.log_error = str_head(q->error, ERR_MSG_MAX);
-	return task_save(c, &t, e);
+	return task_has_ended(&t) ? task_save_and_wake(c, &t, e) : task_save(c, &t, e);
 }
 
 /* It is shown to users as it is. */

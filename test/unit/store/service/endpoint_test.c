@@ -149,6 +149,7 @@ TEST(a_large_service_is_removed_in_small_entries)
 	CHECK_INT(fixture_count(&f, KEY_TASK_SERVING "/"), 300 - CLOSINGS_MAX);
 	while (fixture_count(&f, KEY_SERVICE "/")) {
 		REQUIRE(fixture_count(&f, KEY_SERVICE_DUE "/"));
+		f.now_ns += LOG_PATIENCE_NS; /* nobody collects the logs here */
 		step();
 		largest = MAX(largest, f.entry_bytes);
 		nodes_work();

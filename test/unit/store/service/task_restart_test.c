@@ -290,3 +290,19 @@ TEST(compose_rules_keep_the_container_through_a_suspension)
 		CHECK_INT(fixture_count(&f, KEY_TASK "/"), 1);
 	}
 }
+
+TEST(a_removed_service_keeps_its_containers_until_their_logs_are_stored)
+{
+	struct task t;
+
+	begin(RULE_BACKOFF, false);
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_REMOVE, by_id, { put.id }), f.e);
+	pass(30);
+	EXITS(1, 0);
+	t = task_with(1);
+	CHECK_INT(fixture_container(&f, t.container).want, WANT_STOPPED);
+	REQUIRE_OK(RUN(&f, CMD_TASK_LOG_KEEP, task_log_keep, { .service = put.id, .task = t.id }),
+	           f.e);
+	pass(0);
+	CHECK_INT(fixture_container(&f, t.container).want, WANT_REMOVED);
+}

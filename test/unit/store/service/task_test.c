@@ -107,6 +107,8 @@ TEST(an_ended_task_keeps_its_container_but_no_room_address_or_tally)
 	CHECK_INT(booked(t.node) + fixture_count(&f, "A/") + fixture_count(&f, KEY_TALLY), 0);
 	CHECK_ERR(RUN(&f, CMD_CONTAINER_START, by_id, { t.container }), f.e, "task of a service");
 
+	REQUIRE_OK(RUN(&f, CMD_TASK_LOG_KEEP, task_log_keep, { .service = put.id, .task = t.id }),
+	           f.e);
 	REQUIRE_OK(RUN(&f, CMD_SERVICE_REMOVE, by_id, { put.id }), f.e);
 	REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report, { .id = t.container, .removed = true }),
 	           f.e);
