@@ -497,7 +497,7 @@ static int run_open(struct run *run, struct err *e)
 	struct transfer *t = &p->transfer;
 
 	t->source = t->source.n ? t->source : api_of(t->r)->node_id;
-	p->freezer = (struct freezer){ .brief = p->gentle };
+	p->freezer = (struct freezer){ .brief = p->gentle && !p->is_overdue };
 	p->used = (struct packs){ 0 };
 	p->archive_size = p->frozen_ms = 0;
 	p->unchanged = true;

@@ -19,6 +19,7 @@ struct packing {
 	 * Nothing is frozen meanwhile. */
 	int (*store)(struct packing *p, struct pack pack, struct source bytes, struct err *e);
 	bool gentle;         /* it avoids the freeze if it can, and keeps it brief */
+	bool is_overdue;     /* although it is gentle, the freeze may last as long as any */
 	bool skip_unchanged; /* if no file has changed, it only sets `unchanged` */
 	bool wants_draft; /* if it fails for the length of the pause, a manifest is still stored */
 	bool audits;      /* it relies on no tracking of writes from before the run */

@@ -35,6 +35,7 @@ struct taker {
 	struct req *r;
 	struct volume volume;
 	bool by_default, is_export;    /* an export is both */
+	bool is_overdue;               /* it, or another default one of its set */
 	bool apart;                    /* it builds on no default snapshot */
 	struct str current;            /* the name of the default snapshot that equals its base */
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
@@ -258,6 +259,7 @@ static int prepare(struct taker *k, struct str with, struct err *e)
 	k->store.may_skip = k->current.n;
 	k->store.packing.wants_draft = is_turn;
 	k->store.packing.gentle = is_turn;
+	k->store.packing.is_overdue = k->is_overdue;
 	k->store.packing.branches = k->is_export;
 	k->store.packing.transfer.tick = report;
 	k->store.packing.transfer.source = v->node;
@@ -521,12 +523,17 @@ void default_snapshots_take(struct req *r, const struct default_takings *all)
 	struct str name = arena_printf(&r->arena, "default-%s",
 	                               volume_snapshot_timestamp(&r->arena, now_ns).p);
 	struct takers set = { .v = arena_new_n(&r->arena, struct taker, all->n), .n = all->n };
+	bool is_overdue = false;
 	int64_t rest_ns = 0;
 
+	for (const struct default_taking *it = all->v; it < all->v + all->n; it++)
+		is_overdue |= default_turn_is_overdue(&it->before.turn, &it->volume, now_ns);
 	for (size_t i = 0; i < all->n; i++)
-		set.v[i] = (struct taker){
-			.r = r, .volume = all->v[i].volume, .by_default = true, .status.name = name
-		};
+		set.v[i] = (struct taker){ .r = r,
+			                   .volume = all->v[i].volume,
+			                   .by_default = true,
+			                   .is_overdue = is_overdue,
+			                   .status.name = name };
 	attempts_make(&set);
 	for (size_t i = 0; i < all->n; i++) {
 		all->v[i].report.turn.current.ns = now_ns;

@@ -2,6 +2,7 @@
 
 #include "base/find.h"
 #include "base/map_values.h"
+#include "model/volume/migration.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -11,6 +12,7 @@
 #define FAILURE_PART   10   /* of the time may go into turns that fail */
 #define REST_MAX_NS    (10 * NS_PER_MINUTE)
 #define FAILURE_MAX_NS NS_PER_HOUR
+#define OVERDUE_NS     NS_PER_HOUR
 #define RETRY_NS       (10 * NS_PER_SECOND)
 #define HISTORY_BYTES  (1 << 20) /* that even the smallest volume may use */
 
@@ -78,8 +80,16 @@ int64_t default_turn_backoff(const struct default_turn *before, int64_t interval
 	return MIN(before->error.n ? 2 * MIN(before->rest_ns, interval_ns) : RETRY_NS, interval_ns);
 }
 
+bool default_turn_is_overdue(const struct default_turn *last, const struct volume *v,
+                             int64_t now_ns)
+{
+	return last->error.n && now_ns - MAX(last->current.ns, v->created.ns) >= OVERDUE_NS;
+}
+
 int64_t default_turn_rest(int64_t took_ms, int64_t paused_ms, bool failed)
 {
+	if (failed && paused_ms > 2 * (int64_t)FREEZE_BRIEF_MS) /* an overdue one, and in vain */
+		return FAILURE_MAX_NS;
 	return MAX(MIN(paused_ms * PAUSE_PART * NS_PER_MS, REST_MAX_NS),
 	           failed ? MIN(took_ms * FAILURE_PART * NS_PER_MS, FAILURE_MAX_NS) : 0);
 }

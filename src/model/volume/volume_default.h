@@ -41,6 +41,9 @@ struct str default_snapshot_path(struct arena *a, struct str account, struct str
 /* When the next turn is due. The first waits only for a program to set its files up: 10 s of 5m. */
 int64_t default_turn_due(const struct default_turn *last, const struct volume *v,
                          int64_t interval_ns, int64_t now_ns);
+/* Turns have failed for an hour, so the next may pause the containers as long as any snapshot. */
+bool default_turn_is_overdue(const struct default_turn *last, const struct volume *v,
+                             int64_t now_ns);
 /* The least rest after a failure, which doubles up to the interval. */
 int64_t default_turn_backoff(const struct default_turn *before, int64_t interval_ns);
 /* The rest after a turn that took `took_ms`, if snapshots pause the containers for `paused_ms`. It

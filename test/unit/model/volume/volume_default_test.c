@@ -109,6 +109,21 @@ TEST(default_snapshots_stretch_their_interval_by_their_pause)
 	CHECK_INT(default_turn_due(&last, &v, TURN_NS, NS_PER_DAY), NS_PER_DAY);
 }
 
+TEST(a_default_snapshot_may_pause_for_long_once_an_hour_if_nothing_else_works)
+{
+	const struct volume v = { .created.ns = NS_PER_DAY };
+	struct default_turn last = { .error = STR("it would pause for too long") };
+
+	CHECK(!default_turn_is_overdue(&last, &v, NS_PER_DAY + 59 * NS_PER_MINUTE));
+	CHECK(default_turn_is_overdue(&last, &v, NS_PER_DAY + NS_PER_HOUR));
+	last.current.ns = 2 * NS_PER_DAY;
+	CHECK(!default_turn_is_overdue(&last, &v, 2 * NS_PER_DAY + 59 * NS_PER_MINUTE));
+	CHECK(default_turn_is_overdue(&last, &v, 2 * NS_PER_DAY + NS_PER_HOUR));
+	last.error = STR_NONE;
+	CHECK(!default_turn_is_overdue(&last, &v, 3 * NS_PER_DAY));
+	CHECK_INT(default_turn_rest(60000, 30000, true), NS_PER_HOUR);
+}
+
 TEST(a_slow_default_snapshot_keeps_the_interval_but_rests_for_half_of_it)
 {
 	const struct volume v = { 0 };
