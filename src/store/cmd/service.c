@@ -1,5 +1,6 @@
 /* Commands on services. What follows from them is in store/service/task_step.c. */
 #include "base/find.h"
+#include "codec/json_tree.h"
 #include "codec/rec.h"
 #include "model/project/compose_rules.h"
 #include "sched/job_run.h"
@@ -156,10 +157,44 @@ static bool changes_nothing(struct command_env *c, const struct service *s,
 	              rec_encode_arena(c->a, service_spec_fields, next));
 }
 
+static bool has_writable_data(const struct mount_points *all)
+{
+	for (const struct mount_point *m = all->v; m < all->v + all->n; m++)
+		if (m->rw && (str_is(m->type, "bind") || (str_is(m->type, "volume") && m->name.n)))
+			return true;
+	return false;
+}
+
+/* Clients write back the order that they have read, which may have been a default. So start-first
+ * is no choice in the update that adds the first writable volume. */
+static void overlap_end(struct command_env *c, const struct service_spec *was,
+                        struct service_spec *next, struct strs *warnings)
+{
+	bool update = was->update.start_first && next->update.start_first;
+	bool rollback = was->rollback.start_first && next->rollback.start_first;
+	struct json *spec = update || rollback ? json_parse(c->a, next->json.json, NULL) : NULL;
+
+	if (!spec)
+		return;
+	if (update)
+		json_put(c->a, spec, "UpdateConfig/Order", json_string(c->a, "stop-first"));
+	if (rollback)
+		json_put(c->a, spec, "RollbackConfig/Order", json_string(c->a, "stop-first"));
+	next->update.start_first &= !update;
+	next->rollback.start_first &= !rollback;
+	next->json.json = json_print(c->a, spec);
+	strs_add(c->a, warnings,
+	         arena_printf(c->a,
+	                      "Service %.*s now has the order stop-first, because it gets a "
+	                      "writable volume; if two tasks may share that, set start-first again",
+	                      STR_ARG(next->name)));
+}
+
 /* Returns 1 if the service is as it was. */
 static int update(struct command_env *c, const struct service_put *q, struct service *s,
-                  struct mount_points *before, struct err *e)
+                  struct spec_change *change, struct err *e)
 {
+	struct mount_points *before = &change->before;
 	struct service_spec next;
 
 	if (service_load(c, q->id, s, e) || mounts_load(c, s, before, e))
@@ -181,6 +216,10 @@ static int update(struct command_env *c, const struct service_put *q, struct ser
 		return err_set(e, ENOTSUP, "renaming services is not supported");
 	if (next.mode != s->spec.mode)
 		return err_set(e, ENOTSUP, "service mode change is not allowed");
+	/* A deploy takes the order from its files. */
+	if (!q->rollback && !c->operation_of.n && !mode_is_job(next.mode) &&
+	    !has_writable_data(before) && has_writable_data(&q->template.container.mounts))
+		overlap_end(c, &s->spec, &next, &change->warnings);
 	if (!q->rollback && changes_nothing(c, s, &next))
 		return 1;
 	if (!q->rollback && service_rolls_for_secret(s)) {
@@ -259,7 +298,7 @@ COMMAND(cmd_service_put)
 	if (!q->id.n && stop_order_yield(c, q->spec.name, e))
 		return -1;
 	q->spec.compose = pairs_get(&q->spec.labels, STR(LABEL_DEPLOY_RULES));
-	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);
+	same = q->id.n ? update(c, q, &s, &change, e) : create(c, q, &s, e);
 	if (same < 0)
 		return -1;
 	s.version++;

@@ -306,3 +306,28 @@ TEST(a_removed_service_keeps_its_containers_until_their_logs_are_stored)
 	pass(0);
 	CHECK_INT(fixture_container(&f, t.container).want, WANT_REMOVED);
 }
+
+static struct service_spec stored_spec(void)
+{
+	struct service s = { 0 };
+
+	REQUIRE(fixture_get(&f, service_key(&f.a, f.account, put.id), service_fields, &s));
+	return s.spec;
+}
+
+TEST(start_first_that_is_only_carried_over_ends_with_the_first_writable_volume)
+{
+	struct mount_point data = { STR("volume"), STR("data"), .destination = STR("/d") };
+
+	begin(RULE_BACKOFF, false);
+	put.spec.json.json = STR("{\"UpdateConfig\":{\"Order\":\"start-first\"}}");
+	put.template.container.mounts = (struct mount_points){ &data, 1 };
+	deploy("reads");
+	CHECK(stored_spec().update.start_first);
+	data.rw = true;
+	deploy("writes");
+	CHECK(!stored_spec().update.start_first);
+	CHECK_STR(stored_spec().json.json, "{\"UpdateConfig\":{\"Order\":\"stop-first\"}}");
+	deploy("chosen");
+	CHECK(stored_spec().update.start_first);
+}
