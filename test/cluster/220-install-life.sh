@@ -97,7 +97,10 @@ test_a_retired_server_is_named_again() {
 	world_create 1 2 3
 	RELEASE=$(release_bare)
 	triton_install --yes $N1 $N2 $N3
-	triton_install --yes --remove n3 $N1 $N2 $N3
+	deploy run --rm -v old:/v -e constraint:node==n3 busybox touch /v/file
+	deploy volume rm old
+	refused "has the removed volume deploy/old" triton_install --yes --remove n3 $N1 $N2 $N3
+	triton_install --yes --force --remove n3 $N1 $N2 $N3
 	has "$(triton_install --remove n3 $N1 $N2 $N3)" "warning: $N3: it was removed" "There is nothing to do."
 	refused "$N3: it was removed" triton_install --yes $N1 $N2 $N3
 	refused "$N3: it was removed" triton_install --yes --remove n2 $N1 $N2 $N3

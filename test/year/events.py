@@ -282,7 +282,10 @@ def remove(world, rng):
     drain_node(world, rng, node, move_data=True)
     checks.settle(world)
     world.avoid(node)
-    run(f"sleep 1; operator node remove {node}")
+    first = attempt(f"sleep 1; operator node remove {node}")
+    if first.returncode:
+        require("can still be undeleted" in first.stderr, TRUTH, f"{node} was not removed")
+        run(f"operator node remove {node} --force")
     world.nodes.remove(node)
     switch_off(node)
     run(f"discard_machine {node.number}")

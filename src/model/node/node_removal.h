@@ -42,6 +42,9 @@ DEFINE_LIST(lost_writes_fates, struct lost_writes_fate);
 /* What would be deleted, as a noun phrase. */
 struct str lost_writes_describe(struct arena *a, const struct lost_writes_fate *f);
 
+/* In the refusal for a removed volume of a node that is up. */
+#define REFUSAL_UNDELETE "which can still be undeleted"
+
 struct node_removed {
 	bool votes; /* still: the others need it for the change that takes it out */
 	struct volume_fates saved, deleted;

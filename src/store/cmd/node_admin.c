@@ -235,6 +235,8 @@ COMMAND(cmd_node_remove)
 	if ((all.n || volumes.n) && !str_is(n.state, "lost") && !q->force)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it with --move-data first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, volumes.n);
+	if (!q->force && !str_is(n.state, "lost") && removed_check_node(c, &n, e))
+		return -1;
 	if (!q->force && !strs_has(&q->given_up, STR(GIVEN_UP_OBJECTS)) && blobs_check_removal(c, &n, e))
 		return -1;
 	if (!q->force && node_check_last_copies(c, &n, e))

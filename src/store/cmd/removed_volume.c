@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "model/account/rbac.h"
 #include "model/image/build.h"
+#include "model/node/node_removal.h"
 #include "model/node/tidy.h"
 #include "model/volume/drbd_volume.h"
 #include "model/volume/node_volume.h"
@@ -239,6 +240,27 @@ static int list_on_node(struct command_env *c, struct str node, struct removed_v
 		if (txn_get(c->t, c->a, keys.v[i], removed_volume_fields, &it, e) < 0)
 			return -1;
 		ARENA_APPEND(c->a, out, it);
+	}
+	return 0;
+}
+
+/* The old copy of a move has nothing more than the new one, once that is checked. */
+int removed_check_node(struct command_env *c, const struct node *n, struct err *e)
+{
+	struct removed_volumes all;
+
+	if (list_on_node(c, n->id, &all, e))
+		return -1;
+	for (const struct removed_volume *it = all.v; it < all.v + all.n; it++) {
+		if ((str_is(it->reason, REASON_MOVED) && !it->unchecked) ||
+		    (it->container.n && !it->set_aside.ns) || removed_has_expired(c, it))
+			continue;
+		return err_set(e, EBUSY,
+		               "node %.*s has the removed volume %.*s/%.*s, " REFUSAL_UNDELETE
+		               "; repeat this once it has expired or is purged (see "
+		               "`triton volume list --removed`), or give it up with --force",
+		               STR_ARG(n->name), STR_ARG(it->volume.account),
+		               STR_ARG(it->volume.name));
 	}
 	return 0;
 }

@@ -33,6 +33,8 @@ struct str removed_claimant(struct command_env *c, const struct removed_volume *
 int removed_trim(struct command_env *c, struct str account, struct err *e);
 /* Gives up the old copies that this move has left. */
 int removed_forget_move(struct command_env *c, const struct migration *m, struct err *e);
+/* EBUSY while the node has one that its owner may still want back. */
+int removed_check_node(struct command_env *c, const struct node *n, struct err *e);
 /* 1: there are more. */
 int removed_forget_node(struct command_env *c, struct str node, struct err *e);
 

@@ -79,6 +79,8 @@ static int remove_as_announced(struct install *i, const struct leaver *l, struct
 		               "repeat the command for a new plan",
 		               STR_ARG(l->name), excess.p);
 	override = losses_override(announced, now, i->flags.force);
+	if (i->flags.force && str_contains(removal.refusal, REFUSAL_UNDELETE))
+		override = "--force";
 	if (override && !leaver_is_dead(l) && check_none_is_lost(i, l, e))
 		return -1;
 	return leaver_remove(i, l, override, e);
@@ -97,7 +99,12 @@ static void removed_volumes_announce(struct install *i, const struct leaver *l,
 		                 lost_writes_describe(i->a, &p->lost_writes.v[k]).p,
 		                 STR_ARG(l->name), leaver_is_dead(l) ? "bring it back and " : "");
 	}
-	if (others > 0)
+	if (others > 0 && !leaver_is_dead(l) && !i->flags.force)
+		install_announce(i,
+		                 "%.*s is drained, but stays until its %lld removed volume%s can "
+		                 "no longer be undeleted; repeat the command then, or add --force",
+		                 STR_ARG(l->name), (long long)others, others == 1 ? "" : "s");
+	else if (others > 0)
 		install_announce(i, "%lld removed volume%s on %.*s can no longer be undeleted",
 		                 (long long)others, others == 1 ? "" : "s", STR_ARG(l->name));
 	for (size_t k = 0; k < p->kept_writes.n; k++)

@@ -295,6 +295,22 @@ TEST(one_that_exceeds_the_disk_limit_takes_no_other_with_it)
 	fixture_close(&f);
 }
 
+TEST(a_node_that_is_up_stays_until_their_time_is_over)
+{
+	struct str home;
+
+	open_datacenter();
+	home = create("aa", false);
+	remove_volume("aa");
+	report("aa", MIB);
+	f.node = STR("another");
+	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = home }), f.e,
+	          "removed volume alice/aa");
+	f.now_ns += NS_PER_DAY;
+	CHECK_OK(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = home }), f.e);
+	fixture_close(&f);
+}
+
 TEST(they_go_with_their_node)
 {
 	struct str home;
