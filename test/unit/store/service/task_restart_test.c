@@ -2,6 +2,7 @@
 #include "sched/compose.h"
 
 #include "base/version.h"
+#include "model/account/suspension.h"
 #include "model/service/service_endpoint.h"
 #include "unit/store/fixture.h"
 
@@ -254,4 +255,79 @@ TEST(compose_rules_leave_a_new_version_its_time_while_it_listens_nowhere_and_is_
 		EXITS(2 + i, 1);
 		put.version++; /* it has gone back */
 	}
+}
+
+static void suspended_set(bool on)
+{
+	f.operator_ = true;
+	REQUIRE_OK(on ? RUN(&f, CMD_ACCOUNT_SUSPEND, account_suspend, { .login = f.account })
+	              : RUN(&f, CMD_ACCOUNT_RESUME, account_resume, { .login = f.account }),
+	           f.e);
+	f.operator_ = false;
+	pass(1);
+}
+
+TEST(compose_rules_keep_the_container_through_a_suspension)
+{
+	struct str id;
+
+	begin(RULE_BACKOFF, false);
+	id = task_with(1).container;
+	for (int resumes_early = 0; resumes_early < 2; resumes_early++) {
+		suspended_set(true);
+		if (resumes_early)
+			suspended_set(false);
+		EXITS(1, 0);
+		pass(60);
+		if (!resumes_early) {
+			CHECK_INT(fixture_container(&f, id).want, WANT_STOPPED);
+			suspended_set(false);
+		}
+		REQUIRE(fixture_container(&f, id).want == WANT_RUNNING);
+		STARTS(1);
+		pass(10);
+		CHECK(task_with(1).serving && !task_with(1).dormant);
+		CHECK_INT(fixture_count(&f, KEY_TASK "/"), 1);
+	}
+}
+
+TEST(a_removed_service_keeps_its_containers_until_their_logs_are_stored)
+{
+	struct task t;
+
+	begin(RULE_BACKOFF, false);
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_REMOVE, by_id, { put.id }), f.e);
+	pass(30);
+	EXITS(1, 0);
+	t = task_with(1);
+	CHECK_INT(fixture_container(&f, t.container).want, WANT_STOPPED);
+	REQUIRE_OK(RUN(&f, CMD_TASK_LOG_KEEP, task_log_keep, { .service = put.id, .task = t.id }),
+	           f.e);
+	pass(0);
+	CHECK_INT(fixture_container(&f, t.container).want, WANT_REMOVED);
+}
+
+static struct service_spec stored_spec(void)
+{
+	struct service s = { 0 };
+
+	REQUIRE(fixture_get(&f, service_key(&f.a, f.account, put.id), service_fields, &s));
+	return s.spec;
+}
+
+TEST(start_first_that_is_only_carried_over_ends_with_the_first_writable_volume)
+{
+	struct mount_point data = { STR("volume"), STR("data"), .destination = STR("/d") };
+
+	begin(RULE_BACKOFF, false);
+	put.spec.json.json = STR("{\"UpdateConfig\":{\"Order\":\"start-first\"}}");
+	put.template.container.mounts = (struct mount_points){ &data, 1 };
+	deploy("reads");
+	CHECK(stored_spec().update.start_first);
+	data.rw = true;
+	deploy("writes");
+	CHECK(!stored_spec().update.start_first);
+	CHECK_STR(stored_spec().json.json, "{\"UpdateConfig\":{\"Order\":\"stop-first\"}}");
+	deploy("chosen");
+	CHECK(stored_spec().update.start_first);
 }
