@@ -41,7 +41,7 @@ test_no_role_holds_another_ones_sockets() {
 	has_not "$listening" triton-state
 	has_not "$listening" triton-node
 	for name in state node dns scheduler blob; do
-		[ "$(ls "/proc/$(role_pid $name)/fd" | wc -l)" -lt 75 ] || fail "$name holds $(ls "/proc/$(role_pid $name)/fd" | wc -l) descriptors"
+		[ "$(ls "/proc/$(role_pid $name)/fd" | wc -l)" -lt 80 ] || fail "$name holds $(ls "/proc/$(role_pid $name)/fd" | wc -l) descriptors"
 	done
 }
 

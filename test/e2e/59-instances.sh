@@ -5,15 +5,15 @@ cloud() { # A CALL OF A METHOD IN cloudapi.py
 	PYTHONPATH=test/e2e/lib python3 -Bc "import cloudapi, sys; cloudapi.CloudApi(*sys.argv[1:]).$1" \
 		"$CLOUD_ADDR" "$DOCKER_CERT_PATH" "$TMP/key" "/me/keys/$KEY_NAME"
 }
-instances_begin() {
+instances_begin() { # [RANGE]
 	trap 'docker logs --tail 70 box; docker rm -f box
 		"$TRITON" network remove lan --run-dir "$RUN"; rm -rf "$TMP"' EXIT
 	KEY_NAME=laptop$BASHPID
 	ssh-keygen -q -t ecdsa -m PEM -N '' -C "$KEY_NAME" -f "$TMP/key"
 	"$TRITON" key add me "$TMP/key.pub" --run-dir "$RUN"
-	"$TRITON" network add lan --subnet 192.0.2.0/24 --range 192.0.2.100-192.0.2.109 --run-dir "$RUN"
+	"$TRITON" network add lan --subnet 192.0.2.0/24 --range "${1:-192.0.2.100-192.0.2.109}" --run-dir "$RUN"
 }
-serves() { [ "$(outside curl -s -m 1 192.0.2.100:8000/boots)" = "$1" ]; }
+serves() { [ "$(outside curl -s -m 1 192.0.2.110:8000/boots)" = "$1" ]; }
 
 test_a_pool_is_a_public_network() {
 	instances_begin
@@ -28,7 +28,7 @@ test_a_pool_is_a_public_network() {
 
 # limit test_it_boots_again_with_its_node 150
 test_it_boots_again_with_its_node() {
-	instances_begin
+	instances_begin 192.0.2.110 # another account has just had an address of the usual range
 	cloud 'provision({"name": "box", "image": "busybox",
 		"metadata.user-script": "printf x >>/home/boots; httpd -h /home -p 8000"}, 0.1)'
 	wait_for 30 serves x
