@@ -553,7 +553,7 @@ static bool has_disk_limit(struct command_env *c)
 {
 	struct account owner = { 0 };
 
-	return account_get(c, c->account, &owner, NULL) == 1 && owner.limits.disk;
+	return account_get(c, c->account, &owner, &(struct err){ 0 }) == 1 && owner.limits.disk;
 }
 
 /* A container keeps the layers of its image on the disk, and only the image's record makes them count. So that record stays. */
