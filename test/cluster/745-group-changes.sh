@@ -51,6 +51,18 @@ newcomers_get_their_group() {
 	is "$(t node list --json | jq -r '.[] | select(.node.name == "n5") | "\(.role) \(.node.group)"')" "worker spare"
 }
 
+the_barrier_waits_for_the_end_of_a_change() {
+	regroup node n5 default
+	bob volume create -o snapshot=off held
+	bob run --rm -e constraint:node==n5 -v held:/d bb:1 sh -c ': >/d/file'
+	bob volume rm held
+	regroup node n5 spare
+	is "$(group_of node n5)" "default->spare"
+	t volume purge held --account bob
+	t status --wait
+	is "$(group_of node n5)" spare
+}
+
 a_change_goes_on_while_a_node_is_lost() {
 	t volume move data n3 --account ann # its old copy on n2 is the only one
 	power_off 3
@@ -85,6 +97,7 @@ test_work_follows_its_account_and_stays_in_its_group() {
 	the_data_center_finishes_the_change
 	tenants_on_a_manager_are_a_problem
 	newcomers_get_their_group
+	the_barrier_waits_for_the_end_of_a_change
 	a_change_goes_on_while_a_node_is_lost
 	a_dead_workers_tasks_stay_in_the_group
 }

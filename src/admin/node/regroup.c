@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "base/log.h"
+#include "base/version.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -50,14 +51,6 @@ static void leftover_clear(struct req *r, const struct stray *it)
 	r->principal = caller;
 }
 
-static bool is_held_up(const struct group_survey *s, const struct node *n, const struct account *a)
-{
-	for (const struct stray *it = s->strays.v; it < s->strays.v + s->strays.n; it++)
-		if (stray_holds_up(it, n, a))
-			return true;
-	return false;
-}
-
 static int settle(struct req *r, int cmd, struct str id, struct str group, struct err *e)
 {
 	const struct group_change q = { id, group_name(group), .settles = true };
@@ -69,11 +62,11 @@ static int settle(struct req *r, int cmd, struct str id, struct str group, struc
 static int changes_settle(struct req *r, struct group_survey *s, struct err *e)
 {
 	for (struct node *n = s->nodes.v; n < s->nodes.v + s->nodes.n; n++)
-		if (n->former_group.n && !is_held_up(s, n, NULL) &&
+		if (n->former_group.n && !group_change_is_held_up(s, n, NULL) &&
 		    settle(r, CMD_NODE_GROUP, n->id, n->group, e))
 			return -1;
 	for (struct account *a = s->accounts.v; a < s->accounts.v + s->accounts.n; a++)
-		if (a->former_group.n && !is_held_up(s, NULL, a) &&
+		if (a->former_group.n && !group_change_is_held_up(s, NULL, a) &&
 		    settle(r, CMD_ACCOUNT_GROUP, a->login, a->group, e))
 			return -1;
 	return 0;
@@ -220,7 +213,7 @@ static int change_answer(struct req *r, struct str id, struct str name, bool of_
 	bool acts = !req_query_bool(r, "dry-run");
 	struct round x = { 0 };
 
-	if (plan_make(r, &q, of_node, &out, e))
+	if (records_need(r, RECORDS_0_9, "a group", e) || plan_make(r, &q, of_node, &out, e))
 		return -1;
 	if (!acts)
 		return reply(r, 200, regrouping_fields, &out, e);

@@ -4,6 +4,8 @@
 #include "api/barrier/barrier.h"
 
 #include "api/handler.h"
+#include "api/node/group_copies.h"
+#include "api/node/group_strays.h"
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "model/project/operation.h"
@@ -260,11 +262,44 @@ static int find_repairs(struct barrier_round *round, struct view_txn *t, struct 
 	return 0;
 }
 
+static bool is_any_group_changing(const struct barrier_round *round, struct view_txn *t)
+{
+	for (const struct node *n = round->nodes.v; n < round->nodes.v + round->nodes.n; n++)
+		if (n->former_group.n)
+			return true;
+	return view_count(t, STR(KEY_CHANGING_GROUP "/"));
+}
+
+/* Only its end. Until then it has moves, or waits for what cannot move. */
+static int find_group_changes(struct barrier_round *round, struct view_txn *t, struct err *e)
+{
+	const char *text = "its change of groups is about to end";
+	struct group_survey s;
+	int64_t copies_due;
+
+	if (!is_any_group_changing(round, t))
+		return 0;
+	if (group_survey_begin(t, &round->a, &s, e) || group_survey_finish(t, &round->a, &s, e) ||
+	    (copies_due = group_copies_due(t, &round->a, e)) < 0)
+		return -1;
+	if (copies_due)
+		return 0;
+	for (const struct node *n = s.nodes.v; n < s.nodes.v + s.nodes.n; n++)
+		if (n->former_group.n && !round->account.n && !group_change_is_held_up(&s, n, NULL))
+			barrier_note(round, STR_NONE, "node", n->name, text);
+	for (const struct account *a = s.accounts.v; a < s.accounts.v + s.accounts.n; a++)
+		if (a->former_group.n && (!round->account.n || str_eq(round->account, a->login)) &&
+		    !group_change_is_held_up(&s, NULL, a))
+			barrier_note(round, a->login, "account", a->login, text);
+	return 0;
+}
+
 int barrier_read_records(struct barrier_round *round, struct view_txn *t, struct err *e)
 {
-	static work_finder *const finders[] = { find_operations, find_moves,     find_restores,
-		                                find_snapshots,  find_standbys,  find_repairs,
-		                                find_services,   find_containers };
+	static work_finder *const finders[] = {
+		find_operations, find_moves,    find_restores,   find_snapshots,    find_standbys,
+		find_repairs,    find_services, find_containers, find_group_changes
+	};
 
 	for (size_t i = 0; i < sizeof finders / sizeof *finders; i++)
 		if (finders[i](round, t, e))

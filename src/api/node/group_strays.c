@@ -121,3 +121,12 @@ bool group_survey_has_taker(const struct group_survey *s, const struct account *
 			return true;
 	return false;
 }
+
+bool group_change_is_held_up(const struct group_survey *s, const struct node *n,
+                             const struct account *a)
+{
+	for (const struct stray *it = s->strays.v; it < s->strays.v + s->strays.n; it++)
+		if (stray_holds_up(it, n, a))
+			return true;
+	return false;
+}

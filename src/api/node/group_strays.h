@@ -47,4 +47,7 @@ static inline bool stray_holds_up(const struct stray *it, const struct node *n,
 	return n ? it->node == n && !it->stays : it->owner == owner;
 }
 
+bool group_change_is_held_up(const struct group_survey *s, const struct node *n,
+                             const struct account *a); /* by any */
+
 #endif
