@@ -274,19 +274,24 @@ int find_encryption_problems(struct problem_search *s, struct err *e)
 	return 0;
 }
 
-/* A second manager does not vote, so nothing is gained below three nodes. */
+/* A second manager does not vote, so nothing is gained below three nodes. A worker of another
+ * group is not proposed, since its tenants would then run beside the keys. */
 int find_missing_voters(struct problem_search *s, struct err *e)
 {
 	const struct node_statuses *all = &s->dc->nodes;
-	struct str remedy = STR("");
+	struct str remedy = STR(""), group = STR("");
 	size_t managers = 0;
 
 	(void)e;
-	for (const struct node_status *n = all->v; n < all->v + all->n; n++)
-		managers += n->server && !str_is(n->role, "worker");
+	for (const struct node_status *n = all->v; n < all->v + all->n; n++) {
+		if (n->server && !str_is(n->role, "worker")) {
+			managers++;
+			group = n->group;
+		}
+	}
 	for (const struct node_status *n = all->v; n < all->v + all->n; n++) {
 		if (managers >= MANAGERS_ADVISED || !str_is(n->role, "worker") ||
-		    !str_is(n->state, "up"))
+		    !str_is(n->state, "up") || !str_eq(n->group, group))
 			continue;
 		remedy = arena_printf(s->a, "%s%s`triton node promote %.*s`", remedy.p,
 		                      remedy.n ? " and " : "", STR_ARG(n->name));

@@ -191,6 +191,8 @@ TEST(one_voter_among_three_nodes_is_a_problem)
 {
 	open_datacenter("mww", "10.0.0");
 	CHECK_LISTED("run `triton node promote node2` and `triton node promote node3`");
+	dc.nodes.v[2].group = STR("tenants"); /* a manager has the keys of all groups */
+	CHECK_STR(listed(), "");
 	dc.nodes.n = 2;
 	CHECK_STR(listed(), "");
 }
