@@ -111,11 +111,6 @@ const char *spec_writes(const struct json *spec)
 	return NULL;
 }
 
-const char *spec_port_name(const struct json *port)
-{
-	return json_text(port, json_has(port, "PublishedPort") ? "PublishedPort" : "TargetPort");
-}
-
 bool spec_publishes(const struct json *spec, const struct json *port)
 {
 	JSON_EACH (own, json_at(spec, "EndpointSpec/Ports"))

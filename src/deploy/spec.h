@@ -59,7 +59,6 @@ struct route_requests spec_routes(struct arena *a, const struct json *spec);
 /* The volume or path that keeps two of its tasks from running at once, or NULL. */
 const char *spec_writes(const struct json *spec);
 bool mount_holds_data(const struct json *mount);
-const char *spec_port_name(const struct json *port); /* as --publish names it */
 bool spec_publishes(const struct json *spec, const struct json *port);
 struct json *spec_versions(struct arena *a, const struct json *spec); /* SPEC_FILES, parsed */
 /* The id of the image that has a version, or NULL for one in the account's tree. */

@@ -472,10 +472,15 @@ test_a_deploy_opens_only_the_ports_that_are_meant() {
 	is "$(opened --dry-run -f compose.yaml -f compose.override.yaml)" "port 18071/tcp (web:80), port 18073/tcp (web:81)"
 	docker service update -d --publish-add 18072:5432 closed_db
 	is "$(named)" 1
+	"$TRITON" project snapshot closed open
 	is "$(opened --publish 18072 --unpublish 18071)" "port 18072/tcp (db:5432)"
 	is "$(named)" 0
 	is "$(opened)" "port 18072/tcp (db:5432)"
 	has "$(deploy --rollback)" "port 18071 stays closed*--publish 18071"
+	is "$(docker service inspect -f '{{len .Endpoint.Ports}}' closed_web)" 0
+	has_not "$(opened --dry-run)" 18071
+	deploy
+	has "$("$TRITON" project restore closed open --yes)" "port 18071 stays closed"
 	is "$(docker service inspect -f '{{len .Endpoint.Ports}}' closed_web)" 0
 	has_not "$(opened --dry-run)" 18071
 	has "$(opened --publish 18071)" "port 18071/tcp"

@@ -7,7 +7,6 @@
 #include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/project/operations.h"
-#include "api/project/port_choices.h"
 #include "api/project/projects.h"
 #include "api/project/tree.h"
 #include "api/service/services.h"
@@ -18,6 +17,7 @@
 #include "model/volume/binds.h"
 #include "model/volume/volume_restore.h"
 #include "store/backup/restored.h"
+#include "store/project/port_choices.h"
 #include "store/project/tree_paths.h"
 
 #include <errno.h>

@@ -2,8 +2,8 @@
 #include "api/problem/list.h"
 
 #include "api/object/blobs.h"
-#include "api/project/port_choices.h"
 #include "model/project/private_ports.h"
+#include "store/project/port_choices.h"
 
 static bool was_asked_for(struct object_tree state, const struct service *s, struct str port)
 {

@@ -4,13 +4,13 @@
 #include "api/container/create_steps.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
-#include "api/project/port_choices.h"
 #include "api/service/services.h"
 #include "base/find.h"
 #include "codec/json_tree.h"
 #include "deploy/spec.h"
 #include "model/volume/binds.h"
 #include "store/gate/project.h"
+#include "store/project/port_choices.h"
 
 #include <errno.h>
 

@@ -42,3 +42,8 @@ const char *private_port_kind(int64_t target)
 				return all[i].kind;
 	return NULL;
 }
+
+const char *port_choice_name(const struct json *port)
+{
+	return json_text(port, json_has(port, "PublishedPort") ? "PublishedPort" : "TargetPort");
+}

@@ -3,9 +3,12 @@
 #ifndef MODEL_PRIVATE_PORTS_H
 #define MODEL_PRIVATE_PORTS_H
 
-#include <stdint.h>
+#include "codec/json_tree.h"
 
 /* What usually listens on that port of a container, such as "a database"; or NULL. */
 const char *private_port_kind(int64_t target);
+/* What --publish calls an item of EndpointSpec.Ports: its published number, or without one the
+ * container's. */
+const char *port_choice_name(const struct json *port);
 
 #endif

@@ -1,6 +1,7 @@
 /* The record of a project, and the beginning and the end of a deploy. Its operation changes
  * the services in between, with ordinary requests, or with CMD_RELEASE_APPLY if it goes back. */
 #include "store/project/project.h"
+#include "store/project/port_choices.h"
 
 #include "base/clock.h"
 #include "base/find.h"
@@ -245,15 +246,17 @@ static int success_record(struct command_env *c, struct project_record *p,
                           const struct stack_members *members, const struct deploy_begin *deploy,
                           bool changed, struct err *e)
 {
+	const int64_t before = p->current;
+
+	if (deploy->release) {
+		project_return_to(command_state(c), p, deploy->release);
+		return p->current == before ? 0 : project_configs_remove(c, p->name, e);
+	}
 	p->last_inputs = deploy->inputs;
-	if (deploy->release ? deploy->release == p->current : !changed && p->current)
+	if (!changed && p->current)
 		return 0;
 	p->previous = p->current;
-	if (deploy->release)
-		p->current = deploy->release;
-	else if (release_add(c, p, members, deploy, e))
-		return -1;
-	return project_configs_remove(c, p->name, e);
+	return release_add(c, p, members, deploy, e) ?: project_configs_remove(c, p->name, e);
 }
 
 COMMAND(cmd_deploy_end)

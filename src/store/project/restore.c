@@ -7,6 +7,7 @@
  *
  * The restores give up if the lock is lost before the switch. So wherever it is interrupted, the
  * current release is the one that belongs to the data. */
+#include "store/project/port_choices.h"
 #include "store/project/project.h"
 
 #include "store/project/mixed.h"
@@ -123,9 +124,7 @@ COMMAND(cmd_project_switch)
 	for (size_t i = 0; i < q->volumes.n; i++)
 		if (volume_switch(c, q->volumes.v[i], q->holder, e))
 			return -1;
-	if (p.current != change.release)
-		p.previous = p.current;
-	p.current = change.release;
+	project_return_to(command_state(c), &p, change.release);
 	return switch_note(c, &op, request.deploy, q->undo, e)
 	               ?: reruns_follow_switch(c, &p, data_release, q, e)
 	               ?: project_configs_remove(c, p.name, e) ?: project_save(c, &p, e);

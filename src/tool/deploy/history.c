@@ -144,6 +144,6 @@ const struct json *history_release_before(struct deploy *d, struct err *e)
 		return NULL;
 	lost_images_refuse(d, &release);
 	d->folder_id = (uint32_t)json_int(release.inputs, "folder");
-	d->inputs = ports_keep_closed(d->dc.history.inputs, release.inputs, &d->findings);
+	ports_note_closed(d->dc.history.inputs, release.inputs, &d->findings);
 	return release.specs;
 }

@@ -51,7 +51,7 @@ void ports_recall(struct arena *a, const struct stack *s, const struct json *las
 	json_set(a, inputs, KEPT, json_make(a, "[]"));
 	JSON_EACH (spec, stack_last_specs(a, s))
 		JSON_EACH (port, json_at(spec, "EndpointSpec/Ports"))
-			keep(a, last, inputs, spec_port_name(port));
+			keep(a, last, inputs, port_choice_name(port));
 	JSON_EACH (container, s->containers)
 		JSON_EACH (port, json_at(container, "Ports"))
 			if (json_has(port, "PublicPort"))
@@ -83,20 +83,12 @@ static void choice_set(struct arena *a, struct json *inputs, const char *name, b
 			list_add(a, inputs, other, it->text);
 }
 
-struct json *ports_keep_closed(const struct json *last, const struct json *of_release,
-                               struct findings *f)
+void ports_note_closed(const struct json *last, const struct json *of_release, struct findings *f)
 {
-	struct json *inputs = NULL;
-
-	JSON_EACH (name, json_at(last, UNPUBLISH)) {
-		if (lists(of_release, UNPUBLISH, name->text))
-			continue;
-		inputs = inputs ?: of_release ? json_copy(f->a, of_release) : json_make(f->a, "{}");
-		choice_set(f->a, inputs, name->text, false);
-		note(f, "port %s stays closed; `triton deploy --publish %s` opens it", name->text,
-		     name->text);
-	}
-	return inputs;
+	JSON_EACH (name, json_at(last, UNPUBLISH))
+		if (!lists(of_release, UNPUBLISH, name->text))
+			note(f, "port %s stays closed; `triton deploy --publish %s` opens it",
+			     name->text, name->text);
 }
 
 static void flag_apply(const struct project *p, struct str flag, bool opens, struct findings *f)

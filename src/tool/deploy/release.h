@@ -84,10 +84,8 @@ bool port_is_for_one_address(const struct json *port);
  * choice. */
 void ports_recall(struct arena *a, const struct stack *s, const struct json *last,
                   struct json *inputs);
-/* A return to a release takes its inputs, but --unpublish outlasts it (api/project/port_choices.h).
- * Returns them with the closed ports of the `last` ones, or NULL if they have those already. */
-struct json *ports_keep_closed(const struct json *last, const struct json *of_release,
-                               struct findings *f);
+/* --unpublish outlasts a return to a release (store/project/port_choices.h). */
+void ports_note_closed(const struct json *last, const struct json *of_release, struct findings *f);
 void ports_choose(const struct project *p, struct findings *f); /* adds the flags to p->inputs */
 /* A clause, or NULL if the port is to be open. `hosts` are those of --host. */
 const char *port_why_private(struct arena *a, const struct project *p, const struct json *hosts,

@@ -1,7 +1,6 @@
-/* What --publish and --unpublish have said about a project's ports. A port is named by its
- * published number, or without one by the container's. */
-#ifndef API_PROJECT_PORT_CHOICES_H
-#define API_PROJECT_PORT_CHOICES_H
+/* What --publish and --unpublish have said about a project's ports. */
+#ifndef STORE_PROJECT_PORT_CHOICES_H
+#define STORE_PROJECT_PORT_CHOICES_H
 
 #include "codec/json_tree.h"
 #include "store/project/read.h"
@@ -17,5 +16,9 @@ struct port_choices port_choices_read(struct object_tree state, struct str accou
 /* Takes the ports that --unpublish has closed out of a release's spec, so that going back to that
  * release does not open them. */
 void port_choices_apply(struct arena *a, const struct port_choices *choices, struct json *spec);
+
+/* Makes a kept release the current one. Its inputs return with it, except that closed ports stay
+ * closed. */
+void project_return_to(struct object_tree state, struct project_record *p, int64_t release);
 
 #endif

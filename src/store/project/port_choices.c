@@ -1,0 +1,81 @@
+#include "store/project/port_choices.h"
+
+#include "codec/json.h"
+#include "model/project/private_ports.h"
+
+static const struct field port_choices_fields[] = {
+	FIELD(0, port_choices, publish, "publish", 0),
+	FIELD(0, port_choices, unpublish, "unpublish", 0),
+	FIELD_END,
+};
+
+static struct raw inputs_of(struct object_tree state, const struct project_record *p)
+{
+	struct release_record release;
+	struct err unknown;
+
+	if (p->last_inputs.json.n)
+		return p->last_inputs;
+	return release_get(state, p->account, p->name, p->current, &release, &unknown)
+	               ? (struct raw){ 0 }
+	               : release.inputs;
+}
+
+static struct port_choices choices_of(struct object_tree state, const struct project_record *p)
+{
+	struct port_choices out = { 0 };
+	struct err unknown;
+
+	return json_decode(state.a, inputs_of(state, p).json, port_choices_fields, &out, &unknown)
+	               ? (struct port_choices){ 0 }
+	               : out;
+}
+
+struct port_choices port_choices_read(struct object_tree state, struct str account,
+                                      struct str project)
+{
+	struct project_record p;
+	struct err unknown;
+
+	return project_get(state, account, project, &p, &unknown) > 0 ? choices_of(state, &p)
+	                                                              : (struct port_choices){ 0 };
+}
+
+void project_return_to(struct object_tree state, struct project_record *p, int64_t release)
+{
+	struct strs closed = choices_of(state, p).unpublish, opened = { 0 };
+	struct arena *a = state.a;
+	struct port_choices former;
+	struct json *inputs;
+
+	if (p->current != release)
+		p->previous = p->current;
+	p->current = release;
+	p->last_inputs = (struct raw){ 0 };
+	if (!closed.n)
+		return;
+	former = choices_of(state, p);
+	inputs = json_parse(a, inputs_of(state, p).json, NULL) ?: json_make(a, "{}");
+	for (size_t i = 0; i < closed.n; i++)
+		if (!strs_has(&former.unpublish, closed.v[i]))
+			json_append(a, inputs, "unpublish",
+			            json_string(a, arena_cstr(a, closed.v[i])));
+	for (size_t i = 0; i < former.publish.n; i++)
+		if (!strs_has(&closed, former.publish.v[i]))
+			strs_add(a, &opened, former.publish.v[i]);
+	json_set(a, inputs, "publish", json_parse(a, json_strings(a, opened), NULL));
+	p->last_inputs.json = json_print(a, inputs);
+}
+
+void port_choices_apply(struct arena *a, const struct port_choices *choices, struct json *spec)
+{
+	struct json *endpoint = json_at(spec, "EndpointSpec");
+	const struct json *ports = json_at(endpoint, "Ports");
+
+	if (!json_first(ports) || !choices->unpublish.n)
+		return;
+	json_set(a, endpoint, "Ports", NULL);
+	JSON_EACH (port, ports)
+		if (!strs_has(&choices->unpublish, str_of(port_choice_name(port))))
+			json_append(a, endpoint, "Ports", port);
+}
