@@ -26,7 +26,7 @@ both_engines_work() {
 
 	theirs=$(server 1 docker inspect -f '{{.NetworkSettings.Networks.own.IPAddress}}' private)
 	until_is 10 private on 1 curl -sSf -m 3 "http://$theirs:8000"
-	refused 'timed out' deploy exec ours nc -w 1 "$theirs" 8000
+	refused 'Connection refused' deploy exec ours nc -w 1 "$theirs" 8000
 }
 
 test_beside_docker_and_a_web_server() {
