@@ -67,6 +67,19 @@ while True: print(ear.recv(99).decode(), end="")' >"$C/heard" &
 	ann rm -f ear
 }
 
+closed_at() { on "$1" nft list ruleset | grep -oE '198\.51\.100\.[0-9]+|10\.99\.0\.[0-9]+' | sort -u | xargs; } # NODE
+
+a_worker_closes_no_public_address_to_other_groups() {
+	t datacenter set block-outgoing servers
+	on 3 ip addr add 198.51.100.7/24 dev e0
+	on 3 ip addr add 10.99.0.7/32 dev e0
+	until_ok 20 eval '[[ $(closed_at 2) = *10.99.0.7*198.51.100.0*198.51.100.7* ]]'
+	until_is 10 10.99.0.7 closed_at 4
+	on 3 ip addr del 198.51.100.7/24 dev e0
+	on 3 ip addr del 10.99.0.7/32 dev e0
+	t datacenter set block-outgoing none
+}
+
 test_a_worker_has_only_the_records_of_its_group() {
 	workers_create
 	t storage set grace 1s
@@ -87,6 +100,7 @@ test_a_worker_has_only_the_records_of_its_group() {
 	marks_make 1
 	only_its_group_sends_into_a_network
 	bob_works
+	a_worker_closes_no_public_address_to_other_groups
 	[ "$(traces_on 2 $MARK)" ]
 	is "$(traces_on 4 $MARK)" ""
 	AT=4 t status

@@ -1,5 +1,6 @@
 #include "node/network/group_networks.h"
 
+#include "image/address.h"
 #include "model/keys.h"
 #include "store/view_records.h"
 
@@ -43,4 +44,22 @@ int group_networks_read(struct view_txn *t, struct arena *a, const struct nodes 
 					(struct overlay_group_vni){ i + 1, (uint32_t)net.vni });
 	}
 	return all.failed ? -1 : 0;
+}
+
+bool node_is_believed(const struct node *self, const struct node *n)
+{
+	return !n->worker || str_eq(node_present_group(n), node_present_group(self));
+}
+
+struct strs node_believed_ips(struct arena *a, const struct node *self, const struct node *n)
+{
+	struct strs ips = { 0 };
+	struct ip ip;
+
+	if (node_is_believed(self, n))
+		return n->other_ips;
+	for (size_t i = 0; i < n->other_ips.n; i++)
+		if (ip_parse(n->other_ips.v[i], &ip) && address_class_of_ip(ip) != ADDRESS_PUBLIC)
+			strs_add(a, &ips, n->other_ips.v[i]);
+	return ips;
 }

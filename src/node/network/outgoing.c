@@ -6,6 +6,7 @@
 #include "model/network/pool.h"
 #include "model/node/node_address.h"
 #include "node/network/door.h"
+#include "node/network/group_networks.h"
 #include "overlay/outgoing.h"
 #include "store/account/tenancy.h"
 #include "store/view_records.h"
@@ -28,18 +29,24 @@ static void open_add(struct arena *a, struct overlay_outgoing *want, struct str 
 }
 
 /* At a node's address, the other rules admit only its object store and its door. */
-static int nodes_add(struct view_txn *t, struct arena *a, struct overlay_outgoing *want,
-                     struct err *e)
+static int nodes_add(struct view_txn *t, struct arena *a, struct str own_id,
+                     struct overlay_outgoing *want, struct err *e)
 {
 	auto_records all = view_records(t, STR(KEY_NODE "/"), node_fields, e);
 	struct cidr lan;
-	struct node n;
+	struct node own = { 0 }, n;
 
+	if (view_get(t, a, key_make(a, KEY_NODE, own_id), node_fields, &own, e) < 0)
+		return -1;
 	while (RECORDS_NEXT(&all, &n)) {
+		struct strs ips = node_believed_ips(a, &own, &n);
+
 		open_add(a, want, node_ip(&n));
-		for (size_t i = 0; i < n.other_ips.n; i++)
-			open_add(a, want, n.other_ips.v[i]);
-		for (size_t i = 0; i < n.subnets.n && want->block.servers; i++)
+		for (size_t i = 0; i < ips.n; i++)
+			open_add(a, want, ips.v[i]);
+		if (!want->block.servers || !node_is_believed(&own, &n))
+			continue;
+		for (size_t i = 0; i < n.subnets.n; i++)
 			if (cidr_parse(n.subnets.v[i], &lan) && outgoing_is_lan(lan))
 				outgoing_close(a, &want->block, lan);
 	}
@@ -86,8 +93,8 @@ static int unfiltered_add(struct view_txn *t, struct arena *a, struct strs *ids,
 	return all.failed ? -1 : 0;
 }
 
-static int want_read(struct view_txn *t, struct arena *a, struct overlay_outgoing *want,
-                     struct err *e)
+static int want_read(const struct node_role *n, struct view_txn *t, struct arena *a,
+                     struct overlay_outgoing *want, struct err *e)
 {
 	struct tenancy tenancy;
 
@@ -97,7 +104,7 @@ static int want_read(struct view_txn *t, struct arena *a, struct overlay_outgoin
 		return 0;
 	door_floating_address(t, &want->door);
 	if (outgoing_parse(a, tenancy_block(&tenancy), &want->block, e) ||
-	    nodes_add(t, a, want, e) || pools_add(t, a, want, e))
+	    nodes_add(t, a, n->id, want, e) || pools_add(t, a, want, e))
 		return -1;
 	for (size_t f = 0; f < 2; f++)
 		range_set_merge(&want->block.addresses[f]);
@@ -132,7 +139,7 @@ static int apply(struct node_role *n, struct view_txn *t, bool repair, struct er
 	int64_t began_ns = clock_mono_ns();
 
 	self.revision = 0;
-	if (want_read(t, &a, &want, e))
+	if (want_read(n, t, &a, &want, e))
 		return -1;
 	requests_filter(&a, want);
 	self.rest_until_ns = began_ns + REST_FACTOR * (clock_mono_ns() - began_ns);
@@ -189,7 +196,7 @@ static void requests_filter_load(const struct node_role *n)
 	struct overlay_outgoing want = { 0 };
 	struct err e;
 
-	if (view_begin(n->view, &t, &e) || want_read(&t, &a, &want, &e)) {
+	if (view_begin(n->view, &t, &e) || want_read(n, &t, &a, &want, &e)) {
 		log_failed("requests for tenants are refused until block-outgoing can be read", &e);
 		want = (struct overlay_outgoing){ 0 };
 		for (size_t udp = 0; udp < 2; udp++)

@@ -525,20 +525,23 @@ static void addresses_compare(struct node_role *n, struct arena *a, const struct
 static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a, struct nodes *nodes)
 {
 	struct node_ips all = { .own = n->id, .doors = door_is_on_managers(t) };
+	struct node self = { 0 };
 	struct ip floating;
 	struct err e;
 
-	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e) || group_networks_read(t, a, nodes, &all.groups, &e))
+	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e) || group_networks_read(t, a, nodes, &all.groups, &e) ||
+	    view_get(t, a, key_make(a, KEY_NODE, n->id), node_fields, &self, &e) < 0)
 		return false;
 	addresses_compare(n, a, nodes);
 	for (size_t i = 0; i < nodes->n; i++) {
 		const struct node *other = &nodes->v[i];
+		struct strs ips = node_believed_ips(a, &self, other);
 		struct str host, port;
 
 		if (host_port_cut(other->address, &host, &port))
 			node_ips_add(a, &all, other, host, true);
-		for (size_t k = 0; k < other->other_ips.n; k++)
-			node_ips_add(a, &all, other, other->other_ips.v[k], false);
+		for (size_t k = 0; k < ips.n; k++)
+			node_ips_add(a, &all, other, ips.v[k], false);
 	}
 	if (door_floating_address(t, &floating))
 		ARENA_APPEND(a, &all, (struct overlay_node_ip){ .ip = floating, .door = true, .own = true });
