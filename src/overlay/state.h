@@ -80,7 +80,7 @@ struct overlay {
 	int         mtu;
 	int         vxlan_room;                       /* what its link leaves for a packet in VXLAN, if that is less than `mtu`; else 0 */
 	int         mtu_limit;                        /* of containers (mtu.h); 0: `mtu` */
-	struct { uint64_t guard_seen, rules_seen; } tunnel; /* tunnel.c: digests, 0 if not known */
+	struct { uint64_t guard_seen, rules_seen; int link_seen; } tunnel; /* tunnel.c: digests and an index, 0 if not known */
 	bool        v6;                               /* a network here has, or had, IPv6: there is a table for it */
 	int         dir;                              /* <run dir>/netns */
 	int         netns;                            /* the node's */

@@ -1,9 +1,11 @@
 #include "overlay/tunnel.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/map_values.h"
 #include "model/volume/drbd_ports.h"
 #include "os/net/netns.h"
+#include "os/net/tc.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -171,6 +173,7 @@ static int link_ensure(struct overlay *o, struct netlink *nl, const char *name, 
 {
 	struct link_info l = { 0 };
 	int found = link_find(nl, name, &l, e);
+	struct err unshared;
 	char path[64];
 
 	if (found == 0) {
@@ -179,6 +182,9 @@ static int link_ensure(struct overlay *o, struct netlink *nl, const char *name, 
 	}
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENODEV, "the link %s is gone", name);
+	if (o->tunnel.link_seen != l.index && tc_classes_keep(nl, l.index, &unshared))
+		log_failed("encrypted traffic is not divided among containers", &unshared);
+	o->tunnel.link_seen = l.index;
 	if (l.mtu != tunnel_link_mtu(o->mtu))
 		link_set_mtu(nl, l.index, tunnel_link_mtu(o->mtu));
 	if (!l.up)

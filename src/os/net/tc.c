@@ -142,6 +142,33 @@ void tc_class_delete(struct netlink *nl, int index, uint16_t id)
 	netlink_tolerate(nl, ENOENT);
 }
 
+/* WireGuard clears all that it knows of a packet but its flow hash. So the class travels in the
+ * upper half of that, and the lower half says so. */
+#define CARRIES_CLASS 0x7472
+
+int tc_classes_keep(struct netlink *nl, int tunnel, struct err *e)
+{
+	enum { DONE = 1 };
+	struct bpf_program p = { 0 };
+	auto_fd program = -1;
+
+	bpf_load(&p, BPF_W, R2, R1, offsetof(struct __sk_buff, tc_index));
+	bpf_jump(&p, BPF_JEQ, R2, 0, DONE);
+	bpf_op32(&p, BPF_LSH, R2, 16);
+	bpf_op32(&p, BPF_OR, R2, CARRIES_CLASS);
+	bpf_call(&p, BPF_FUNC_set_hash);
+	bpf_label(&p, DONE);
+	bpf_op(&p, BPF_MOV, R0, TC_ACT_UNSPEC);
+	bpf_exit(&p);
+	program = bpf_classifier_load(&p, "triton_tunnel", e);
+	if (program < 0)
+		return -1;
+	add_clsact(nl, tunnel, 0);
+	set_classifier(nl, filter(tunnel, TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_EGRESS), 1), program,
+	               TCA_BPF_FLAG_ACT_DIRECT);
+	return netlink_commit(nl, e);
+}
+
 static int load_classifier(struct err *e)
 {
 	enum { LABELLED = 1 };
@@ -149,6 +176,11 @@ static int load_classifier(struct err *e)
 
 	bpf_load(&p, BPF_W, R0, R1, offsetof(struct __sk_buff, tc_index));
 	bpf_jump(&p, BPF_JNE, R0, 0, LABELLED);
+	bpf_load(&p, BPF_W, R2, R1, offsetof(struct __sk_buff, hash));
+	bpf_op_reg(&p, BPF_MOV, R0, R2);
+	bpf_op32(&p, BPF_RSH, R0, 16);
+	bpf_op32(&p, BPF_AND, R2, UINT16_MAX);
+	bpf_jump(&p, BPF_JEQ, R2, CARRIES_CLASS, LABELLED);
 	bpf_op(&p, BPF_MOV, R0, TC_CLASS_UNLABELLED);
 	bpf_label(&p, LABELLED);
 	bpf_op32(&p, BPF_OR, R0, SHARES);

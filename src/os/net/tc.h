@@ -33,6 +33,9 @@ struct tc_class {
 int tc_shares_add(struct netlink *nl, int index, uint64_t rate, struct err *e);
 void tc_shares_delete(struct netlink *nl, int index); /* no qdisc but ours; absent is success */
 
+/* At once. What this WireGuard link encrypts keeps its class on the link that sends it. */
+int tc_classes_keep(struct netlink *nl, int tunnel, struct err *e);
+
 void tc_class_set(struct netlink *nl, int index, const struct tc_class *c);
 void tc_class_delete(struct netlink *nl, int index, uint16_t id);
 

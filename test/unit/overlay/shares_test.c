@@ -7,6 +7,7 @@
 #include "overlay/fast_path.h"
 #include "overlay/link_shares.h"
 #include "overlay/port_blocks.h"
+#include "overlay/tunnel.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -66,18 +67,18 @@ static struct link_sender sender(const char *network, int64_t weight)
 }
 
 /* Judged by the order of packets on a slow link, which the machine's speed does not change. */
-TEST(a_flood_keeps_neither_a_neighbour_nor_the_node_waiting)
+static void check_flood(void)
 {
 	struct shared_link l = { .rate = 100000 };
 	struct link_sender senders[] = { sender("one", 1), sender("two", 4), { 99, 1 } };
 	auto_netlink nl = NETLINK_INIT;
-	int sink, flood, neighbour, late = 0;
+	int sink, flooder, flood, neighbour, late = 0;
 	uint64_t sent = 0;
 
-	setup();
 	ensure("one", "172.17.0.0/16");
 	ensure("two", "172.17.0.0/16");
-	flood = udp_socket(container("one", "172.17.0.2/16"), "0.0.0.0", 0);
+	flooder = container("one", "172.17.0.2/16");
+	flood = udp_socket(flooder, "0.0.0.0", 0);
 	neighbour = udp_socket(container("two", "172.17.0.2/16"), "0.0.0.0", 0);
 	sink = udp_socket(outside, OUTSIDE, 9);
 	REQUIRE_OK(netlink_open(&nl, node, &e), e);
@@ -88,7 +89,11 @@ TEST(a_flood_keeps_neither_a_neighbour_nor_the_node_waiting)
 	send_many(flood, 'f', 1);
 	next(sink, NULL); /* ARP is done */
 
-	send_many(flood, 'f', 800);
+	for (int i = 0; i < 800; i++) { /* many flows, which fq_codel alone would all serve first */
+		auto_fd flow = udp_socket(flooder, "0.0.0.0", 0);
+
+		send_many(flow, 'f', 1);
+	}
 	while (recv(sink, &(char){ 0 }, 1, MSG_DONTWAIT) > 0)
 		;
 	send_many(neighbour, 'n', 1);
@@ -105,6 +110,57 @@ TEST(a_flood_keeps_neither_a_neighbour_nor_the_node_waiting)
 	send_many(flood, 'f', 100);
 	for (int i = 0; i < 100; i++)
 		next(sink, NULL);
+}
+
+TEST(a_flood_keeps_neither_a_neighbour_nor_the_node_waiting)
+{
+	setup();
+	check_flood();
+}
+
+/* Makes or changes the tunnel of that namespace, and tells `self` its key. */
+static void tunnel_join(int ns, struct wireguard_peer *self, struct wireguard_peer other)
+{
+	struct tunnel_peer peer = { other,
+		                    .has_key = other.key[0] || other.key[1] || other.key[2] };
+	struct tunnel_plan plan = { .ip = self->ip, .port = self->port, .peers = &peer, .n = 1 };
+	struct handshake_ages ages = { 0 };
+	int back = netns_enter(ns, &e);
+
+	REQUIRE_OK(tunnel_ensure(o, &plan, &ages, self->key, &e), e);
+	handshake_ages_release(&ages);
+	netns_leave(back);
+}
+
+/* Containers' packets take the tunnel here without VXLAN. */
+TEST(a_flood_through_the_tunnel_keeps_nobody_waiting)
+{
+	struct wireguard_peer near = { .ip = ip(NODE), .port = 2378 };
+	struct wireguard_peer far = { .ip = ip(OUTSIDE), .port = 2378 };
+	struct route way = { .to = host_prefix(far.ip), .table = 7 };
+	auto_netlink nl = NETLINK_INIT;
+	auto_arena a = ARENA_INIT;
+	struct link_infos links;
+	uint64_t sent = 0;
+
+	setup();
+	if (tunnel_probe(STR_NONE, &e))
+		SKIP("this kernel has no WireGuard");
+	tunnel_join(node, &near, far);
+	tunnel_join(outside, &far, near);
+	tunnel_join(node, &near, far);
+	REQUIRE_OK(netlink_open(&nl, node, &e), e);
+	REQUIRE_OK(link_list(&nl, &a, &links, &e), e);
+	for (size_t i = 0; i < links.n; i++)
+		if (str_is(str_of(links.v[i].kind), "wireguard"))
+			way.index = links.v[i].index;
+	addr_add(&nl, way.index, host_prefix(near.ip)); /* for NAT, in place of the link's own */
+	addr_del(&nl, way.index, cidr("127.116.119.1/32"));
+	route_set(&nl, &way);
+	route_rule_add(&nl, 1, cidr(OVERLAY_UPLINKS), way.table, 0);
+	REQUIRE_OK(netlink_commit(&nl, &e), e);
+	check_flood();
+	CHECK(link_sent_bytes(&nl, way.index, &sent, &e) == 0 && sent > 800000);
 }
 
 static struct port_owner mallory, alice;
