@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #define TCP             "netfilter/nf_conntrack_tcp_"
-#define IDLE_SECONDS    "7440" /* RFC 5382, REQ-5 */
-#define STALLED_SECONDS "300"  /* the kernel's default */
+#define QUOTED(number)  #number
+#define TEXT(number)    QUOTED(number)
 #define CROWDED_PERCENT 25
 
 /* Before this release a veth does not count packets that skip its queue, and the bill would miss
@@ -27,25 +27,26 @@ enum { FROM_LAN = 1, FROM_UPLINK };
 
 /* From a sample, conntrack cannot follow a connection's window. It may also take an idle
  * connection for a stalled one and forget it early. A longer timeout prevents that, but also keeps
- * connections that did stall, so it holds only while the table has room. */
+ * connections that did stall. So in a network, which is one account's, it holds only while the
+ * table has room. The node's table is everybody's, and flows.c makes room there. */
 static const struct relaxed {
 	const char *path, *value, *when_crowded;
 } relaxed[] = {
 	{ TCP "be_liberal", "1", "1" },
 	{ TCP "ignore_invalid_rst", "1", "1" },
-	{ TCP "timeout_unacknowledged", IDLE_SECONDS, STALLED_SECONDS },
-	{ TCP "timeout_max_retrans", IDLE_SECONDS, STALLED_SECONDS },
+	{ TCP "timeout_unacknowledged", TEXT(FLOW_IDLE_SECONDS), TEXT(FLOW_STALLED_SECONDS) },
+	{ TCP "timeout_max_retrans", TEXT(FLOW_IDLE_SECONDS), TEXT(FLOW_STALLED_SECONDS) },
 	{ 0 },
 };
 
-static int relax_conntrack(int netns, struct err *e)
+static int relax_conntrack(int netns, bool of_network, struct err *e)
 {
 	int back = netns_enter(netns, e), rc = 0;
 	bool crowded;
 
 	if (back < 0)
 		return -1;
-	crowded = machine_flows_above(CROWDED_PERCENT);
+	crowded = of_network && machine_flows_above(CROWDED_PERCENT);
 	for (const struct relaxed *r = relaxed; rc == 0 && r->path; r++)
 		rc = netns_sysctl(r->path, crowded ? r->when_crowded : r->value, false, e);
 	netns_leave(back);
@@ -78,7 +79,7 @@ static int relax_node_conntrack(struct overlay *o, struct err *e)
 		    tunable_set(&(struct tunables){ sysctls, o->dir }, &c, e))
 			return -1;
 	}
-	return relax_conntrack(o->netns, e);
+	return relax_conntrack(o->netns, false, e);
 }
 
 /* Not a bridge: with br_netfilter its packets have been through conntrack before tc sees them. A
@@ -170,7 +171,7 @@ void fast_path_repair(struct overlay *o)
 	if (!o->cache_node)
 		set_lan_links(o, false, NULL);
 	else if (o->on_lan.ingress)
-		set_lan_links(o, relax_conntrack(o->netns, NULL) == 0, NULL);
+		set_lan_links(o, relax_conntrack(o->netns, false, NULL) == 0, NULL);
 }
 
 int fast_path_remove(struct overlay *o, struct err *e)
@@ -232,7 +233,7 @@ static int install_network(struct overlay *o, const struct net *n, struct err *e
 	if (!fast_path_counts_direct_packets())
 		out.direct = OVERLAY_UPLINK_INDEX;
 	if (flow_cache_open(cache, e) || transit_zone(o, n, &nat, e) ||
-	    load(cache, in, out, &p, e) || relax_conntrack(n->netns, e) ||
+	    load(cache, in, out, &p, e) || relax_conntrack(n->netns, true, e) ||
 	    netlink_open(&nl, n->netns, e))
 		return -1;
 	tc_hooks_add(&nl, OVERLAY_UPLINK_INDEX);
@@ -248,7 +249,7 @@ void fast_path_ensure(struct overlay *o, struct net *n)
 	struct err e;
 
 	if (n->fast) {
-		relax_conntrack(n->netns, &e);
+		relax_conntrack(n->netns, true, &e);
 		return;
 	}
 	n->fast = install_network(o, n, &e) == 0;

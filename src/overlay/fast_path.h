@@ -8,6 +8,10 @@
 #include "os/net/netlink.h"
 #include "overlay/apply.h"
 
+/* How long conntrack keeps a silent connection that looks stalled, as a cached one may. */
+#define FLOW_IDLE_SECONDS    7440 /* RFC 5382, REQ-5 */
+#define FLOW_STALLED_SECONDS 300  /* the kernel's default */
+
 struct net;
 
 /* Once the network has its uplink. Again with each repair. The first failure is logged. */

@@ -1,10 +1,13 @@
 /* The node's table of connections is everybody's, its own as well, and one that is established stays there for five days without a packet. When
- * it is nearly full, the containers' closed connections go. If those are few, the account that has most of it loses what it has. */
+ * it is nearly full, the containers' closed connections go. If those are few, the account that has most of it loses those that have
+ * stalled, or if those are few too, what it has. */
 #include "base/fd.h"
 #include "os/net/conntrack.h"
 #include "os/net/netns.h"
+#include "overlay/fast_path.h"
 #include "overlay/state.h"
 
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <stdlib.h>
 
 #define SHARE 16                                      /* who has less than one in so many does not fill the table */
@@ -15,10 +18,11 @@ struct flows {
 	uint32_t *account;                            /* by uplink: whose its network is, a number from 1; 0: nobody's */
 	struct map own;                               /* the same by own address */
 	size_t   *count;                              /* by that number */
+	size_t   *stalled;                            /* likewise */
 	size_t    all;                                /* also those that are nobody's */
 	uint32_t  most;
 	size_t    closed;                             /* of all accounts */
-	bool      drop, only_closed;
+	bool      drop, only_closed, only_stalled;
 };
 
 static uint32_t whose(const struct flows *f, struct ip ip)
@@ -32,6 +36,11 @@ static uint32_t whose(const struct flows *f, struct ip ip)
 	return ip.family == 4 && cidr_has(f->o->pool, ip) ? f->account[plan_slot_of(f->o->pool, ip)] : 0;
 }
 
+static bool has_stalled(const struct conntrack_flow *c)
+{
+	return c->tcp_state == TCP_CONNTRACK_ESTABLISHED && c->timeout_s < FLOW_IDLE_SECONDS - FLOW_STALLED_SECONDS;
+}
+
 static bool one(void *ctx, const struct conntrack_flow *c)
 {
 	struct flows *f = ctx;
@@ -39,9 +48,10 @@ static bool one(void *ctx, const struct conntrack_flow *c)
 
 	who = who ? who : whose(f, c->answerer);
 	if (f->drop)
-		return who && (f->only_closed ? c->closed : who == f->most);
+		return who && (f->only_closed ? c->closed : who == f->most && (!f->only_stalled || has_stalled(c)));
 	f->all++;
 	f->closed += who && c->closed;
+	f->stalled[who] += has_stalled(c);
 	if (who && ++f->count[who] > f->count[f->most])
 		f->most = who;
 	return false;
@@ -50,11 +60,11 @@ static bool one(void *ctx, const struct conntrack_flow *c)
 int overlay_flows_drop(struct overlay *o, const struct pairs *owners, struct err *e)
 {
 	struct flows f = { .o = o, .account = calloc((size_t)1 << (31 - o->pool.bits), sizeof *f.account),
-		.count = calloc(owners->n + 1, sizeof *f.count) };
+		.count = calloc(owners->n + 1, sizeof *f.count), .stalled = calloc(owners->n + 1, sizeof *f.stalled) };
 	auto_fd netns = netns_self(e);                /* the node's; not o->netns, which a child may have closed */
 	int rc;
 
-	if (!f.account || !f.count)
+	if (!f.account || !f.count || !f.stalled)
 		abort();
 	for (size_t i = 0; i < o->nnet; i++) {
 		const struct str *owner = pairs_get(owners, str_of(o->net[i].id));
@@ -73,10 +83,12 @@ int overlay_flows_drop(struct overlay *o, const struct pairs *owners, struct err
 	rc = netns < 0 ? -1 : conntrack_forget(netns, one, &f, e);
 	f.drop = true;
 	f.only_closed = f.closed && f.closed >= f.all / ENOUGH;
+	f.only_stalled = f.stalled[f.most] && f.stalled[f.most] >= f.count[f.most] / ENOUGH;
 	if (rc >= 0 && (f.only_closed || (f.most && f.count[f.most] >= f.all / SHARE)))
 		rc = conntrack_forget(netns, one, &f, e);
 	map_release(&f.own);
 	free(f.account);
 	free(f.count);
+	free(f.stalled);
 	return rc;
 }

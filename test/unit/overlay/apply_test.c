@@ -1152,6 +1152,40 @@ TEST(tunnels_between_nodes_take_no_conntrack_entries)
 	CHECK_INT(conntrack_forget(node, is_udp, NULL, &e), 2); /* those to port 4790 */
 }
 
+/* The timeout that an entry gets with its last packet stands for the time since then. */
+static void open_connections(int ns, int listener, int count, const char *seconds_left)
+{
+	struct sockaddr_in to = sa(OUTSIDE, 443);
+
+	REQUIRE_OK(netns_sysctl("netfilter/nf_conntrack_tcp_timeout_established", seconds_left, false, &e), e);
+	REQUIRE_OK(netns_sysctl("netfilter/nf_conntrack_tcp_timeout_unacknowledged", seconds_left, false, &e), e);
+	while (count--) {
+		REQUIRE(connect(netns_socket(ns, AF_INET, SOCK_STREAM, 0, &e), (struct sockaddr *)&to, sizeof to) == 0);
+		REQUIRE(accept(listener, NULL, NULL) >= 0);
+	}
+}
+
+TEST(only_who_fills_the_table_loses_silent_connections)
+{
+	auto_arena a = ARENA_INIT;
+	struct pairs owners = { 0 };
+	int one, two, out;
+
+	setup();
+	ensure("one", "172.17.0.0/16");
+	ensure("two", "172.17.0.0/16");
+	one = container("one", "172.17.0.2/16");
+	two = container("two", "172.17.0.2/16");
+	out = serve(outside, OUTSIDE, 443);
+	open_connections(one, out, 2, "3600");
+	open_connections(two, out, 5, "3600");
+	open_connections(two, out, 4, "7440");
+	pairs_add(&a, &owners, STR("one"), STR("alice"));
+	pairs_add(&a, &owners, STR("two"), STR("mallory"));
+	CHECK_INT(overlay_flows_drop(o, &owners, &e), 5);
+	CHECK_INT(overlay_flows_drop(o, &owners, &e), 4);
+}
+
 /* They are the whole machine's, and stay for days. */
 TEST(who_fills_the_table_of_connections_loses_his)
 {
