@@ -97,7 +97,7 @@ test_a_container_that_ends_while_the_node_role_is_away_has_its_log_sent() {
 	deaf
 }
 
-# Over TCP nothing is lost while the other side is away for a moment, nor when the node role dies; nothing comes twice.
+# Over TCP nothing is lost while the other side is away, nor when the node role dies; nothing comes twice.
 # limit test_fluentd 120
 test_fluentd() {
 	local n
@@ -113,6 +113,7 @@ test_fluentd() {
 	wait_for 30 came 24224 'line 2\.'
 	deaf
 	docker exec flu sh -c 'echo "line 3." >/tmp/in'
+	sleep 32 # longer than a container that has ended is waited for
 	listen tcp 24224
 	docker exec flu sh -c 'echo "line 4." >/tmp/in'
 	wait_for 30 came 24224 'line 4\.'

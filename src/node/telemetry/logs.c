@@ -36,8 +36,8 @@
 
 #define CONNECT_MS   5000
 #define STALL_S      10
-#define PATIENCE_MS  30000                            /* without a connection so long lines are held back, then they are dropped */
-#define AGAIN_MS     500                              /* between two tries, and while dropping ten times that */
+#define PATIENCE_MS  30000                            /* so long the lines of a container that has ended are held back */
+#define AGAIN_MS     500                              /* between two tries, and after PATIENCE_MS ten times that */
 #define MESSAGE_MAX  (256 << 10)
 #define FRAME_MAX    (64 << 10)
 #define DATAGRAM_MAX 65507
@@ -51,7 +51,7 @@ struct sender {
 	int      in, sent, sock;                      /* frames; where the time of the last line sent is kept; -1: not connected */
 	int      init;                                /* the container's process, a pidfd; -1: it has ended */
 	int64_t  ended_ms;
-	int64_t  failing_ms, tried_ms;                /* since when there is no connection (0: there is), the last try */
+	int64_t  failing_ms;                          /* since when there is no connection; 0: there is */
 	bool     private_ok;
 };
 
@@ -140,23 +140,19 @@ static int send_stream(struct sender *s, const char *p, size_t n)
 	return n ? -1 : 0;
 }
 
-/* One message, or nothing of it: after a failure it goes over the next connection. True: it is sent. */
-static bool send_message(struct sender *s, const char *p, size_t n)
+/* One message, or nothing of it: after a failure it goes over the next connection. */
+static void send_message(struct sender *s, const char *p, size_t n)
 {
 	while (!over(s)) {
-		bool dropping = s->failing_ms && clock_mono_ms() - s->failing_ms > PATIENCE_MS;
 		struct err e;
 
 		if (s->sock >= 0 && !hung_up(s) && (s->dest.udp ? send_datagram(s, p, n) : send_stream(s, p, n)) == 0)
-			return true;
+			return;
 		if (s->sock >= 0 && s->dest.udp && errno == ECONNREFUSED)
-			return true;                  /* nobody listens: that is how datagrams are */
+			return;                       /* nobody listens: that is how datagrams are */
 		fd_close(&s->sock);
-		if (dropping && clock_mono_ms() - s->tried_ms < 10 * AGAIN_MS)
-			return false;
-		if (!dropping && s->failing_ms)
-			clock_sleep_ms(AGAIN_MS);
-		s->tried_ms = clock_mono_ms();
+		if (s->failing_ms)
+			clock_sleep_ms(clock_mono_ms() - s->failing_ms > PATIENCE_MS ? 10 * AGAIN_MS : AGAIN_MS);
 		/* own: a collector may be a container, published here */
 		s->sock = logs_connect(&s->dest, &(struct address_scope){ .most = ADDRESS_PRIVATE, .own = s->private_ok, .is_filtered = !s->private_ok }, &e);
 		if (s->sock >= 0) {
@@ -164,9 +160,7 @@ static bool send_message(struct sender *s, const char *p, size_t n)
 			continue;
 		}
 		if (!s->failing_ms)
-			s->failing_ms = s->tried_ms;
-		if (dropping)
-			return false;
+			s->failing_ms = clock_mono_ms();
 	}
 	_exit(0);
 }
@@ -183,7 +177,10 @@ static void take(struct sender *s, struct buf *b, bool is_stderr, struct str tex
 		l.text.n--;
 	b->n = 0;
 	log_message(b, &s->dest, &s->who, &l);
-	if (buf_ok(b) && send_message(s, b->p, b->n) && s->sent >= 0 && pwrite(s->sent, &l.time_ns, sizeof l.time_ns, 0) < 0)
+	if (!buf_ok(b))
+		return;
+	send_message(s, b->p, b->n);
+	if (s->sent >= 0 && pwrite(s->sent, &l.time_ns, sizeof l.time_ns, 0) < 0)
 		fd_close(&s->sent);                   /* a full disk: it may come twice after a restart */
 }
 
