@@ -208,7 +208,7 @@ int network_prune(struct req *r, struct err *e)
 		struct err used;                      /* the command refuses those in use */
 
 		if (!n->builtin && n->created.ns < before && filters_match_labels(&f, &n->labels) && !services_need_network(&services, n->id) &&
-		    !releases_need_network(r, n->id) && resource_allows(r, "deletefabricnetwork", "networks", n->id) &&
+		    !releases_need_network(r, n->id, n->name) && resource_allows(r, "deletefabricnetwork", "networks", n->id) &&
 		    api_command(r, CMD_NETWORK_REMOVE, by_id_fields, &(struct by_id){ n->id }, NULL, NULL, &used) == 0)
 			strs_add(&r->arena, &out.names, n->name);
 	}

@@ -156,7 +156,12 @@ int secret_remove(struct req *r, struct err *e)
 	if (secret_of(r, &t, &s, e))
 		return -1;
 	view_end(&t);
-	if (api_command(r, CMD_SECRET_REMOVE, by_id_fields, &(struct by_id){ s.id }, NULL, NULL, e))
+	if (api_command(r, CMD_SECRET_REMOVE, by_id_fields, &(struct by_id){ s.id }, NULL, NULL,
+	                e) == 0)
+		return reply_empty(r, 204, e);
+	if (e->code != EINPROGRESS)
 		return -1;
-	return reply_empty(r, 204, e);
+	/* It stays for a snapshot. That must not fail `docker stack rm`, which gives whole ids. */
+	e->code = EINVAL;
+	return str_eq(req_var(r, "id"), s.id) ? reply_empty(r, 204, e) : -1;
 }

@@ -183,6 +183,29 @@ test_data_that_outlives_its_services_keeps_its_variables_and_gets_a_snapshot() {
 	has "$("$TRITON" project show again)" before-deploy.
 }
 
+test_a_snapshot_keeps_its_release_when_the_stack_is_removed() {
+	folder_begin paused
+	trap '"$TRITON" project remove paused --yes' EXIT
+	compose_file <<<'services: {web: {<<: *idle, volumes: [data:/data], secrets: [key]}}'
+	printf '%s\n' 'secrets: {key: {file: key.txt}}' 'volumes: {data: {}}' >>compose.yaml
+	echo old >key.txt
+	deploy
+	in_service web 'echo row >/data/f'
+	"$TRITON" project snapshot paused kept
+	docker stack rm paused
+	wait_for 30 sh -c '! docker ps -aqf name=^paused_ | grep .'
+	is "$(docker network ls -qf name=paused_)" ""
+	echo new >key.txt
+	deploy --no-snapshot
+	in_service web 'rm /data/f'
+	"$TRITON" project restore paused kept --yes --no-snapshot
+	is "$(in_service web 'cat /run/secrets/key /data/f' | xargs)" "old row"
+	is "$(deploy --rollback --to 1 --dry-run --json | jq -r '.services[].action')" unchanged
+	docker stack rm paused
+	refused "is a part of release 1 of paused" docker secret rm "$(docker secret ls -f name=paused --format '{{.Name}}')"
+	"$TRITON" project remove-snapshot paused kept
+}
+
 test_the_guards_hold_after_the_stack_is_removed() {
 	folder_begin down
 	compose_file <<<'services: {web: {<<: *idle, volumes: [./data:/data, "./site:/site:ro"], env_file: api.env, secrets: [key]}}'

@@ -123,7 +123,7 @@ int project_volumes_read(struct req *r, struct volumes *out, struct err *e)
 	return 0;
 }
 
-bool releases_need_network(struct req *r, struct str id)
+bool releases_need_network(struct req *r, struct str id, struct str name)
 {
 	auto_view t = { 0 };
 	auto_state_walk all = { .state = object_tree_of(&t, &r->arena),
@@ -135,7 +135,7 @@ bool releases_need_network(struct req *r, struct str id)
 	if (api_view(r, &t, &e))
 		return true;
 	while ((more = STATE_NEXT(&all, release_needs_fields, &release, &e)) > 0)
-		if (strs_has(&release.networks, id))
+		if (strs_has(&release.networks, id) || strs_has(&release.networks, name))
 			return true;
 	return more < 0;
 }

@@ -27,7 +27,7 @@ int api_project_get(struct req *r, struct str name, struct project_record *out,
 /* The volumes of bound data that are parts of the tree, and have files. */
 int project_volumes_read(struct req *r, struct volumes *out, struct err *e);
 /* True also if that cannot be read. */
-bool releases_need_network(struct req *r, struct str id);
+bool releases_need_network(struct req *r, struct str id, struct str name);
 
 struct release_return {
 	struct str project, holder, service;

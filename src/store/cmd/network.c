@@ -385,7 +385,7 @@ COMMAND(cmd_network_remove)
 		return -1;
 	if (n.builtin)
 		return err_set(e, EPERM, "%.*s is a pre-defined network and cannot be removed", STR_ARG(n.name));
-	return services_check_network(c, &n, e) || containers_check_network(c, &n, e) || releases_check_network(c, &n, e) ||
+	return services_check_network(c, &n, e) || containers_check_network(c, &n, e) || releases_leave_network(c, &n, e) ||
 	       network_drop(c, &n, e) ? -1 : 0;
 }
 

@@ -129,13 +129,12 @@ static bool has_saved_data(struct command_env *c, const struct project_record *p
 	return false;
 }
 
-int project_save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
-                           struct err *e)
+int project_save_or_retire(struct command_env *c, struct project_record *p, struct err *e)
 {
 	struct stack_members members;
 
 	if (stack_members_read(command_state(c), c->account, p->name, &members, e) ||
-	    (!members.n && (project_retire(c, p, e) || (wholly && releases_drop(c, p, e)))))
+	    (!members.n && project_retire(c, p, e)))
 		return -1;
 	if (members.n || p->has_volume || p->last_inputs.json.n || p->copy_of.project.n ||
 	    p->removing || p->waiting.n || p->failover || has_saved_data(c, p))
@@ -153,7 +152,7 @@ int project_follow_removal(struct command_env *c, const struct service *s, struc
 	                &unknown) <= 0 ||
 	    project_is_locked(c, &p))
 		return 0;
-	return project_save_or_retire(c, &p, !gate_sender(c).n, e);
+	return project_save_or_retire(c, &p, e);
 }
 
 int project_configs_remove(struct command_env *c, struct str project, struct err *e)

@@ -15,10 +15,8 @@
 int project_save(struct command_env *c, struct project_record *p, struct err *e);
 int project_delete(struct command_env *c, struct project_record *p, struct err *e);
 int project_create(struct command_env *c, struct str name, struct project_record *p, struct err *e);
-/* Deletes a record that has nothing to remember. `wholly`: a project without services also loses
- * the releases that its snapshots name. */
-int project_save_or_retire(struct command_env *c, struct project_record *p, bool wholly,
-                           struct err *e);
+/* Retires a project without services, and deletes a record that has nothing to remember. */
+int project_save_or_retire(struct command_env *c, struct project_record *p, struct err *e);
 int deploy_sizes_check(const struct deploy_begin *q, struct err *e);
 struct str sender_login(struct command_env *c);
 /* Removes the configs in which the client of 0.6.0 kept its history and its lock. */
@@ -26,8 +24,7 @@ int project_configs_remove(struct command_env *c, struct str project, struct err
 
 /* Ends its releases, but for those of its snapshots, and the deploy that is under way. */
 int project_retire(struct command_env *c, struct project_record *p, struct err *e);
-/* A project's releases end with its last service, as after `docker stack rm`. Those of its
- * snapshots stay if a user has removed that, since only the account may give up a snapshot. */
+/* A project retires with its last service, as after `docker stack rm`. */
 int project_follow_removal(struct command_env *c, const struct service *s, struct err *e);
 
 /* --- queue.c --- */
@@ -85,11 +82,13 @@ void release_periods_follow(struct command_env *c, struct project_record *p);
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e);
 int releases_drop(struct command_env *c, struct project_record *p, struct err *e); /* all of them */
 
-/* EINVAL if a kept release needs this secret or config, which a deploy has made. */
+/* EINVAL if a kept release needs this secret or config, which a deploy has made. EINPROGRESS if its
+ * project is retired, so that only a snapshot does. */
 int releases_check_secret(struct command_env *c, const struct secret *s, struct err *e);
 
-/* EPERM if a user removes a network that a kept release needs. */
-int releases_check_network(struct command_env *c, const struct network *n, struct err *e);
+/* Before a network is removed. The kept releases that need it have its name from then on, and so
+ * take its successor. EPERM for a user. */
+int releases_leave_network(struct command_env *c, const struct network *n, struct err *e);
 
 /* --- garbage.c --- */
 

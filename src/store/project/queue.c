@@ -47,7 +47,7 @@ static void holder_set(struct command_env *c, struct project_record *p, struct s
 int project_unlock(struct command_env *c, struct project_record *p, struct err *e)
 {
 	holder_set(c, p, STR_NONE);
-	return project_save_or_retire(c, p, false, e);
+	return project_save_or_retire(c, p, e);
 }
 
 /* Takes out those that have fallen silent, and `leaver`. */

@@ -3,6 +3,7 @@
 
 #include "base/find.h"
 #include "codec/crypto/sha256.h"
+#include "codec/json_tree.h"
 #include "codec/rec.h"
 #include "model/backup/backup.h"
 #include "model/project/deploy.h"
@@ -269,6 +270,14 @@ int releases_drop(struct command_env *c, struct project_record *p, struct err *e
 	return 0;
 }
 
+static bool is_retired(struct command_env *c, struct str project)
+{
+	struct project_record p;
+	struct err damaged;
+
+	return project_get(command_state(c), c->account, project, &p, &damaged) > 0 && !p.current;
+}
+
 int releases_check_secret(struct command_env *c, const struct secret *s, struct err *e)
 {
 	struct str project = str_head(labels_project(&s->labels), PROJECT_NAME_MAX);
@@ -279,7 +288,7 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
 	while (pairs_get(&s->labels, STR(LABEL_DEPLOY_CONTENT)) && SCAN_NEXT(&all, &r))
 		if (strs_has(&r.secrets, s->id))
 			return err_set(
-				e, EINVAL,
+				e, is_retired(c, project) ? EINPROGRESS : EINVAL,
 				"%s '%.*s' is a part of release %lld of %.*s, and is removed "
 				"when that is no longer kept",
 				secret_noun(s->is_config), STR_ARG(s->name), (long long)r.number,
@@ -287,19 +296,43 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
 	return all.rc;
 }
 
-int releases_check_network(struct command_env *c, const struct network *n, struct err *e)
+static void spec_name_network(struct arena *a, struct service_spec *spec, const struct network *n)
+{
+	struct json *tree = json_parse(a, spec->json.json, NULL);
+	struct json *lists[] = { json_at(tree, "TaskTemplate/Networks"), json_at(tree, "Networks") };
+
+	if (!tree || !FIND_BY(&spec->networks, id, n->id))
+		return;
+	for (size_t i = 0; i < sizeof lists / sizeof(void *); i++)
+		JSON_EACH (on, lists[i])
+			if (json_is(on, "Target", arena_cstr(a, n->id)))
+				json_set(a, on, "Target", json_string(a, arena_cstr(a, n->name)));
+	spec->json.json = json_print(a, tree);
+}
+
+int releases_leave_network(struct command_env *c, const struct network *n, struct err *e)
 {
 	struct str project = str_head(labels_project(&n->labels), PROJECT_NAME_MAX);
-	auto_scan all = scan_all(c, key_prefix(c->a, KEY_RELEASE, c->account, project),
-	                         release_needs_fields, e);
+	auto_scan all = scan_copies(c, key_prefix(c->a, KEY_RELEASE, c->account, project),
+	                            release_record_fields, e);
 	struct release_record r;
 
-	while (project.n && gate_sender(c).n && SCAN_NEXT(&all, &r))
-		if (strs_has(&r.networks, n->id))
+	while (project.n && SCAN_NEXT(&all, &r)) {
+		if (!strs_has(&r.networks, n->id) && !strs_has(&r.networks, n->name))
+			continue;
+		if (gate_sender(c).n)
 			return err_set(
 				e, EPERM,
 				"network %.*s is a part of release %lld of %.*s, so only the "
 				"account's own key can remove it",
 				STR_ARG(n->name), (long long)r.number, STR_ARG(project));
+		for (size_t i = 0; i < r.networks.n; i++)
+			if (str_eq(r.networks.v[i], n->id))
+				r.networks.v[i] = n->name;
+		for (size_t i = 0; i < r.services.n; i++)
+			spec_name_network(c->a, &r.services.v[i].spec, n);
+		if (txn_put(c->t, all.key, release_record_fields, &r, e))
+			return -1;
+	}
 	return all.rc;
 }

@@ -23,10 +23,8 @@ static int release_choose(struct restore *r, struct err *e)
 	struct deploy *d = r->d;
 
 	if (!d->dc.history.state.record.current)
-		return err_set(
-			e, ENOENT,
-			"%s has no services; deploy it, and then restore its data with --to N",
-			d->project.name);
+		return err_set(e, ENOENT, "%s has no services; deploy it, and then repeat this",
+		               d->project.name);
 	if (!d->to && json_has(r->order, "deployed_meanwhile"))
 		return err_set(e, EINVAL,
 		               "release %s was deployed while the backup was being taken, so its "
