@@ -155,6 +155,11 @@ static int bytes_begin_to_count(struct command_env *c, struct err *e)
 	return number_put(c, STR(KEY_BYTES_COUNT_SINCE), c->now_ns, e) ?: place_order_rebuild(c, e);
 }
 
+static int old_removals_finish(struct command_env *c, struct err *e)
+{
+	return removed_projects_forget(c, NULL, e);
+}
+
 static const struct migration_step {
 	int64_t format; /* the first that has had it */
 	int (*run)(struct command_env *c, struct err *e);
@@ -162,6 +167,7 @@ static const struct migration_step {
 	{ RECORDS_0_8, rooms_recount },
 	{ RECORDS_0_8, services_complete },
 	{ RECORDS_0_9, remnants_end },
+	{ RECORDS_0_9, old_removals_finish },
 	{ RECORDS_0_9, tenancy_close_private },
 	{ RECORDS_0_9, own_containers_mark },
 	{ RECORDS_0_9, bytes_begin_to_count },

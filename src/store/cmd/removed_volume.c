@@ -10,6 +10,7 @@
 #include "model/volume/drbd_volume.h"
 #include "model/volume/node_volume.h"
 #include "store/project/failover.h"
+#include "store/project/project.h"
 #include "store/volume/drbd_volume.h"
 #include "store/volume/restore.h"
 
@@ -135,7 +136,8 @@ static int purge(struct command_env *c, const struct removed_volume *it, const c
 		                .account = it->volume.account,
 		                .attributes = { attributes, 2 } };
 
-	return txn_del(c->t, removed_volume_key(c->a, it), e) ?: event_put(c, &purged, e);
+	return txn_del(c->t, removed_volume_key(c->a, it), e)
+	               ?: removed_projects_forget(c, &it->volume, e) ?: event_put(c, &purged, e);
 }
 
 int removed_trim(struct command_env *c, struct str account, struct err *e)

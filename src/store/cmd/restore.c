@@ -251,7 +251,8 @@ static int take_over(struct command_env *c, struct volume_restore *r, struct vol
 	struct removed_volumes was;
 
 	if (removed_load(c, &(struct strs){ &r->removed, 1 }, &was, e) ||
-	    txn_del(c->t, removed_volume_key(c->a, was.v), e) || snapshot_plan_hasten(c, v, e))
+	    txn_del(c->t, removed_volume_key(c->a, was.v), e) ||
+	    removed_projects_forget(c, &was.v->volume, e) || snapshot_plan_hasten(c, v, e))
 		return -1;
 	identity_restore(c, v, was.v);
 	if (was.v->installed.ns && str_eq(v->name, was.v->volume.name)) {

@@ -134,6 +134,10 @@ int copy_check_connect(struct command_env *c, const struct container *ct, struct
 
 /* --- removal.c --- */
 
+/* Once its removal can no longer be undone, a project loses its former release with the variables.
+ * For those that had the removed volume `gone`; with NULL, for all of the data center. */
+int removed_projects_forget(struct command_env *c, const struct volume *gone, struct err *e);
+
 /* At the end of a data center's restore. The data of copies is in no backup, so their tasks would
  * wait for the old nodes for ever. */
 int copies_remove_unrestored(struct command_env *c, struct err *e);

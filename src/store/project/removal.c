@@ -2,6 +2,7 @@
 #include "store/project/project.h"
 
 #include "codec/rec.h"
+#include "model/volume/removed_volume.h"
 #include "store/backup/restored.h"
 #include "store/project/data.h"
 #include "store/service/service.h"
@@ -96,6 +97,59 @@ static int networks_remove(struct command_env *c, struct str project, struct err
 	return all.rc;
 }
 
+/* 1 while one of its volumes is back, or can be undeleted. */
+static int may_return(struct command_env *c, const struct project_record *p, struct err *e)
+{
+	auto_scan all =
+		scan_all(c, key_prefix(c->a, KEY_REMOVED, p->account), removed_volume_fields, e);
+	struct project_record back;
+	struct removed_volume it;
+
+	while (SCAN_NEXT(&all, &it))
+		if (strs_has(&p->removed_volumes, it.volume.name))
+			return 1;
+	return all.rc ?: project_get(command_state(c), p->account, p->name, &back, e);
+}
+
+/* The release is only emptied, since the gate lets no user's command change the project's record. */
+static int specs_forget(struct command_env *c, const struct project_record *p, struct err *e)
+{
+	struct str key = release_key(c->a, p->account, p->name, RELEASE_FORMER);
+	int stays = txn_has(c->t, key) ? may_return(c, p, e) : 1;
+
+	if (stays)
+		return stays < 0 ? -1 : 0;
+	return txn_put(c->t, key, release_record_fields,
+	               &(struct release_record){ p->name, .number = RELEASE_FORMER }, e);
+}
+
+int removed_projects_forget(struct command_env *c, const struct volume *gone, struct err *e)
+{
+	static const struct field removal_fields[] = {
+		FIELD(1, project_record, account, "account", 0),
+		FIELD(2, project_record, name, "name", 0),
+		FIELD(21, project_record, removed, "removed", 0),
+		FIELD(22, project_record, removed_volumes, "removed_volumes", 0),
+		FIELD_END,
+	};
+	auto_scan all = scan_readable(
+		c, gone ? key_prefix(c->a, KEY_PROJECT, gone->account) : STR(KEY_PROJECT "/"),
+		removal_fields, e);
+	LIST_OF(struct project_record) removed = { 0 };
+	struct project_record p;
+
+	while (SCAN_NEXT(&all, &p)) {
+		if (!p.removed || (gone && !strs_has(&p.removed_volumes, gone->name)))
+			continue;
+		rec_copy(c->a, removal_fields, &p, &p);
+		ARENA_APPEND(c->a, &removed, p);
+	}
+	for (size_t i = 0; !all.rc && i < removed.n; i++)
+		if (specs_forget(c, &removed.v[i], e))
+			return -1;
+	return all.rc;
+}
+
 /* A node volume goes before its volume with scope=node. What stays of the record is what a deploy
  * onto undeleted data needs. */
 static int rest_remove(struct command_env *c, struct project_record *p, struct err *e)
@@ -112,7 +166,8 @@ static int rest_remove(struct command_env *c, struct project_record *p, struct e
 	p->lock_version++;
 	p->operation = 0;
 	p->waiting.n = 0;
-	if (p->removed_volumes.n ? project_save(c, p, e) : project_delete(c, p, e))
+	if (p->removed_volumes.n ? project_save(c, p, e) || specs_forget(c, p, e)
+	                         : project_delete(c, p, e))
 		return -1;
 	return operation_follow_removal(c, p->name, e);
 }

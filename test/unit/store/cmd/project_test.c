@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/account/rbac.h"
+#include "model/node/failover.h"
 #include "model/object/object.h"
 #include "model/project/deploy.h"
 #include "model/project/operation.h"
@@ -333,5 +334,58 @@ TEST(project_copy_has_node_volumes_that_count_as_its_data)
 	                    volume_fields, &part));
 	CHECK(volume_is_of_copy(&part));
 	CHECK(!volume_project(&part).n);
+	fixture_close(&f);
+}
+
+/* Removes p1, whose release has a service, with its volume. */
+static void released_project_remove(void)
+{
+	struct release_service web = { STR("p1_web"), .spec.json.json = STR("\"TOKEN=live\"") };
+	struct str volume = STR("data");
+
+	record_store(release_key(&f.a, STR("alice"), STR("p1"), 1), release_record_fields,
+	             &(struct release_record){ STR("p1"), 1, .services = { &web, 1 } });
+	record_store(key_of(1), project_record_fields,
+	             &(struct project_record){ STR("alice"), STR("p1"), STR(""),
+	                                       .lock_holder = STR("me"), .lock_renewed.ns = f.now_ns,
+	                                       .current = 1 });
+	REQUIRE_OK(RUN(&f, CMD_PROJECT_REMOVE, project_remove,
+	               { STR("p1"), STR("me"), .volumes = { &volume, 1 } }),
+	           f.e);
+}
+
+static size_t former_services(void)
+{
+	struct release_record former = { 0 };
+
+	fixture_get(&f, release_key(&f.a, STR("alice"), STR("p1"), RELEASE_FORMER),
+	            release_record_fields, &former);
+	return former.services.n;
+}
+
+TEST(project_that_is_removed_keeps_its_variables_only_while_that_can_be_undone)
+{
+	struct removed_volume kept = { 0 };
+	struct strs keys;
+	struct txn t;
+
+	begin();
+	data_create();
+	released_project_remove();
+	CHECK_INT(former_services(), 1);
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_keys(&t, &f.a, STR(KEY_REMOVED "/"), 1, &keys, &f.e), f.e);
+	txn_abort(&t);
+	REQUIRE(keys.n && fixture_get(&f, keys.v[0], removed_volume_fields, &kept));
+	REQUIRE_OK(RUN(&f, CMD_VOLUME_PURGE, removed_request, { .ids = { &kept.id, 1 } }), f.e);
+	CHECK_INT(former_services(), 0);
+
+	f.operator_ = true;
+	REQUIRE_OK(RUN(&f, CMD_DATACENTER_SET, datacenter_settings, { .keep_removed = STR("off") }),
+	           f.e);
+	data_create();
+	released_project_remove();
+	CHECK_INT(former_services(), 0);
 	fixture_close(&f);
 }
