@@ -230,8 +230,9 @@ static int check_patched(struct driver *d, struct err *e)
 	if (why.code != EILSEQ)
 		return 0;
 	return err_set(e, EILSEQ,
-	               "after the move, %.100s; find the old copy with `triton volume list "
-	               "--removed`, and get it with `triton volume undelete ID --to NEW`",
+	               "after the move, %.100s, so its containers are paused; find the old copy "
+	               "with `triton volume list --removed`, and get it with `triton volume "
+	               "undelete ID --to NEW`, or let them go on with `docker unpause`",
 	               why.msg);
 }
 

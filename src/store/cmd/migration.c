@@ -341,6 +341,35 @@ static int step_commit(struct command_env *c, struct migration *m, bool needs_ch
 	return needs_check ? removed_set_unchecked(c, m, true, e) : 0;
 }
 
+static bool uses_copy(const struct migration *m, const struct container *ct)
+{
+	const struct str *was_on = pairs_get(&m->containers, ct->id);
+
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (pairs_get(&m->volumes, ct->mounts.v[i].name))
+			return true;
+	return was_on && str_eq(*was_on, m->source);
+}
+
+/* Going back would lose what they have written since, so the owner decides. Unlike a stopped task,
+ * a paused one is not replaced. The command refuses those that do not run. */
+static int users_pause(struct command_env *c, const struct migration *m, struct err *e)
+{
+	auto_scan all = scan_all(c, key_prefix(c->a, KEY_CONTAINER, m->account),
+	                         container_held_fields, e);
+	struct strs users = { 0 };
+	struct container ct;
+	struct err idle;
+
+	while (SCAN_NEXT(&all, &ct))
+		if (uses_copy(m, &ct))
+			strs_add(c->a, &users, arena_str(c->a, ct.id));
+	for (size_t i = 0; i < users.n; i++)
+		command_nest(c, CMD_CONTAINER_PAUSE, container_pause_fields,
+		             &(struct container_pause){ .id = users.v[i] }, NULL, &idle);
+	return all.rc;
+}
+
 /* Whoever has ordered the move need not be the owner of its files. */
 static int step_damaged(struct command_env *c, const struct migration *m, struct err *e)
 {
@@ -350,8 +379,11 @@ static int step_damaged(struct command_env *c, const struct migration *m, struct
 		          .effect = STR(EFFECT_DAMAGED),
 		          .cause = STR(CAUSE_DATACENTER),
 		          .text = m->error };
+	struct command_env leader = *c;
 
-	return losses_record(c, &(struct losses){ &l, 1 }, e);
+	leader.from_worker = false;
+	leader.node = STR("");
+	return users_pause(&leader, m, e) ?: losses_record(c, &(struct losses){ &l, 1 }, e);
 }
 
 static int step(struct command_env *c, struct migration *m, const struct migration_step *q,
