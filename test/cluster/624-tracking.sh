@@ -104,7 +104,7 @@ a_move_finds_an_untracked_change() {
 	fallocate -l 256M "$(files 1 db)/ballast"
 	docker_at 1 run -d --stop-timeout 60 -v db:/d bb:1 \
 		sh -c 'trap "until [ -e /d/go ]; do sleep 0.1; done; exit" TERM; while :; do sleep 0.1; done'
-	refused "after the move, ./table is wrong near byte $((page * 4096)); find the old copy" operator volume move db n2 &
+	refused "after the move, ./table is wrong near byte $((page * 4096)), so its containers are paused" operator volume move db n2 &
 	move=$!
 	until_ok 60 is_stopping
 	place=$(filefrag -e "$(files 1 db)/table" |
@@ -115,6 +115,8 @@ a_move_finds_an_untracked_change() {
 	touch "$(files 1 db)/go"
 	wait $move
 	until_ok 20 test -e "$C/1/data/tracking-failed"
+	until_is 20 paused docker_at 1 inspect -f '{{.State.Status}}' writer
+	docker_at 1 unpause writer
 	operator volume finalize db
 	has "$(operator volume list --removed)" moved
 	has "$(operator status 2>&1)" "old copy of db, and stays"
@@ -122,7 +124,7 @@ a_move_finds_an_untracked_change() {
 }
 
 test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
-	local before
+	local before name
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	database_start
 	before=$(writes)
@@ -162,8 +164,15 @@ test_a_busy_volume_is_copied_by_pages_and_whole_in_any_doubt() {
 	until_ok 20 eval '! tracker'
 	operator datacenter set track-writes on
 
+	docker_at 1 volume create -o from=db@fourth -o node=n1 idle
+	fallocate -n -l 256M "$(files 1 idle)/table"
+	docker_at 1 run -d --name brief -v idle:/d bb:1 sh -c "$WRITER"
+	for name in whole paged; do operator volume snapshot idle $name; done
+	docker_at 1 rm -f brief
+
 	touch "$C/1/data/tracking-failed"
 	snapshot distrusted
+	refused "snapshot idle@paged may be wrong" operator volume restore idle paged
 	has "$(operator status)" "an audit found a change that its node had not tracked"
 	is "$(operator volume snapshots db --json | jq -r 'map(select(.suspect).name) | join(" ")')" "second third fourth restarted"
 	has "$(operator volume snapshots db 2>&1)" "warning: snapshot db@third may be wrong"

@@ -12,6 +12,7 @@
 #include "codec/rec.h"
 #include "codec/tar.h"
 #include "model/project/project.h"
+#include "model/volume/write_tracking.h"
 #include "volume/copy/pack.h"
 
 #include <errno.h>
@@ -251,6 +252,7 @@ int admin_backup_tree_read(struct req *r, struct err *e)
 	__attribute__((
 		cleanup(exchange_release))) struct exchange x = { .body = backup_request_body(r) };
 	struct packing *packings[PROJECT_VOLUMES_MAX];
+	int rc;
 
 	if (!str_is(req_query(r, "patches"), "1"))
 		return api_refuse_client(r, e);
@@ -263,7 +265,11 @@ int admin_backup_tree_read(struct req *r, struct err *e)
 		if (base_announce(r, &x.trees.v[i], e))
 			return -1;
 	}
-	if (packings_run(packings, x.trees.n, e) &&
+	rc = packings_run(packings, x.trees.n, e);
+	for (size_t i = 0; i < x.trees.n; i++)
+		if (packings[i]->tracking == TRACKING_DISTRUSTED)
+			api_snapshots_distrust(r, packings[i]->transfer.source);
+	if (rc &&
 	    (x.tar.left || tar_write_file(&x.tar, "error", 0, str_of(e->msg), &(struct err){ 0 })))
 		return -1;
 	return tar_write_end(&x.tar, e) ? -1 : reply_end(r, e);

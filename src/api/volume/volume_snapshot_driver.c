@@ -269,13 +269,10 @@ static int prepare(struct taker *k, struct str with, struct err *e)
 
 static void outcome_note(struct taker *k)
 {
-	struct err e;
-
 	k->status.frozen_ms = k->store.packing.frozen_ms;
 	k->status.tracking = k->store.packing.tracking;
-	if (k->status.tracking == TRACKING_DISTRUSTED &&
-	    api_volume_snapshots_distrust(k->r, &k->volume, &e))
-		log_failed("snapshots that may be wrong could not be marked", &e);
+	if (k->status.tracking == TRACKING_DISTRUSTED)
+		api_snapshots_distrust(k->r, k->volume.node);
 }
 
 /* --- a set of them --- */

@@ -5,7 +5,10 @@
 #include "api/volume/restores.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "object/reserved.h"
+#include "store/state_walk.h"
+#include "store/volume/snapshot_doubt.h"
 #include "store/volume/snapshot_list.h"
 
 #include <errno.h>
@@ -129,31 +132,26 @@ int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, s
 	                      &(struct object_change){ .path = s->path, .parents = true }, NULL, e);
 }
 
-static int mark_suspect(struct req *r, const struct volume_snapshot *s, struct err *e)
+void api_snapshots_distrust(struct req *r, struct str node)
 {
-	struct object_change change = { .path = s->path, .set_meta = true };
-	struct pairs *headers = &change.object.meta.headers;
-	struct object now;
+	const char *const failure = "snapshots that may be wrong could not be marked";
+	struct snapshot_marks all = { 0 };
+	struct str failed = STR_NONE;
+	auto_view t = { 0 };
+	struct err e;
 
-	if (object_stat(OBJECTS_OF(r), s->path, &now, e))
-		return -1;
-	for (size_t i = 0; i < now.meta.headers.n; i++)
-		ARENA_APPEND(&r->arena, headers, now.meta.headers.v[i]);
-	pairs_set(&r->arena, headers, STR(SNAPSHOT_SUSPECT_HEADER), STR("true"));
-	return object_command(OBJECTS_OF(r), CMD_OBJECT_UPDATE, &change, NULL, e);
-}
-
-int api_volume_snapshots_distrust(struct req *r, const struct volume *v, struct err *e)
-{
-	struct volume_snapshots all, doubted;
-
-	if (api_volume_snapshots(r, v->name, &all, e))
-		return -1;
-	doubted = snapshots_in_doubt(&r->arena, &all, v->node);
-	for (size_t i = 0; i < doubted.n; i++)
-		if (mark_suspect(r, &doubted.v[i], e) && e->code != ENOENT)
-			return -1;
-	return 0;
+	if (api_view(r, &t, &e) ||
+	    snapshot_marks_plan(object_tree_of(&t, &r->arena), node, &all, &e))
+		log_failed(failure, &e);
+	view_end(&t);
+	for (const struct snapshot_mark *it = all.v; it < all.v + all.n; it++) {
+		if (str_eq(it->volume, failed) ||
+		    object_command(OBJECTS_OF(r), CMD_OBJECT_UPDATE, &it->change, NULL, &e) == 0 ||
+		    e.code == ENOENT)
+			continue;
+		failed = it->volume;
+		log_failed(failure, &e, L("path", it->change.path));
+	}
 }
 
 static int name_check_unused(struct req *r, struct str volume, struct str name, struct err *e)

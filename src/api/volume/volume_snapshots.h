@@ -16,8 +16,9 @@ int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapsh
 /* Comes before a snapshot is removed or replaced: a restored volume that needs it gets a copy. */
 int api_volume_snapshot_release(struct req *r, const struct volume_snapshot *s, struct err *e);
 int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e);
-/* After a failed audit on its node: marks those that may be wrong as suspect. */
-int api_volume_snapshots_distrust(struct req *r, const struct volume *v, struct err *e);
+/* After a failed audit on the node: marks those of all accounts that may be wrong as suspect. It
+ * logs its failures, and the node's next snapshot or backup repeats it. */
+void api_snapshots_distrust(struct req *r, struct str node);
 /* Records the request for q.volume and q.with; their node does the work. q.name may be empty. */
 int api_volume_snapshot(struct req *r, struct snapshot_plan q, struct snapshot_plan *out,
                         struct err *e);

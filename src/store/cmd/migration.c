@@ -7,7 +7,9 @@
 #include "store/service/task.h"
 #include "store/volume/drbd_volume.h"
 #include "store/volume/node_volume.h"
+#include "store/volume/places.h"
 #include "store/volume/removed.h"
+#include "store/volume/snapshot_doubt.h"
 
 #include <errno.h>
 
@@ -370,6 +372,25 @@ static int users_pause(struct command_env *c, const struct migration *m, struct 
 	return all.rc;
 }
 
+/* The check was an audit of the source's tracking. A worker could not mark them itself, and what
+ * fails here is left to the node's next snapshot. */
+static void snapshots_distrust(struct command_env *c, struct str node)
+{
+	struct command_env owner = *c;
+	struct snapshot_marks all;
+	struct str failed = STR_NONE, rest;
+	struct err why;
+
+	snapshot_marks_plan(command_state(c), node, &all, &why);
+	for (const struct snapshot_mark *it = all.v; it < all.v + all.n; it++) {
+		str_cut(str_drop(it->change.path, 1), '/', &owner.account, &rest);
+		if (!str_eq(it->volume, failed) &&
+		    command_nest(&owner, CMD_OBJECT_UPDATE, object_change_fields, &it->change, NULL,
+		                 &why))
+			failed = it->volume;
+	}
+}
+
 /* Whoever has ordered the move need not be the owner of its files. */
 static int step_damaged(struct command_env *c, const struct migration *m, struct err *e)
 {
@@ -383,6 +404,7 @@ static int step_damaged(struct command_env *c, const struct migration *m, struct
 
 	leader.from_worker = false;
 	leader.node = STR("");
+	snapshots_distrust(&leader, m->source);
 	return users_pause(&leader, m, e) ?: losses_record(c, &(struct losses){ &l, 1 }, e);
 }
 

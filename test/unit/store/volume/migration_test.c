@@ -77,3 +77,48 @@ TEST(a_wrong_copy_pauses_its_users)
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UNPAUSE, by_id, { user }), f.e);
 	fixture_close(&f);
 }
+
+static void snapshot_add(const char *name, const char *tracker, bool is_audited)
+{
+	struct pair headers[] = { { STR(SNAPSHOT_TRACKER_HEADER), str_of(tracker) },
+		                  { STR(SNAPSHOT_AUDITED_HEADER), STR("true") } };
+
+	f.now_ns += NS_PER_SECOND;
+	REQUIRE_OK(RUN(&f, CMD_OBJECT_PUT, object_change,
+	               { .path = arena_printf(&f.a, "/alice/stor/volume-snapshots/%s", name),
+	                 .object = { .md5 = STR("0123456789abcdef"),
+	                             .copies = 1,
+	                             .meta.headers = { headers, is_audited ? 2 : 1 } },
+	                 .parents = true }),
+	           f.e);
+}
+
+static struct str suspects(void)
+{
+	struct volume_snapshots all;
+	struct strs names = { 0 };
+	struct txn t;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(snapshots_list(command_state(&(struct command_env){ .t = &t, .a = &f.a }),
+	                          f.account, STR(""), &all, &f.e),
+	           f.e);
+	txn_abort(&t);
+	for (size_t i = 0; i < all.n; i++)
+		if (all.v[i].suspect)
+			strs_add(&f.a, &names, all.v[i].name);
+	return strs_join(&f.a, &names, ' ');
+}
+
+TEST(a_wrong_copy_casts_doubt_on_all_that_its_source_has_tracked)
+{
+	begin();
+	snapshot_add("archive/idle", "node0", false);
+	snapshot_add("db/checked", "node0", false);
+	snapshot_add("db/audit", "node0", true);
+	snapshot_add("db/last", "node0", false);
+	snapshot_add("web/elsewhere", "node1", false);
+	damage_report();
+	CHECK_STR(suspects(), "idle audit last");
+	fixture_close(&f);
+}
