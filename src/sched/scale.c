@@ -79,13 +79,15 @@ static int64_t lasted_at(struct field_time *since, bool holds, int64_t span_ns, 
 }
 
 /* A service whose tasks fail does not sleep, so that it remains a problem. One that lacks tasks
- * does not grow, since its requests queue only until those are there. */
+ * does not grow, since its requests queue only until those are there. An update needs a task to
+ * judge. */
 int64_t scale_plan(struct service *s, struct service_load load, int64_t serving, int64_t now_ns)
 {
 	const struct scale_policy *p = &s->spec.scale;
-	int64_t n = MIN(MAX(s->spec.replicas, MAX(p->min, load.active)), p->max);
+	const bool is_needed = load.active || s->status.state == UPDATE_RUNNING;
+	int64_t n = MIN(MAX(s->spec.replicas, MAX(p->min, is_needed)), p->max);
 	int64_t fewer = MAX(n - MAX(n / 4, 1), MAX(p->min, 1));
-	bool idle = !p->min && n && serving && !load.active;
+	bool idle = !p->min && n && serving && !is_needed;
 	bool calm = fewer < n && load.percent <= SHRINK_BELOW * fewer;
 	int64_t sleep_ns = lasted_at(&s->idle_since, idle, p->idle_ns, now_ns);
 	int64_t shrink_ns = lasted_at(&s->calm_since, calm, p->idle_ns / 3, now_ns);

@@ -231,6 +231,8 @@ static int update(struct command_env *c, const struct service_put *q, struct ser
 	s->status = (struct update_status){ 0 };
 	if (q->rollback && !mode_is_job(next.mode))
 		rollout_begin(s, ROLLBACK_RUNNING, STR("manually requested rollback"), c->now_ns);
+	else if (service_sleeps(s) && !str_eq(next.template, s->previous.template))
+		rollout_begin(s, UPDATE_RUNNING, STR("update in progress"), c->now_ns);
 	return 0;
 }
 

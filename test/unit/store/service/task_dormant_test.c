@@ -177,9 +177,42 @@ TEST(a_forced_removal_and_a_deploy_replace_a_dormant_task)
 	CHECK_ERR(remove_data(), f.e, "in use");
 	put.template.container.mounts.n = 1;
 	deploy("two");
+	fall_asleep();
 	check_dormant();
 	CHECK_INT(fixture_count(&f, "c/"), 1);
 	REQUIRE_OK(remove_data(), f.e);
+}
+
+static struct service service(void)
+{
+	struct service s = { 0 };
+
+	REQUIRE(fixture_get(&f, service_key(&f.a, f.account, put.id), service_fields, &s));
+	return s;
+}
+
+TEST(a_new_version_is_tried_for_its_monitor_period_and_rolled_back)
+{
+	begin(1);
+	put.spec.update = (struct update_policy){ .monitor_ns = 3 * NS_PER_HOUR,
+		                                  .failure_action = ON_FAILURE_ROLLBACK };
+	deploy("one");
+	fall_asleep();
+	put.spec.scale.requests = 5;
+	deploy("one");
+	check_dormant();
+
+	deploy("two");
+	fall_asleep();
+	REQUIRE(holder().task.serving);
+	CHECK_INT(service().status.state, UPDATE_RUNNING);
+	f.node = holder().node;
+	fixture_exited(&f, holder().id, 3);
+	settle();
+	CHECK_STR(service().spec.template, "one");
+	CHECK_INT(service().status.state, ROLLBACK_COMPLETED);
+	fall_asleep();
+	check_dormant();
 }
 
 TEST(a_job_reserves_its_volume_but_gives_it_no_home_and_needs_no_room)
