@@ -123,24 +123,33 @@ test_snapshots_and_layers_are_read_once() {
 	as bob volume rm shared again
 }
 
-# A proxy spoils each request that asks for several volumes at once.
+# While the file "spoil" is there, a proxy spoils each request that asks for several volumes at once.
+# While "hold" is there, it holds back the request that follows such a one, and makes "held".
 test_a_project_of_several_instants_makes_a_backup_incomplete() {
-	local name
+	local saving
+	shop_volume() {
+		as bob volume create --label com.docker.compose.project=shop "$1"
+		in_volume "$1" 'echo row >file' -e constraint:node==n1
+	}
 	begin
-	for name in shop_db shop_files; do
-		as bob volume create --label com.docker.compose.project=shop $name
-		in_volume $name 'echo row >file' -e constraint:node==n1
-	done
+	shop_volume shop_db
+	shop_volume shop_files
 	mkdir proxy
 	python3 - "$RUN/1/docker.sock" <<-'END' &
-		import asyncio, sys
-		async def pour(source, sink, old, new):
+		import asyncio, os, sys
+		has_read = False
+		async def pour(source, sink, asks):
+		    global has_read
 		    while data := await source.read(65536):
-		        sink.write(data.replace(old, new))
+		        while asks and has_read and data.startswith((b"GET", b"POST")) and os.path.exists("hold"):
+		            open("held", "w").close()
+		            await asyncio.sleep(0.05)
+		        has_read |= b"&volumes=" in data
+		        sink.write(data.replace(b"&volumes=s", b"&volumes=x") if os.path.exists("spoil") else data)
 		    sink.close()
 		async def serve(asks, answers):
 		    reader, writer = await asyncio.open_unix_connection(sys.argv[1])
-		    await asyncio.gather(pour(asks, writer, b"&volumes=s", b"&volumes=x"), pour(reader, answers, b"", b""))
+		    await asyncio.gather(pour(asks, writer, True), pour(reader, answers, False))
 		async def main():
 		    await (await asyncio.start_unix_server(serve, "proxy/docker.sock")).serve_forever()
 		asyncio.run(main())
@@ -148,6 +157,20 @@ test_a_project_of_several_instants_makes_a_backup_incomplete() {
 	proxy=$!
 	trap 'kill $proxy; as bob volume rm shop_db shop_files' EXIT
 	until_ok 10 test -S proxy/docker.sock
+
+	touch hold
+	"$TRITON" backup --run-dir proxy --key key --data replaced &
+	saving=$!
+	until_ok 30 test -e held
+	as bob volume rm shop_files
+	shop_volume shop_files
+	in_volume shop_db 'echo later >file'
+	rm hold
+	wait $saving
+	admin restore --key key --data replaced --volume bob/shop_db --force
+	is "$(in_volume shop_db 'cat file')" later
+
+	touch spoil
 	refused "volume bob/shop_db is not of the same instant" "$TRITON" backup --run-dir proxy --key key --data apart
 	is "$(backup list apart --json | jq -c 'map(.complete)')" "[false]"
 }

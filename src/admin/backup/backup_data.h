@@ -27,6 +27,7 @@ int backup_reply_write(void *r, const void *p, size_t n, struct err *e);
  * a value for each. The body then has each one's count, packs and size of its manifest (8 bytes),
  * and then the manifests. In the answer, tree/INDEX says to which the next files belong. */
 endpoint_fn admin_backup_tree_read;
+#define BACKUP_SET_MAX 256 /* such volumes; each has a process on its node */
 
 /* The body is a length (4 bytes, big-endian), a struct object_change as a record, and the content.
  * With ?staged=1 it is a snapshot that a restore is about to use, and no limit applies. */

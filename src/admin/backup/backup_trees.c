@@ -11,7 +11,6 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "codec/tar.h"
-#include "model/project/project.h"
 #include "model/volume/write_tracking.h"
 #include "volume/copy/pack.h"
 
@@ -227,7 +226,7 @@ static int trees_read(struct req *r, struct exchange *x, struct err *e)
 	struct str names = req_query(r, is_set ? "volumes" : "volume");
 	struct str afters = req_query(r, "snapshot_after");
 
-	x->trees.v = arena_new_n(&r->arena, struct sender, PROJECT_VOLUMES_MAX);
+	x->trees.v = arena_new_n(&r->arena, struct sender, BACKUP_SET_MAX);
 	do {
 		struct sender *s = &x->trees.v[x->trees.n++];
 		struct str name = STR_NONE, after = STR_NONE;
@@ -243,7 +242,7 @@ static int trees_read(struct req *r, struct exchange *x, struct err *e)
 		    available_read(r, x->body, &s->packing, e) || (is_set && extent_read(s, e)) ||
 		    base_choose(r, s, after, e))
 			return -1;
-	} while (is_set && names.p && x->trees.n < PROJECT_VOLUMES_MAX);
+	} while (is_set && names.p && x->trees.n < BACKUP_SET_MAX);
 	return names.p ? err_set(e, EINVAL, "too many volumes are to be read together") : 0;
 }
 
@@ -251,7 +250,7 @@ int admin_backup_tree_read(struct req *r, struct err *e)
 {
 	__attribute__((
 		cleanup(exchange_release))) struct exchange x = { .body = backup_request_body(r) };
-	struct packing *packings[PROJECT_VOLUMES_MAX];
+	struct packing *packings[BACKUP_SET_MAX];
 	int rc;
 
 	if (!str_is(req_query(r, "patches"), "1"))

@@ -2,6 +2,7 @@
  * objects that are deleted afterwards for as long as the backup renews its lease. */
 #include "tool/backup/backup.h"
 
+#include "admin/backup/backup_data.h"
 #include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
 #include "base/map_values.h"
@@ -23,6 +24,11 @@
 #define RECORD_MAX (4 << 20)
 #define BLOB_DONE  SIZE_MAX /* it is dealt with, or is only a list of parts */
 
+/* The request that has last read a tree. */
+struct reading {
+	struct str place; /* its project and node at that time; empty without a project */
+};
+
 struct saver {
 	struct admin *c;
 	struct admin control; /* a second connection, for use during a download */
@@ -31,6 +37,7 @@ struct saver {
 	struct contents contents;
 	struct map blobs;      /* of the state, by id: 1 + its size, or BLOB_DONE */
 	struct pairs failures; /* a tree's name -> why */
+	struct map readings;   /* a tree's name -> struct reading */
 	int64_t renewed_ms;
 	/* The tar file that a node is sending, and what is left of its current entry. */
 	struct tar_reader *tar;
@@ -133,12 +140,12 @@ struct arriving_tree {
 /* The volumes that a project has on one node, which are read as of one instant; or a single tree.
  */
 struct tree_set {
-	const struct state_tree *v[PROJECT_VOLUMES_MAX];
+	const struct state_tree *v[BACKUP_SET_MAX];
 	size_t n;
 };
 
 struct arriving_set {
-	struct arriving_tree v[PROJECT_VOLUMES_MAX];
+	struct arriving_tree v[BACKUP_SET_MAX];
 	size_t n, current;
 };
 
@@ -147,7 +154,7 @@ struct arriving_set {
 static int trees_request(struct saver *s, const struct tree_set *set, struct str target,
                          struct err *e)
 {
-	struct file_range manifests[PROJECT_VOLUMES_MAX] = { 0 };
+	struct file_range manifests[BACKUP_SET_MAX] = { 0 };
 	struct http_upload body = { .fd = scratch_file(e) };
 	auto_arena a = ARENA_INIT;
 	auto_fd fd = body.fd;
@@ -302,22 +309,44 @@ static int trees_save(struct saver *s, const struct tree_set *set, bool shares, 
 	return rc;
 }
 
+static struct str place_of(struct arena *a, const struct state_tree *w)
+{
+	struct str project = w->is_disk ? STR_NONE : volume_project(&w->volume);
+
+	return project.n ? arena_printf(a, "%.*s/%.*s/%.*s", STR_ARG(w->account),
+	                                STR_ARG(w->volume.node), STR_ARG(project))
+	                 : STR("");
+}
+
+static void reading_note(struct saver *s, const struct tree_set *set)
+{
+	struct reading *it = arena_new(&s->next.a, struct reading);
+
+	it->place = place_of(&s->next.a, *set->v);
+	for (size_t i = 0; i < set->n; i++)
+		map_put(&s->readings, set->v[i]->name, it);
+}
+
 /* A damaged snapshot must not keep its volume out of the backup. */
 static int add_set(struct saver *s, const struct tree_set *set, struct err *e)
 {
 	int rc = trees_save(s, set, !set->v[0]->is_disk, e);
 
-	return rc > 0 ? trees_save(s, set, false, e) : rc;
+	if (rc > 0)
+		rc = trees_save(s, set, false, e);
+	if (rc == 0)
+		reading_note(s, set);
+	return rc;
 }
 
-/* A volume may have been replaced by another of its name since it was read. */
+/* The last reading counts. A volume may have been replaced by another of its name since. */
 static const struct saved_tree *saved_as(const struct saver *s, const struct state_tree *w)
 {
 	const struct saved_trees *all = &s->next.lists.trees;
 
-	for (const struct saved_tree *t = all->v; t < all->v + all->n; t++)
-		if (str_eq(t->name, w->name) && t->created_ns == w->volume.created.ns)
-			return t;
+	for (size_t i = all->n; i-- > 0;)
+		if (str_eq(all->v[i].name, w->name) && all->v[i].created_ns == w->volume.created.ns)
+			return &all->v[i];
 	return NULL;
 }
 
@@ -335,18 +364,26 @@ static int read_state(struct saver *s, struct err *e)
 	return 0;
 }
 
+/* Those that are saved already are read again with a new volume of their project, if all fit. */
 static struct tree_set set_of(const struct saver *s, const struct state_tree *first)
 {
 	const struct state_tree *end = s->contents.trees.v + s->contents.trees.n;
 	struct str project = first->is_disk ? STR_NONE : volume_project(&first->volume);
-	struct tree_set set = { { first }, 1 };
+	struct tree_set missing = { { first }, 1 }, whole = missing;
+	bool fits = true;
 
-	for (const struct state_tree *w = first + 1; project.n && w < end; w++)
-		if (set.n < PROJECT_VOLUMES_MAX && str_eq(w->account, first->account) &&
-		    str_eq(w->volume.node, first->volume.node) &&
-		    str_eq(volume_project(&w->volume), project) && !saved_as(s, w))
-			set.v[set.n++] = w;
-	return set;
+	for (const struct state_tree *w = s->contents.trees.v; project.n && w < end; w++) {
+		if (w == first || !str_eq(w->account, first->account) ||
+		    !str_eq(w->volume.node, first->volume.node) ||
+		    !str_eq(volume_project(&w->volume), project))
+			continue;
+		fits &= whole.n < BACKUP_SET_MAX;
+		if (fits)
+			whole.v[whole.n++] = w;
+		if (w > first && missing.n < BACKUP_SET_MAX && !saved_as(s, w))
+			missing.v[missing.n++] = w;
+	}
+	return fits ? whole : missing;
 }
 
 /* The backup is then incomplete, so that it pushes out none that has the project at one instant.
@@ -366,6 +403,36 @@ static void note_apart(struct saver *s, const struct state_tree *w, struct str w
 	fprintf(stderr, "triton: warning: %.*s\n", STR_ARG(table_clean(&a, str_of(e.msg))));
 }
 
+/* Names one volume of each project whose volumes on a node come from several readings. */
+static void instants_check(struct saver *s)
+{
+	auto_arena a = ARENA_INIT;
+	auto_map firsts = { 0 }, noted = { 0 };
+
+	for (size_t i = 0; i < s->contents.trees.n; i++) {
+		struct state_tree *w = &s->contents.trees.v[i], *first;
+		const struct reading *own = map_get(&s->readings, w->name);
+		const struct str *why;
+
+		if (!own || !own->place.n || !saved_as(s, w) || map_get(&noted, own->place))
+			continue;
+		if (!(first = map_get(&firsts, own->place))) {
+			map_put(&firsts, own->place, w);
+			continue;
+		}
+		if (map_get(&s->readings, first->name) == own)
+			continue;
+		map_put(&noted, own->place, w);
+		why = pairs_get(&s->failures, first->name) ?: pairs_get(&s->failures, w->name);
+		note_apart(s, first,
+		           why ? *why
+		               : arena_printf(&a,
+		                              "that has more than %d volumes on one node; remove or "
+		                              "move some",
+		                              BACKUP_SET_MAX));
+	}
+}
+
 /* Returns how many it has tried. In the last round, a project that could not be read as a whole is
  * read volume by volume, which is better than nothing. */
 static int add_missing_trees(struct saver *s, bool is_last, struct err *e)
@@ -376,23 +443,17 @@ static int add_missing_trees(struct saver *s, bool is_last, struct err *e)
 
 	for (size_t i = 0; i < s->contents.trees.n; i++) {
 		const struct state_tree *w = &s->contents.trees.v[i];
-		const struct str *why = pairs_get(&s->failures, w->name);
 		struct tree_set set;
-		bool is_apart;
 
 		if (saved_as(s, w) || map_get(&failed, w->name))
 			continue;
 		tried++;
 		scratch_remove(&s->next.state); /* it holds secrets, and will be out of date */
 		set = set_of(s, w);
-		is_apart = is_last && set.n > 1 && why;
-		if (is_apart)
+		if (is_last && pairs_get(&s->failures, w->name))
 			set.n = 1;
-		if (add_set(s, &set, e) == 0) {
-			if (is_apart)
-				note_apart(s, w, *why);
+		if (add_set(s, &set, e) == 0)
 			continue;
-		}
 		if (!backup_was_rejected(e))
 			return -1;
 		for (size_t k = 0; k < set.n; k++) {
@@ -431,6 +492,7 @@ static int add_trees(struct saver *s, struct err *e)
 		}
 	}
 	s->next.lists.trees = kept;
+	instants_check(s);
 	return 0;
 }
 
@@ -704,6 +766,7 @@ int backup_save(struct admin *c, struct restic *repo, struct backup_order order,
 	inventory_release(&s.next);
 	inventory_release(&s.previous);
 	map_release(&s.blobs);
+	map_release(&s.readings);
 	arena_release(&s.listed);
 	admin_finish(&s.control, "backup", 0, e);
 	return rc;
