@@ -5,8 +5,10 @@
 #include "store/volume/removed.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
-#define NODES_MIN 3 /* two alone lose their quorum with either */
+#define NODES_MIN  3 /* two alone lose their quorum with either */
+#define COPIES_FEW 4 /* an account gets these on a node as long as it has any left */
 
 int drbd_volume_load(struct command_env *c, struct str account, struct str volume,
                      struct drbd_volume *m, struct err *e)
@@ -127,6 +129,26 @@ static int check_node(struct command_env *c, const struct drbd_volumes *all,
 	return 0;
 }
 
+/* Once three quarters are taken, each account that takes all it can leaves most of the rest. This
+ * binds only new volumes, so that no other loses its second copy by it. */
+static int share_check(struct command_env *c, const struct drbd_volumes *all,
+                       const struct drbd_volume *m, const struct node *n, struct err *e)
+{
+	int own = 1, left = DRBD_VOLUME_SLOTS - 1, share;
+
+	for (const struct drbd_volume *o = all->v; o < all->v + all->n; o++) {
+		left -= has_copy(o, n->id);
+		own += has_copy(o, n->id) && str_eq(o->account, m->account);
+	}
+	share = MAX(COPIES_FEW, left / 8);
+	if (left >= DRBD_VOLUME_SLOTS / 4 || own <= share || c->operator_)
+		return 0;
+	return err_set(e, ENOSPC,
+	               "most of the %d copies that node %.*s can hold are taken, so account %.*s "
+	               "can have only %d there now; remove one, or use another node",
+	               DRBD_VOLUME_SLOTS, STR_ARG(n->name), STR_ARG(m->account), share);
+}
+
 int drbd_volume_check_standby(struct command_env *c, const struct drbd_volume *m, struct str node,
                               struct err *e)
 {
@@ -160,7 +182,7 @@ static bool stands_by_for_sibling(const struct drbd_volumes *all, const struct d
 	return false;
 }
 
-int drbd_volume_replace_standby(struct command_env *c, struct drbd_volume *m, struct err *e)
+static int standby_choose(struct command_env *c, struct drbd_volume *m, bool is_new, struct err *e)
 {
 	struct str best = STR_NONE;
 	int64_t most = 0, left;
@@ -171,7 +193,8 @@ int drbd_volume_replace_standby(struct command_env *c, struct drbd_volume *m, st
 		return -1;
 	err_set(e, ENOSPC, "there is no other node");
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
-		if (has_copy(m, n->id) || check_node(c, &all, m, n, &left, e))
+		if (has_copy(m, n->id) || check_node(c, &all, m, n, &left, e) ||
+		    (is_new && share_check(c, &all, m, n, e)))
 			continue;
 		if (stands_by_for_sibling(&all, m, n->id))
 			left = INT64_MAX;
@@ -181,6 +204,11 @@ int drbd_volume_replace_standby(struct command_env *c, struct drbd_volume *m, st
 		}
 	}
 	return best.n ? drbd_volume_set_standby(c, m, best, e) : -1;
+}
+
+int drbd_volume_replace_standby(struct command_env *c, struct drbd_volume *m, struct err *e)
+{
+	return standby_choose(c, m, false, e);
 }
 
 /* --- ports --- */
@@ -229,7 +257,7 @@ static int choose_slot(struct command_env *c, const struct drbd_volumes *all, st
 /* --- beginning and end --- */
 
 /* ENOSPC may leave `m` with a home and no standby. */
-static int place(struct command_env *c, const struct volume *v, struct drbd_volume *m,
+static int place(struct command_env *c, const struct volume *v, bool is_new, struct drbd_volume *m,
                  struct err *e)
 {
 	struct drbd_volume fresh = {
@@ -246,10 +274,11 @@ static int place(struct command_env *c, const struct volume *v, struct drbd_volu
 	struct drbd_volumes all;
 
 	if (drbd_volumes_load(c, &all, e) || choose_slot(c, &all, &fresh, e) ||
-	    check_node(c, &all, &fresh, &home, &(int64_t){ 0 }, e))
+	    check_node(c, &all, &fresh, &home, &(int64_t){ 0 }, e) ||
+	    (is_new && share_check(c, &all, &fresh, &home, e)))
 		return -1;
 	*m = fresh;
-	return drbd_volume_replace_standby(c, m, e);
+	return standby_choose(c, m, is_new, e);
 }
 
 int drbd_volume_create(struct command_env *c, const struct volume *v, struct err *e)
@@ -258,7 +287,7 @@ int drbd_volume_create(struct command_env *c, const struct volume *v, struct err
 
 	if (!volume_has_two_copies(&v->options) || !v->node.n)
 		return 0;
-	if (drbd_volume_check_new(c, v, e) || place(c, v, &m, e))
+	if (drbd_volume_check_new(c, v, e) || place(c, v, true, &m, e))
 		return err_wrap(e, "volume %.*s cannot have two copies", STR_ARG(v->name));
 	return drbd_volume_save(c, &m, e);
 }
@@ -281,7 +310,7 @@ int drbd_volume_rehome(struct command_env *c, const struct volume *v, struct err
 
 	if (!volume_has_two_copies(&v->options))
 		return 0;
-	if (drbd_volume_drop(c, v, e) || (place(c, v, &m, e) && e->code != ENOSPC))
+	if (drbd_volume_drop(c, v, e) || (place(c, v, false, &m, e) && e->code != ENOSPC))
 		return -1;
 	return m.id.n ? drbd_volume_save(c, &m, e) : 0;
 }
@@ -297,7 +326,7 @@ int drbd_volume_renew(struct command_env *c, const struct volume *v, struct err 
 		return drbd_volume_rehome(c, v, e);
 	if (found > 0)
 		found = removed_find_copy(c, v->account, old.id, &kept, e);
-	if (found < 0 || (found && place(c, v, &m, e) && e->code != ENOSPC))
+	if (found < 0 || (found && place(c, v, false, &m, e) && e->code != ENOSPC))
 		return -1;
 	if (m.id.n)
 		return drbd_volume_drop(c, v, e) ?: drbd_volume_save(c, &m, e);
@@ -311,7 +340,7 @@ int drbd_volume_adopt(struct command_env *c, const struct volume *v, struct str 
 {
 	struct drbd_volume m = { 0 };
 
-	if (drbd_volume_drop(c, v, e) || (place(c, v, &m, e) && !m.id.n))
+	if (drbd_volume_drop(c, v, e) || (place(c, v, false, &m, e) && !m.id.n))
 		return -1;
 	m.id = id;
 	m.formatted = true;

@@ -156,6 +156,40 @@ TEST(both_copies_are_on_nodes_with_drbd_and_count)
 	fixture_close(&f);
 }
 
+/* Gives a new volume its home, and so its two copies. */
+static int use_new(struct str name)
+{
+	struct mount_point m = { .type = STR("volume"), .name = name, .destination = STR("/a") };
+
+	return create(name.p, true)
+	               ?: RUN(&f, CMD_CONTAINER_CREATE, container_create,
+	                      { .c = { .image_id = f.image_id, .mounts = { &m, 1 } } });
+}
+
+TEST(the_last_quarter_of_a_nodes_copies_is_shared)
+{
+	int count = 0;
+
+	open_datacenter(3, 2);
+	f.operator_ = false;
+	for (int slot = 0; slot < DRBD_VOLUME_SLOTS * 3 / 4; slot++) {
+		const struct drbd_volume m = { .account = arena_printf(&f.a, "other%d", slot % 3),
+			                       .volume = arena_printf(&f.a, "v%d", slot),
+			                       .id = arena_printf(&f.a, "%032d", slot),
+			                       .slot = slot,
+			                       .home = STR("node2"),
+			                       .standby = STR("node3") };
+
+		fixture_put(&f, drbd_volume_key(&f.a, m.account, m.volume), drbd_volume_fields, &m);
+	}
+	while (use_new(arena_printf(&f.a, "own%d", count)) == 0)
+		count++;
+	CHECK_INT(count, 5);
+	CHECK_ERR(-1, f.e, "can have only 5 there now");
+	f.operator_ = true;
+	REQUIRE_OK(use_new(STR("granted")), f.e);
+}
+
 TEST(a_container_fails_over_with_its_last_volume_and_the_old_home_is_refused)
 {
 	struct drbd_volume before;
