@@ -271,7 +271,8 @@ test_a_pulled_image_draws_no_requests() {
 	"$TRITON" account domain add me example.test --run-dir "$RUN"
 	login
 	docker import -c 'CMD ["sleep", "100"]' -c 'LABEL triton.cns.services=db triton.http.host=shop.example.test' \
-		-c 'LABEL triton.http.allow=192.0.2.0/24 triton.http.redirect=www.example.test' "$E2E/busybox.tar" "$image"
+		-c 'LABEL triton.http.allow=192.0.2.0/24 triton.http.redirect=www.example.test' \
+		-c 'ONBUILD LABEL triton.http.late.host=shop.example.test triton.http.late.port=81 from=trigger' "$E2E/busybox.tar" "$image"
 	docker service create -d --no-resolve-image --name routed --replicas 0 "$image"
 	docker push "$image"
 	docker tag "$image" kept
@@ -287,7 +288,10 @@ test_a_pulled_image_draws_no_requests() {
 		printf 'FROM %s\nLABEL triton.http.own.host=own.example.test by=%s\n' "$image" $builder >"$TMP/Dockerfile"
 		tar -cC "$TMP" Dockerfile | api POST "/build?version=$builder&session=none&t=derived$builder" --data-binary @-
 		is "$(labels "$(docker create derived$builder)")" triton.http.own.host
+		is "$(docker inspect -f '{{.Config.Labels.from}}' derived$builder)" trigger
 	done
+	echo "FROM $image" | docker build -t bare -
+	is "$(labels "$(docker create bare)")" ""
 
 	docker service update -d --no-resolve-image --replicas 1 --stop-signal KILL routed
 	wait_for 20 sh -c 'docker ps -q -f name=routed | grep .'

@@ -193,14 +193,33 @@ static void path_default(struct build *b)
 		b->image.config.env = env_merge(b->a, &b->image.config.env, &(struct strs){ &STR("PATH=" PATH_DEFAULT), 1 });
 }
 
+/* It gives no more names than a LABEL of the pulled image itself. The mark keeps it from a cached step that has them. */
+static int pulled_label(struct build *b, const struct instruction *i, struct err *e)
+{
+	const struct pairs before = b->image.config.labels;
+	struct str line;
+	struct pairs admitted;
+
+	if (config_apply(b->a, &b->change, i, &line, e))
+		return -1;
+	admitted = image_labels_admit(b->a, &(struct image){ .config = b->image.config }, &(struct pairs){ 0 }, &before, NULL);
+	if (admitted.n < b->image.config.labels.n)
+		line = arena_printf(b->a, "%.*s # without its host names", STR_ARG(line));
+	b->image.config.labels = admitted;
+	return config_commit(b, line, e);
+}
+
 static int triggers(struct build *b, const struct strs *lines, struct build_exit *x, struct err *e)
 {
+	const bool is_pulled = !b->image.made_on.n;
+
 	if (lines->n && build_say(b, e, "# Executing %zu build trigger%s\n", lines->n, lines->n == 1 ? "" : "s"))
 		return -1;
 	for (size_t k = 0; k < lines->n; k++) {
 		struct instruction i;
 
-		if (instruction_parse(b->a, lines->v[k], '\\', 0, &i, e) || build_step(b, &i, x, e))
+		if (instruction_parse(b->a, lines->v[k], '\\', 0, &i, e) ||
+		    (is_pulled && str_is(i.word, "LABEL") ? pulled_label(b, &i, e) : build_step(b, &i, x, e)))
 			return -1;
 	}
 	return 0;
