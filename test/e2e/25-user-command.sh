@@ -144,6 +144,7 @@ test_a_limited_key_chooses_no_code_for_the_others() {
 	exits 0 docker run --rm "$(owner "$build .")" cat /seen
 	has_not "$out" chosen
 	cache=$("$TRITON" state dump v/me/ --run-dir "$RUN" | grep -oE 'build-cache-[0-9a-f]{25}' | sed -n 1p)
+	has_not "$("$TRITON" volume list --as me)" build-cache-
 	for way in "create -v $cache:/c busybox true" "volume create ${cache}0"; do
 		refused "cache of other projects' builds" typed_by job "docker $way"
 	done

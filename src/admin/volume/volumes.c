@@ -16,6 +16,7 @@
 #include "api/volume/volume_snapshots.h"
 #include "base/agreed_time.h"
 #include "model/backup/backup.h"
+#include "model/image/build.h"
 #include "model/messages.h"
 #include "model/project/project.h"
 #include "model/volume/volume_default.h"
@@ -121,6 +122,24 @@ static int protection_summarize(struct lasting *lasting, const struct volume *v,
 	return 0;
 }
 
+static void caches_omit(struct volumes *all)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < all->n; i++)
+		if (!is_cache_mount(all->v[i].name, &all->v[i].labels))
+			all->v[kept++] = all->v[i];
+	all->n = kept;
+}
+
+static const char *state_of(const struct volume *v)
+{
+	if (v->hold.n)
+		return str_is(v->hold, HOLD_MOVE) ? "switching" : "restoring";
+	return is_cache_mount(v->name, &v->labels) ? "build-cache" : "ready";
+}
+
+/* The list of all accounts has the caches of builds too, since a drain and a restore meet them. */
 int admin_volumes(struct req *r, struct err *e)
 {
 	struct nodes_seen seen = { 0 };
@@ -134,15 +153,14 @@ int admin_volumes(struct req *r, struct err *e)
 	if (admin_choose_prefix(r, KEY_VOLUME, &prefix, e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, prefix, volume_fields, sizeof *all.v, &all, e))
 		return -1;
+	if (!req_query_bool(r, "all"))
+		caches_omit(&all);
 	t.silent = silent;
 	lasting.state = object_tree_of(&t, &r->arena);
 	homes = (struct volume_homes){ arena_new_n(&r->arena, struct volume_home, all.n), all.n };
 	for (size_t i = 0; i < all.n; i++) {
 		const struct volume *v = &all.v[i];
 		const struct node *n = node_seen(r, &t, &seen, v->node);
-		const char *state = !v->hold.n                   ? "ready"
-		                    : str_is(v->hold, HOLD_MOVE) ? "switching"
-		                                                 : "restoring";
 		struct snapshot_plan plan = { 0 };
 		struct volume_restore restore = { 0 };
 		struct drbd_volume_summary mirror;
@@ -162,7 +180,7 @@ int admin_volumes(struct req *r, struct err *e)
 			.account = v->account,
 			.name = v->name,
 			.node = n ? n->name : STR(""),
-			.state = str_of(node_is_lost(n) ? "unreachable" : state),
+			.state = str_of(node_is_lost(n) ? "unreachable" : state_of(v)),
 			.last_restore = restore_summary(&t, &r->arena, &restore, node_is_lost(n)),
 			.standby = mirror.standby,
 			.copies = mirror.copies,
