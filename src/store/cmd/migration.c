@@ -7,7 +7,9 @@
 #include "store/service/task.h"
 #include "store/volume/drbd_volume.h"
 #include "store/volume/node_volume.h"
+#include "store/volume/places.h"
 #include "store/volume/removed.h"
+#include "store/volume/snapshot_doubt.h"
 
 #include <errno.h>
 
@@ -341,6 +343,54 @@ static int step_commit(struct command_env *c, struct migration *m, bool needs_ch
 	return needs_check ? removed_set_unchecked(c, m, true, e) : 0;
 }
 
+static bool uses_copy(const struct migration *m, const struct container *ct)
+{
+	const struct str *was_on = pairs_get(&m->containers, ct->id);
+
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (pairs_get(&m->volumes, ct->mounts.v[i].name))
+			return true;
+	return was_on && str_eq(*was_on, m->source);
+}
+
+/* Going back would lose what they have written since, so the owner decides. Unlike a stopped task,
+ * a paused one is not replaced. The command refuses those that do not run. */
+static int users_pause(struct command_env *c, const struct migration *m, struct err *e)
+{
+	auto_scan all = scan_all(c, key_prefix(c->a, KEY_CONTAINER, m->account),
+	                         container_held_fields, e);
+	struct strs users = { 0 };
+	struct container ct;
+	struct err idle;
+
+	while (SCAN_NEXT(&all, &ct))
+		if (uses_copy(m, &ct))
+			strs_add(c->a, &users, arena_str(c->a, ct.id));
+	for (size_t i = 0; i < users.n; i++)
+		command_nest(c, CMD_CONTAINER_PAUSE, container_pause_fields,
+		             &(struct container_pause){ .id = users.v[i] }, NULL, &idle);
+	return all.rc;
+}
+
+/* The check was an audit of the source's tracking. A worker could not mark them itself, and what
+ * fails here is left to the node's next snapshot. */
+static void snapshots_distrust(struct command_env *c, struct str node)
+{
+	struct command_env owner = *c;
+	struct snapshot_marks all;
+	struct str failed = STR_NONE, rest;
+	struct err why;
+
+	snapshot_marks_plan(command_state(c), node, &all, &why);
+	for (const struct snapshot_mark *it = all.v; it < all.v + all.n; it++) {
+		str_cut(str_drop(it->change.path, 1), '/', &owner.account, &rest);
+		if (!str_eq(it->volume, failed) &&
+		    command_nest(&owner, CMD_OBJECT_UPDATE, object_change_fields, &it->change, NULL,
+		                 &why))
+			failed = it->volume;
+	}
+}
+
 /* Whoever has ordered the move need not be the owner of its files. */
 static int step_damaged(struct command_env *c, const struct migration *m, struct err *e)
 {
@@ -350,8 +400,12 @@ static int step_damaged(struct command_env *c, const struct migration *m, struct
 		          .effect = STR(EFFECT_DAMAGED),
 		          .cause = STR(CAUSE_DATACENTER),
 		          .text = m->error };
+	struct command_env leader = *c;
 
-	return losses_record(c, &(struct losses){ &l, 1 }, e);
+	leader.from_worker = false;
+	leader.node = STR("");
+	snapshots_distrust(&leader, m->source);
+	return users_pause(&leader, m, e) ?: losses_record(c, &(struct losses){ &l, 1 }, e);
 }
 
 static int step(struct command_env *c, struct migration *m, const struct migration_step *q,
