@@ -160,7 +160,7 @@ int container_died(struct command_env *c, struct container *ct, int64_t exit_cod
 	signals_delivered(ct, ct->kill_gen);          /* there is nobody left to signal */
 	if (ct->health.n)
 		ct->health = STR("unhealthy");        /* as Docker: nobody looks any more */
-	return place_former_gone(c, ct, e) || exit_events(c, ct, e) ? -1 : 0;
+	return task_probe_again(c, ct, e) || place_former_gone(c, ct, e) || exit_events(c, ct, e) ? -1 : 0;
 }
 
 /* Stopped for it, it goes on elsewhere; when there is no room any more, where it was. */
@@ -211,7 +211,7 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 		ct->backoff_ms = 0;
 		ct->next_start = r->finished;
 		ct->status = STATUS_RESTARTING;
-		return task_probe_again(c, ct, e);
+		return 0;
 	}
 	if (!r->halted && (again = task_process_ended(c, ct, e)))
 		return again < 0 ? -1 : 0;

@@ -63,7 +63,7 @@ bool task_has_sibling(struct command_env *c, const struct task *t, task_test_fn 
 /* Takes a task out of the rotation until its container has stopped. */
 int task_withdraw(struct command_env *c, struct task *t, struct err *e);
 bool task_has_requests(struct command_env *c, const struct task *t); /* after task_withdraw() */
-/* After its next start, the container's port must open before it serves. The caller saves it. */
+/* At the end of each run: the next one serves only once its port is open. The caller saves `ct`. */
 int task_probe_again(struct command_env *c, struct container *ct, struct err *e);
 /* Both do nothing for a container that is no task. */
 int task_container_changed(struct command_env *c, const struct container *ct, struct err *e);

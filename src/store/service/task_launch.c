@@ -387,7 +387,7 @@ static int resume(struct command_env *c, struct task *t, struct container *ct, s
 	t->draining.ns = t->exit_code = 0;
 	t->dormant = t->signalled = t->faulty = t->log_complete = false;
 	ct->task.dormant = ct->task.held = false;
-	if (task_save_and_wake(c, t, e) || task_probe_again(c, ct, e))
+	if (task_save_and_wake(c, t, e))
 		return -1;
 	return place_reachable(c, ct, e) ?: container_wish_start(c, ct, e);
 }

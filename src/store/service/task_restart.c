@@ -76,7 +76,7 @@ int task_process_ended(struct command_env *c, struct container *ct, struct err *
 	ct->crashes = x.crashes;
 	ct->restart_count++;
 	ct->next_start.ns = ct->finished.ns + delay_ms * NS_PER_MS;
-	return task_probe_again(c, ct, e) ?: 1;
+	return 1;
 }
 
 int task_restart_admit(struct command_env *c, struct container *ct, struct err *e)
@@ -92,5 +92,5 @@ int task_restart_admit(struct command_env *c, struct container *ct, struct err *
 		return err_set(e, EBUSY, "container %.*s cannot be restarted yet: %.*s",
 		               STR_ARG(ct->name), STR_ARG(s.held));
 	t.compose.crashes = (struct crashes){ 0 };
-	return task_save(c, &t, e) ?: task_probe_again(c, ct, e);
+	return task_save(c, &t, e);
 }

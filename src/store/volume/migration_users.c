@@ -272,7 +272,7 @@ int users_end_wait(struct command_env *c, struct migration *m, bool held, struct
 		u->task.makes_way = false;
 		u->task.draining.ns = 0;
 		u->task.listens &= !held;
-		if ((held && task_probe_again(c, &u->ct, e)) || member_save(c, u, e))
+		if (member_save(c, u, e))
 			return -1;
 	}
 	return 0;

@@ -25,6 +25,7 @@ static struct view *view;
 static struct strs starts; /* the services whose containers have started, in order */
 static int job_status;     /* with which a job ends; -1: it hangs */
 static const char *db_schedule;
+static int web_port;
 
 #define READ(key, type, out) list_read(key "/", type##_fields, sizeof(struct type), &(out))
 
@@ -165,6 +166,7 @@ static struct service_put spec(const char *name, const char *version, const char
 	q.spec.template = q.template.hash = c->config.image = str_of(version);
 	c->image_id = f.image_id;
 	c->author = STR("account");
+	c->task.probe_port = str_is(q.spec.name, "web") ? web_port : 0;
 	if (db_schedule) {
 		pairs_add(&f.a, &m.options, STR("snapshot"), str_of(db_schedule));
 		pairs_add(&f.a, &m.options, STR("failover"), STR("snapshot"));
@@ -429,6 +431,39 @@ TEST(rerun_follows_a_failover_and_is_followed_by_a_snapshot)
 	files_install();
 	CHECK_STR(started(), "db v1 web");
 	CHECK_INT(snapshot_plan().due.ns, service("migrate").rerun.done.ns);
+}
+
+static struct task site(void)
+{
+	struct tasks all = { 0 };
+
+	READ(KEY_TASK, task, all);
+	return *FIND_BY(&all, service, service("web").id);
+}
+
+static void site_listens(void)
+{
+	f.node = site().node;
+	REQUIRE_OK(RUN(&f, CMD_TASK_LISTENS, task_listens, { .id = site().container }), f.e);
+	started();
+}
+
+TEST(a_site_serves_after_a_failover_only_once_its_port_is_open)
+{
+	db_schedule = "1h";
+	web_port = 80;
+	open_shop();
+	site_listens();
+	CHECK(site().serving);
+	node_lose(volume().node);
+	REQUIRE_OK(RUN(&f, CMD_RESTORE_BEGIN, volume_restore,
+	               { .volume = STR("rows"), .source = volume().node, .failover = true }),
+	           f.e);
+	files_install();
+	rounds(6, NS_PER_MS);
+	CHECK(site().state == TASK_STARTING && !site().serving);
+	site_listens();
+	CHECK(site().serving);
 }
 
 TEST(rerun_follows_the_loss_of_a_volume_and_is_followed_by_a_default_snapshot)
