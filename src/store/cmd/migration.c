@@ -2,6 +2,7 @@
 #include "store/volume/migration.h"
 
 #include "codec/rec.h"
+#include "model/project/project.h"
 #include "store/account/loss.h"
 #include "store/project/gather.h"
 #include "store/service/task.h"
@@ -130,7 +131,7 @@ static int find_source(struct command_env *c, struct migration *m, struct err *e
 	if (node_get(c, m->source, &source, e) < 0)
 		return -1;
 	m->source_name = source.name;
-	m->with_project &= m->source.n && !source.shutdown;
+	m->with_project &= m->source.n && (!source.shutdown || volume_fails_over_with_project(&v));
 	if (str_is(source.state, "lost"))
 		return err_set(
 			e, EBUSY,
@@ -181,8 +182,18 @@ static bool companions_try(struct command_env *c, struct migration *m, struct st
 	return true;
 }
 
-/* A companion's containers may bring the volumes of a further project into the group. */
-static int companions_add(struct command_env *c, struct migration *m, struct err *e)
+static bool fails_over(struct command_env *c, struct str volume)
+{
+	struct volume v = { 0 };
+	struct err gone;
+
+	return volume_load(c, volume, &v, &gone) == 0 && volume_fails_over_with_project(&v);
+}
+
+/* A companion's containers may bring the volumes of a further project into the group. A shutdown
+ * has little time, so it ties together only the volumes that would also fail over as one. */
+static int companions_add(struct command_env *c, struct migration *m, bool in_shutdown,
+                          struct err *e)
 {
 	struct strs tried = { 0 }, fresh;
 	struct kin kin;
@@ -192,7 +203,8 @@ static int companions_add(struct command_env *c, struct migration *m, struct err
 			return -1;
 		fresh = (struct strs){ 0 };
 		for (size_t i = 0; i < kin.on_source.n && tried.n < MIGRATION_MEMBERS_MAX; i++)
-			if (!strs_has(&tried, kin.on_source.v[i])) {
+			if (!strs_has(&tried, kin.on_source.v[i]) &&
+			    (!in_shutdown || fails_over(c, kin.on_source.v[i]))) {
 				strs_add(c->a, &tried, kin.on_source.v[i]);
 				strs_add(c->a, &fresh, kin.on_source.v[i]);
 			}
@@ -207,10 +219,13 @@ static int companions_add(struct command_env *c, struct migration *m, struct err
 
 static int group_form(struct command_env *c, struct migration *m, struct err *e)
 {
+	struct node source = { 0 };
+
 	m->companions = (struct strs){ 0 };
-	if (claim_members(c, m, e) || find_target(c, m, e))
+	if (claim_members(c, m, e) || find_target(c, m, e) ||
+	    node_get(c, m->source, &source, e) < 0)
 		return -1;
-	if (m->with_project && companions_add(c, m, e))
+	if (m->with_project && companions_add(c, m, source.shutdown, e))
 		return -1;
 	return m->companions.n ? claim_members(c, m, e) : 0;
 }
@@ -357,8 +372,8 @@ static bool uses_copy(const struct migration *m, const struct container *ct)
  * a paused one is not replaced. The command refuses those that do not run. */
 static int users_pause(struct command_env *c, const struct migration *m, struct err *e)
 {
-	auto_scan all = scan_all(c, key_prefix(c->a, KEY_CONTAINER, m->account),
-	                         container_held_fields, e);
+	auto_scan all =
+		scan_all(c, key_prefix(c->a, KEY_CONTAINER, m->account), container_held_fields, e);
 	struct strs users = { 0 };
 	struct container ct;
 	struct err idle;
@@ -491,7 +506,7 @@ int migration_lead_project(struct command_env *c, struct str id, struct strs *vo
 {
 	struct migration m = { 0 };
 
-	if (load(c, id, &m, e) || companions_add(c, &m, e))
+	if (load(c, id, &m, e) || companions_add(c, &m, false, e))
 		return -1;
 	for (size_t i = 0; i < m.companions.n; i++) {
 		const struct migration_begin q = { m.companions.v[i], .node = m.target,

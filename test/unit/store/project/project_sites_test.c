@@ -384,6 +384,30 @@ TEST(project_follows_the_volume_that_a_shutdown_moves)
 	end();
 }
 
+/* Only within one move do services stop in the order of depends_on. */
+TEST(project_with_failover_leaves_a_shutdown_in_one_move)
+{
+	struct migrations all;
+	auto_view t = { 0 };
+
+	begin(5);
+	failing_over("stock");
+	failing_over("orders");
+	create(member("shop", 0, "scratch", ""));
+	f.node = STR("node1");
+	for (int round = 0; round < 2; round++)
+		REQUIRE_OK(RUN(&f, CMD_NODE_SHUTDOWN, node_shutdown, { SHUTDOWN_MOVE }), f.e);
+	REQUIRE_OK(view_begin(view, &t, &f.e), f.e);
+	REQUIRE_OK(view_list(&t, &f.a, STR(KEY_MIGRATION "/"), migration_fields, sizeof *all.v,
+	                     &all, &f.e),
+	           f.e);
+	view_end(&t);
+	REQUIRE(all.n == 2);
+	CHECK_STR(volumes_of(&all.v[all.v[0].volumes.n == 1]), "orders stock");
+	CHECK(str_eq(all.v[0].target, all.v[1].target));
+	end();
+}
+
 /* --- gathering --- */
 
 /* Returns how many projects get a notice. */
