@@ -1,6 +1,7 @@
 /* What is chosen of an account's images: lists, prune, and what they take for `docker system df`. */
 #include "docker/docker.h"
 
+#include "model/image/layer_sizes.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/pattern.h"
@@ -170,24 +171,10 @@ struct layer_share {
 	const struct image *last;                     /* that was counted; one may have a layer twice */
 };
 
-/* Of each layer, by what the history says; what it does not tell is the uppermost layer's. */
-static int64_t *layer_sizes(struct arena *a, const struct image *i)
-{
-	int64_t rest = i->size, *sizes = arena_new_n(a, int64_t, i->layers.n);
-	size_t k = 0;
-
-	for (size_t h = 0; h < i->history.n && k < i->layers.n; h++)
-		if (!i->history.v[h].empty_layer)
-			rest -= sizes[k++] = i->history.v[h].size;
-	if (i->layers.n && rest > 0)
-		sizes[i->layers.n - 1] += rest;
-	return sizes;
-}
-
 /* Counts the image in. Returns how many bytes of it no image counted before had. */
 static int64_t shares_add(struct arena *a, struct map *shares, const struct image *i)
 {
-	int64_t *sizes = layer_sizes(a, i), fresh = 0;
+	int64_t *sizes = image_layer_sizes(a, i), fresh = 0;
 
 	for (size_t k = 0; k < i->layers.n; k++) {
 		struct layer_share *s = map_get(shares, i->layers.v[k]);

@@ -2,6 +2,7 @@
 
 #include "codec/crypto/sha256.h"
 #include "image/crew.h"
+#include "model/image/layer_sizes.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -88,7 +89,7 @@ int pull_keep_bytes(struct pull *p, struct str bytes, struct str digest, struct 
 
 void image_spread_sizes(struct image *img, const int64_t *sizes)
 {
-	size_t i, layer = 0;
+	size_t i, layer = image_untold_layers(img);
 
 	img->size = 0;
 	for (i = 0; i < img->layers.n; i++)

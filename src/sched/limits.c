@@ -2,7 +2,7 @@
 
 #include "codec/rec.h"
 #include "model/container/sizing.h"
-#include "model/image/image.h"
+#include "model/image/layer_sizes.h"
 #include "model/volume/drbd_volume.h"
 #include "model/service/service_endpoint.h"
 
@@ -87,23 +87,23 @@ static void layer_count(struct holdings *h, int sign, struct arena *a, struct st
 		add(&h->disk, sign, size);
 }
 
-/* The history has the size of each layer, so that those of several images count once. One that does not tell of all counts whole. */
+/* The layers of several images count once. Those whose sizes are not known apart count as one, which has the names of all. */
 static int image_count(struct holdings *h, int sign, struct arena *a, struct str record, struct err *e)
 {
 	struct image im = { 0 };
-	size_t told = 0, k = 0;
+	const int64_t *sizes;
+	size_t untold;
 
 	if (rec_decode(a, record, image_size_fields, &im, e))
 		return -1;
-	for (size_t i = 0; i < im.history.n; i++)
-		told += !im.history.v[i].empty_layer;
-	if (told != im.layers.n) {
+	if (!im.layers.n)
 		add(&h->disk, sign, im.size);
-		return 0;
-	}
-	for (size_t i = 0; i < im.history.n; i++)
-		if (!im.history.v[i].empty_layer)
-			layer_count(h, sign, a, im.layers.v[k++], im.history.v[i].size);
+	sizes = image_layer_sizes(a, &im);
+	untold = image_untold_layers(&im);
+	if (untold)
+		layer_count(h, sign, a, strs_join(a, &(struct strs){ im.layers.v, untold }, ' '), sizes[untold - 1]);
+	for (size_t k = untold; k < im.layers.n; k++)
+		layer_count(h, sign, a, im.layers.v[k], sizes[k]);
 	return 0;
 }
 

@@ -115,7 +115,7 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 		struct record one = { .type = STR(STEP),
 			              .object = i->id,
 			              .description = STR("base image"),
-			              .created = i->created,
+			              .created = i->created.ns > 0 ? i->created : i->put,
 			              .size = i->size };
 
 		if (is_modern_step(i->step, i->comment) && i->history.n) {

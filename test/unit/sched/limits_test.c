@@ -60,7 +60,22 @@ TEST(layers_count_once_where_their_sizes_are_known)
 	CHECK_INT(holdings_sum(&h).disk, 5140);
 	REMOVE('i', image, .layers = { ab, 2 }, .history = { history, 3 }, .size = 120);
 	CHECK_INT(holdings_sum(&h).disk, 5020);
+	REMOVE('i', image, .layers = { cb, 2 }, .size = 5020);
 	CHECK_INT(h.layers.n, 0);
+}
+
+TEST(a_base_without_history_counts_once)
+{
+	struct str x[] = { STR("a"), STR("b"), STR("x") }, y[] = { STR("a"), STR("b"), STR("y") };
+	struct str other[] = { STR("c"), STR("b") };
+	struct image_history step[] = { { .size = 2 } };
+
+	ADD('i', image, .layers = { x, 2 }, .size = 1000);
+	ADD('i', image, .layers = { x, 3 }, .history = { step, 1 }, .size = 1002);
+	ADD('i', image, .layers = { y, 3 }, .history = { step, 1 }, .size = 1002);
+	CHECK_INT(holdings_sum(&h).disk, 1004);
+	ADD('i', image, .layers = { other, 2 }, .size = 1000);
+	CHECK_INT(holdings_sum(&h).disk, 2004);
 }
 
 TEST(only_what_grows_beyond_a_limit_is_refused)
