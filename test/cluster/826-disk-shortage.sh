@@ -131,3 +131,18 @@ test_the_account_that_fills_a_disk_pays_and_a_small_one_loses_nothing() {
 	rm "$C/1/data/filler"
 	until_is 20 running state_of writer
 }
+
+test_a_removed_volume_keeps_its_newest_snapshot_until_it_goes_itself() {
+	shortage_begin
+	operator datacenter set default-snapshot 1s
+	bob run -d --name gone -v gone:/d bb:1 sh -c 'busybox fallocate -l 100M /d/large
+		while echo $((n += 1)) >>/d/file; do sleep 0.3; done'
+	until_ok 30 eval '(($(operator volume snapshots gone --account bob --json | jq length) >= 2))'
+	operator datacenter set default-snapshot 1h
+	bob rm -f gone
+	bob volume rm gone
+	leave_free 1 "$(df -m --output=size "$C/1/data" | awk 'END { print int($1 * 0.185) }')"
+	until_ok 40 eval 'lost bob | grep "snapshots gone"'
+	operator volume undelete gone --account bob
+	until_is 10 1 eval 'operator volume snapshots gone --account bob --json | jq length'
+}

@@ -154,7 +154,7 @@ static int history_review(struct review *r, const struct volume_snapshots *all, 
 			continue;
 		if (orphan || !readable || is_old)
 			removal_add(r, s, orphan || is_short, NULL);
-		else if (is_short && newest)
+		else if (is_short && i + 1 == all->n) /* also while it can be undeleted */
 			drops_add(r, &parts[i]);
 		else if (is_short)
 			removal_add(r, s, true, is_short);
