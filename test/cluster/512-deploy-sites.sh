@@ -118,6 +118,10 @@ test_an_offline_copy_answers_the_door_and_the_portal_shows_both() {
 	has "$(project_deploy -p preview --public)" "preview.example.test will no longer ask for a password"
 	is "$(project_deploy -p preview --json | jq -r .outcome)" unchanged
 	until_is 30 app get 1 preview.example.test
+	project_deploy -p preview --rollback --yes
+	until_is 30 401 visit
+	is "$(visit -u "copy:$password")" 200
+	project_deploy -p preview --rollback --yes
 	refused "bad address" at_home "$TRITON" service exec preview_app -- wget -q http://manta.dc1.triton.local/
 	if command -v chromium >/dev/null && [ -d "$ROOT/build/cache/npm-browser" ]; then
 		mkdir -p "$RUN/.tmp"

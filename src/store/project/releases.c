@@ -6,11 +6,13 @@
 #include "codec/json_tree.h"
 #include "codec/rec.h"
 #include "model/backup/backup.h"
+#include "model/door/route_labels.h"
 #include "model/project/deploy.h"
 #include "model/volume/binds.h"
 #include "store/gate/gate.h"
 #include "store/project/data.h"
 #include "store/project/deployed_tasks.h"
+#include "store/service/secret.h"
 
 #include <errno.h>
 
@@ -54,10 +56,22 @@ void versions_need(struct arena *a, const struct container *template, struct str
 	}
 }
 
-static void member_add(struct arena *a, const struct stack_member *m, struct release_record *r)
+static void secret_need(struct command_env *c, struct str name, struct release_record *r)
+{
+	struct secret s = { 0 };
+	struct err damaged;
+
+	if (name.n && secret_named(command_state(c), c->account, name, &s, &damaged) > 0)
+		need(c->a, &r->secrets, s.id);
+}
+
+static void member_add(struct command_env *c, const struct stack_member *m,
+                       struct release_record *r)
 {
 	const struct service_spec *spec = &m->service.spec;
 	const struct container *ct = &m->template;
+	struct route_requests routes;
+	struct arena *a = c->a;
 
 	ARENA_APPEND(a, &r->services,
 	             (struct release_service){ spec->name, ct->author, ct->image_id, *spec });
@@ -67,6 +81,11 @@ static void member_add(struct arena *a, const struct stack_member *m, struct rel
 		need(a, &r->images, ct->mounts.v[i].image_id);
 	for (size_t i = 0; i < ct->secrets.n; i++)
 		need(a, &r->secrets, ct->secrets.v[i].id);
+	route_labels_parse(a, &ct->config, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++) {
+		secret_need(c, routes.v[i].secret, r);
+		secret_need(c, routes.v[i].options.users, r);
+	}
 	for (size_t i = 0; i < spec->networks.n; i++)
 		need(a, &r->networks, spec->networks.v[i].id);
 }
@@ -114,7 +133,7 @@ int release_add(struct command_env *c, struct project_record *p,
 		r.inputs = before.inputs;
 	}
 	for (size_t i = 0; i < members->n; i++)
-		member_add(c->a, &members->v[i], &r);
+		member_add(c, &members->v[i], &r);
 	bytes = rec_encode_arena(c->a, release_record_fields, &r);
 	if (bytes.n > RELEASE_BYTES_MAX)
 		return err_set(e, EINVAL,
@@ -299,7 +318,8 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
 static void spec_name_network(struct arena *a, struct service_spec *spec, const struct network *n)
 {
 	struct json *tree = json_parse(a, spec->json.json, NULL);
-	struct json *lists[] = { json_at(tree, "TaskTemplate/Networks"), json_at(tree, "Networks") };
+	struct json *lists[] = { json_at(tree, "TaskTemplate/Networks"),
+		                 json_at(tree, "Networks") };
 
 	if (!tree || !FIND_BY(&spec->networks, id, n->id))
 		return;

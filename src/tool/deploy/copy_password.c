@@ -1,5 +1,5 @@
 /* The password of a copy's host names. The data center has only its hash, in a secret whose name
- * nobody can take first, and which goes with the last route that uses it. */
+ * nobody can take first, and which goes with the last release that uses it. */
 #include "tool/deploy/deploy.h"
 
 #include "base/rand.h"
