@@ -476,7 +476,10 @@ test_a_deploy_opens_only_the_ports_that_are_meant() {
 	is "$(opened --publish 18072 --unpublish 18071)" "port 18072/tcp (db:5432)"
 	is "$(named)" 0
 	is "$(opened)" "port 18072/tcp (db:5432)"
+	local task
+	task=$(docker service ps -q -f desired-state=running closed_web)
 	has "$(deploy --rollback)" "port 18071 stays closed*--publish 18071"
+	is "$(docker service ps -q -f desired-state=running closed_web)" "$task"
 	is "$(docker service inspect -f '{{len .Endpoint.Ports}}' closed_web)" 0
 	has_not "$(opened --dry-run)" 18071
 	deploy

@@ -1,6 +1,8 @@
 #include "store/project/port_choices.h"
 
 #include "codec/json.h"
+#include "model/door/door.h"
+#include "model/project/deploy.h"
 #include "model/project/private_ports.h"
 
 static const struct field port_choices_fields[] = {
@@ -67,6 +69,24 @@ void project_return_to(struct object_tree state, struct project_record *p, int64
 	p->last_inputs.json = json_print(a, inputs);
 }
 
+static bool has_readiness(const struct json *spec)
+{
+	JSON_EACH (label, json_at(spec, "Labels"))
+		if (str_starts(str_of(label->name), STR(LABEL_HTTP)))
+			return true;
+	return json_has(spec, "Labels/" LABEL_READY_PORT) || json_at(spec, "Mode/ReplicatedJob") ||
+	       json_at(spec, "Mode/GlobalJob");
+}
+
+/* A port that is closed still shows when a task is ready, so that the tasks stay as they are. */
+static void ready_port_keep(struct arena *a, const struct json *ports, struct json *spec)
+{
+	JSON_EACH (port, ports)
+		if (!has_readiness(spec) && !json_is(port, "Protocol", "udp"))
+			json_put(a, spec, "Labels/" LABEL_READY_PORT,
+			         json_string(a, json_text(port, "TargetPort")));
+}
+
 void port_choices_apply(struct arena *a, const struct port_choices *choices, struct json *spec)
 {
 	struct json *endpoint = json_at(spec, "EndpointSpec");
@@ -78,4 +98,6 @@ void port_choices_apply(struct arena *a, const struct port_choices *choices, str
 	JSON_EACH (port, ports)
 		if (!strs_has(&choices->unpublish, str_of(port_choice_name(port))))
 			json_append(a, endpoint, "Ports", port);
+	if (!json_first(json_at(endpoint, "Ports")))
+		ready_port_keep(a, ports, spec);
 }
