@@ -190,7 +190,10 @@ static int update_all(struct admin *c, struct update *out, struct err *e)
 	auto_fd lock = open(c->run_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	flock(lock, LOCK_EX); /* serve's process and a command may come at the same time */
-	return door_follow(c, out, e) ?: backups_follow(c, out, e);
+	for (int tries = 1; door_follow(c, out, e) || backups_follow(c, out, e); tries++)
+		if (c->refusal != 409 || tries == FOLLOW_TRIES) /* another manager was first */
+			return -1;
+	return 0;
 }
 
 int system_update(struct admin *c, char **word, struct err *e)
