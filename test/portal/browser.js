@@ -57,6 +57,7 @@ class Tab {
     for (const [name, value] of Object.entries(fields)) {
       const field = this.page.locator('dialog').getByLabel(name, { exact: true });
       if (Array.isArray(value)) await field.selectOption(value);
+      else if (value === true) await field.check();
       else await (value.buffer ? field.setInputFiles(value) : field.fill(value));
     }
   }

@@ -21,11 +21,16 @@ const shortId = (it) => it.id.slice(0, 12);
 const undeleteAction = (it) => ({
   title: `Undelete volume ${it.name}`,
   text: `It comes back on node ${it.node}, with its options and labels.`,
-  fields: [{ name: 'to', label: 'New name', placeholder: it.name }],
-  command: (v) => sh`triton volume undelete ${shortId(it)} ${flags({ to: lines(v.to) })}`,
+  fields: [
+    { name: 'to', label: 'New name', placeholder: it.name },
+    { name: 'replace', label: 'Put it in place of the present volume of that name', type: 'checkbox' },
+  ],
+  command: (v) => sh`triton volume undelete ${shortId(it)}
+    ${flags({ to: lines(v.to), replace: !!v.replace })}`,
   needs: 'createvolume',
   async run(v, progress) {
-    for (const { volume } of await post(`${REMOVED}/${it.id}/undelete?${new URLSearchParams(v)}`))
+    const query = new URLSearchParams({ to: v.to ?? '', replace: v.replace ? '1' : '0' });
+    for (const { volume } of await post(`${REMOVED}/${it.id}/undelete?${query}`))
       await followRestore(volume, progress);
   },
 });
