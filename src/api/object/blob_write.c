@@ -16,6 +16,16 @@ static int holder_failed(struct str name, struct err *e)
 	return err_wrap(e, "node %.*s cannot store a copy", STR_ARG(name));
 }
 
+static int session_failed(const struct blob_writer *w, const struct blob_session *s, struct err *e)
+{
+	struct node n = { .name = s->holder };
+	auto_view t = { 0 };
+
+	if (!holder_is_bucket(s->holder) && view_begin(w->o.api->view, &t, NULL) == 0)
+		view_get(&t, w->o.a, key_make(w->o.a, KEY_NODE, s->holder), node_fields, &n, NULL);
+	return holder_failed(n.name.n ? n.name : s->holder, e);
+}
+
 int blob_writer_add(struct blob_writer *w, const struct holders *all, const struct strs *have,
                     struct strs *skip, struct str preferred, int64_t size, struct err *e)
 {
@@ -69,7 +79,7 @@ static int flush(struct blob_writer *w, struct err *e)
 			continue;
 		if (e->code != ETIMEDOUT)
 			blob_response(s, e); /* it may have said why */
-		return holder_failed(s->holder, e);
+		return session_failed(w, s, e);
 	}
 	return 0;
 }
@@ -95,7 +105,7 @@ int blob_writer_seal(struct blob_writer *w, const struct blob_label *label, stru
 		return -1;
 	for (struct blob_session *s = w->sessions; s < w->sessions + w->holders.n; s++) {
 		if (blob_response(s, e))
-			return holder_failed(s->holder, e);
+			return session_failed(w, s, e);
 		s->busy = false;
 	}
 	return 0;
