@@ -159,7 +159,7 @@ int secret_remove(struct req *r, struct err *e)
 	if (api_command(r, CMD_SECRET_REMOVE, by_id_fields, &(struct by_id){ s.id }, NULL, NULL,
 	                e) == 0)
 		return reply_empty(r, 204, e);
-	if (e->code != EINPROGRESS)
+	if (e->code != ETXTBSY)
 		return -1;
 	/* It stays for a snapshot. That must not fail `docker stack rm`, which gives whole ids. */
 	e->code = EINVAL;

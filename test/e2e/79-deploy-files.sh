@@ -203,7 +203,7 @@ test_a_snapshot_keeps_its_release_when_the_stack_is_removed() {
 	is "$(deploy --rollback --to 1 --dry-run --json | jq -r '.services[].action')" unchanged
 	docker stack rm paused
 	refused "is a part of release 1 of paused" docker secret rm "$(docker secret ls -f name=paused --format '{{.Name}}')"
-	"$TRITON" project remove-snapshot paused kept
+	"$TRITON" project remove-snapshot paused kept --yes
 }
 
 test_the_guards_hold_after_the_stack_is_removed() {

@@ -82,7 +82,7 @@ void release_periods_follow(struct command_env *c, struct project_record *p);
 int releases_trim(struct command_env *c, struct project_record *p, size_t kept, struct err *e);
 int releases_drop(struct command_env *c, struct project_record *p, struct err *e); /* all of them */
 
-/* EINVAL if a kept release needs this secret or config, which a deploy has made. EINPROGRESS if its
+/* EINVAL if a kept release needs this secret or config, which a deploy has made. ETXTBSY if its
  * project is retired, so that only a snapshot does. */
 int releases_check_secret(struct command_env *c, const struct secret *s, struct err *e);
 

@@ -288,7 +288,7 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
 	while (pairs_get(&s->labels, STR(LABEL_DEPLOY_CONTENT)) && SCAN_NEXT(&all, &r))
 		if (strs_has(&r.secrets, s->id))
 			return err_set(
-				e, is_retired(c, project) ? EINPROGRESS : EINVAL,
+				e, is_retired(c, project) ? ETXTBSY : EINVAL,
 				"%s '%.*s' is a part of release %lld of %.*s, and is removed "
 				"when that is no longer kept",
 				secret_noun(s->is_config), STR_ARG(s->name), (long long)r.number,
@@ -299,7 +299,8 @@ int releases_check_secret(struct command_env *c, const struct secret *s, struct 
 static void spec_name_network(struct arena *a, struct service_spec *spec, const struct network *n)
 {
 	struct json *tree = json_parse(a, spec->json.json, NULL);
-	struct json *lists[] = { json_at(tree, "TaskTemplate/Networks"), json_at(tree, "Networks") };
+	struct json *lists[] = { json_at(tree, "TaskTemplate/Networks"),
+		                 json_at(tree, "Networks") };
 
 	if (!tree || !FIND_BY(&spec->networks, id, n->id))
 		return;
