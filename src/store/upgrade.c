@@ -164,14 +164,10 @@ static const struct migration_step {
 	int64_t format; /* the first that has had it */
 	int (*run)(struct command_env *c, struct err *e);
 } steps[] = {
-	{ RECORDS_0_8, rooms_recount },
-	{ RECORDS_0_8, services_complete },
-	{ RECORDS_0_9, remnants_end },
-	{ RECORDS_0_9, old_removals_finish },
-	{ RECORDS_0_9, tenancy_close_private },
-	{ RECORDS_0_9, own_containers_mark },
-	{ RECORDS_0_9, bytes_begin_to_count },
-	{ 0, NULL },
+	{ RECORDS_0_8, rooms_recount },         { RECORDS_0_8, services_complete },
+	{ RECORDS_0_9, remnants_end },          { RECORDS_0_9, old_removals_finish },
+	{ RECORDS_0_9, tenancy_close_private }, { RECORDS_0_9, own_containers_mark },
+	{ RECORDS_0_9, bytes_begin_to_count },  { 0, NULL },
 };
 
 int records_upgrade(struct command_env *c, int64_t from, int64_t to, struct err *e)

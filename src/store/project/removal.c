@@ -111,7 +111,8 @@ static int may_return(struct command_env *c, const struct project_record *p, str
 	return all.rc ?: project_get(command_state(c), p->account, p->name, &back, e);
 }
 
-/* The release is only emptied, since the gate lets no user's command change the project's record. */
+/* The release is only emptied, since the gate lets no user's command change the project's record.
+ */
 static int specs_forget(struct command_env *c, const struct project_record *p, struct err *e)
 {
 	struct str key = release_key(c->a, p->account, p->name, RELEASE_FORMER);
@@ -125,7 +126,7 @@ static int specs_forget(struct command_env *c, const struct project_record *p, s
 
 int removed_projects_forget(struct command_env *c, const struct volume *gone, struct err *e)
 {
-	static const struct field removal_fields[] = {
+	static const struct field brief_fields[] = {
 		FIELD(1, project_record, account, "account", 0),
 		FIELD(2, project_record, name, "name", 0),
 		FIELD(21, project_record, removed, "removed", 0),
@@ -134,14 +135,14 @@ int removed_projects_forget(struct command_env *c, const struct volume *gone, st
 	};
 	auto_scan all = scan_readable(
 		c, gone ? key_prefix(c->a, KEY_PROJECT, gone->account) : STR(KEY_PROJECT "/"),
-		removal_fields, e);
+		brief_fields, e);
 	LIST_OF(struct project_record) removed = { 0 };
 	struct project_record p;
 
 	while (SCAN_NEXT(&all, &p)) {
 		if (!p.removed || (gone && !strs_has(&p.removed_volumes, gone->name)))
 			continue;
-		rec_copy(c->a, removal_fields, &p, &p);
+		rec_copy(c->a, brief_fields, &p, &p);
 		ARENA_APPEND(c->a, &removed, p);
 	}
 	for (size_t i = 0; !all.rc && i < removed.n; i++)

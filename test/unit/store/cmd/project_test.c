@@ -347,8 +347,8 @@ static void released_project_remove(void)
 	             &(struct release_record){ STR("p1"), 1, .services = { &web, 1 } });
 	record_store(key_of(1), project_record_fields,
 	             &(struct project_record){ STR("alice"), STR("p1"), STR(""),
-	                                       .lock_holder = STR("me"), .lock_renewed.ns = f.now_ns,
-	                                       .current = 1 });
+	                                       .lock_holder = STR("me"),
+	                                       .lock_renewed.ns = f.now_ns, .current = 1 });
 	REQUIRE_OK(RUN(&f, CMD_PROJECT_REMOVE, project_remove,
 	               { STR("p1"), STR("me"), .volumes = { &volume, 1 } }),
 	           f.e);
