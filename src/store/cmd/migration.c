@@ -357,8 +357,8 @@ static bool uses_copy(const struct migration *m, const struct container *ct)
  * a paused one is not replaced. The command refuses those that do not run. */
 static int users_pause(struct command_env *c, const struct migration *m, struct err *e)
 {
-	auto_scan all = scan_all(c, key_prefix(c->a, KEY_CONTAINER, m->account),
-	                         container_held_fields, e);
+	auto_scan all =
+		scan_all(c, key_prefix(c->a, KEY_CONTAINER, m->account), container_held_fields, e);
 	struct strs users = { 0 };
 	struct container ct;
 	struct err idle;
