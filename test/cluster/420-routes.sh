@@ -163,8 +163,11 @@ test_a_service_sleeps_wakes_grows_and_shrinks() {
 	is "$("${TRITON_ANN[@]}" status --json | jq -c '[.problems[]? | select(.kind != "certificate")]')" "[]"
 	is "$(operator account show ann --json | jq .held.containers)" 1 # only web's is billed
 	as ann image prune -af >/dev/null
-	as ann service update -d --no-resolve-image --env-add A=b lazy
-	is "$(replicas lazy)" 0/0
+	as ann service update -d --no-resolve-image --update-monitor 100ms --env-add A=b lazy
+	"${TRITON_ANN[@]}" service wait lazy
+	is "$(as ann service inspect -f '{{.UpdateStatus.State}}' lazy)" completed
+	until_is 20 0/0 replicas lazy
+	until_is 20 "" as ann ps -q --filter name=^lazy
 
 	local since
 	since=$(date +%s.%N)

@@ -53,8 +53,13 @@ static void phase(struct app *app, int64_t demand)
 	for (int tick = 0; tick < PHASE_TICKS && !year.failed; tick++) {
 		report(&s, demand);
 		year_tick();
-		if (year_roll(200) == 0)
+		if (year_roll(200) == 0) {
 			app_release(app, SOUND);
+			if (!before) { /* it wakes for the trial, and needs time to sleep again */
+				has_shrunk = false;
+				tick = MIN(tick, PHASE_TICKS / 2);
+			}
+		}
 		s = service_of(app);
 		if (has_shrunk && s.spec.replicas > before)
 			year_fail("%s oscillates at %d%%: it grows again to %d", app->name.p,

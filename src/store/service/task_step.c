@@ -442,6 +442,8 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	if (anchors_read(c, &r, e) || service_scale(c, &r, e) || stop_order_follow(c, &r, e))
 		return -1;
 	rollout_plan(c->a, &r);
+	if (s->spec.scale.max && s->status.state != state) /* its idle time may begin */
+		r.due_ns = c->now_ns;
 	if (rerun_round_end(c, &r, &rerun, e))
 		return -1;
 	if ((s->stop_phase != STOP_WAITS && service_rebalance(c, &r, e)) ||
