@@ -427,8 +427,8 @@ static void instants_check(struct saver *s)
 		note_apart(s, first,
 		           why ? *why
 		               : arena_printf(&a,
-		                              "that has more than %d volumes on one node; remove or "
-		                              "move some",
+		                              "that has changed meanwhile, or has more than %d "
+		                              "volumes on one node",
 		                              BACKUP_SET_MAX));
 	}
 }
