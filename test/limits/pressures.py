@@ -27,6 +27,7 @@ left_out("deleting files", "No request waits for it; see test/unit/runtime/trash
 left_out("names in the object store", "It takes millions; see test/unit/store/cmd/object_test.c.")
 left_out("DNS server", "bob's service looks up no names.")
 left_out("the door's routes", "It takes seven accounts; see test/unit/store/gate/route_book_test.c.")
+left_out("a node's volumes with two copies", "It takes four accounts; see test/unit/store/volume/drbd_volume_test.c.")
 left_out("a busy link", "The tests' wire has no fixed rate; see test/bench/shares.sh.")
 left_out("a node's source ports", "It needs a server outside; see test/cluster/813-source-ports.sh.")
 left_out("the ports that triton chooses", "It takes several accounts; see test/unit/store/network/ports_test.c.")
