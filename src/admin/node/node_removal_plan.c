@@ -86,7 +86,9 @@ static void restore_foresee(struct view_txn *t, struct trial *trial, struct aren
 		it->to_save = true;
 		if (!last.installed && last.source_lost && str_eq(last.source, v->node) &&
 		    (last.snapshot.n || last.removed.n) && !(last.set.n && last.interrupted))
-			it->error = last.error;
+			it->error =
+				arena_printf(a, "if its restore fails again, as it did with: %.*s",
+			                     STR_ARG(last.error));
 	}
 }
 

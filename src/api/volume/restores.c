@@ -125,5 +125,9 @@ int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot 
 	view_end(&t);
 	if (copy.kind == VOLUME_COPY_NONE)
 		return err_set(e, ENOENT, "no snapshot of the volume's present files can be read");
+	if (copy.kind == VOLUME_COPY_BACKUP)
+		return err_set(e, EBUSY,
+		               "the last backup is newer than all snapshots that can be read; wait "
+		               "for the lost nodes, or remove them, which restores that backup");
 	return api_volume_snapshot_find(r, copy.ref, out, e);
 }

@@ -38,6 +38,8 @@ static int snapshot_choose(struct command_env *c, const struct volume *v, struct
 		return -1;
 	if (r->untouched)
 		copy.ref = r->origin;
+	else if (copy.kind != VOLUME_COPY_SNAPSHOT)
+		return 0;
 	if (r->snapshot.n || !str_cut(copy.ref, '@', &volume, &name))
 		return 0;
 	if (snapshots_list(command_state(c), v->account, volume, &all, e))

@@ -18,6 +18,8 @@
 
 #include <sys/param.h>
 
+#define FAILOVER_LAG_NS NS_PER_HOUR /* by which its snapshots may be late */
+
 struct search {
 	struct object_tree state;
 	struct copy_query q;
@@ -26,6 +28,11 @@ struct search {
 	int64_t since_ns; /* what is older is of an earlier volume, or a restore has discarded it */
 	struct volume_copy best;
 	bool whole_only; /* it passes over snapshots that the rest of its project lacks */
+	/* The snapshots of its project's other volumes. It passes over those of its own whose
+	 * counterpart there is out of reach. */
+	LIST_OF(struct volume_snapshots) siblings;
+	bool home_is_down;
+	bool fell_back; /* it has passed over one because something is out of reach */
 };
 
 static int record_get(const struct search *s, const char *kind, const struct field *f, void *out,
@@ -126,11 +133,57 @@ int snapshot_is_readable(struct object_tree state, const struct volume_snapshot 
 	return readable;
 }
 
+static int siblings_read(struct search *s, struct err *e)
+{
+	auto_state_walk all = { .state = s->state,
+		                .prefix = key_prefix(s->state.a, KEY_VOLUME, s->v->account) };
+	struct str project = volume_project(s->v);
+	struct volume_snapshots own;
+	struct volume v;
+	int more = 0;
+
+	while (project.n && (more = STATE_NEXT(&all, volume_fields, &v, e)) > 0) {
+		if (!str_eq(volume_project(&v), project) || str_eq(v.name, s->v->name) ||
+		    v.anonymous || volume_has_two_copies(&v.options))
+			continue;
+		if (snapshots_list_own(s->state, s->v->account, arena_str(s->state.a, v.name), &own,
+		                       e))
+			return -1;
+		ARENA_APPEND(s->state.a, &s->siblings, own);
+	}
+	return more;
+}
+
+/* The one that was taken with it. A volume that was unchanged then has only an earlier one. */
+static const struct volume_snapshot *counterpart_of(const struct volume_snapshots *all,
+                                                    const struct volume_snapshot *it)
+{
+	const struct volume_snapshot *found = FIND_BY(all, name, it->name);
+
+	for (size_t i = all->n; !found && i-- > 0;)
+		found = all->v[i].order <= it->order ? &all->v[i] : NULL;
+	return found;
+}
+
+/* Together with its counterparts. 1, 0, -1. */
+static int snapshot_is_in_reach(struct search *s, const struct volume_snapshot *it, struct err *e)
+{
+	int readable = snapshot_is_readable(s->state, it, s->q, e);
+
+	for (size_t i = 0; readable > 0 && i < s->siblings.n; i++) {
+		const struct volume_snapshot *other = counterpart_of(&s->siblings.v[i], it);
+
+		readable = other ? snapshot_is_readable(s->state, other, s->q, e) : 1;
+	}
+	s->fell_back |= !readable;
+	return readable;
+}
+
 /* `it` may be NULL. Returns whether it is readable and trusted, or -1. */
 static int snapshot_offer(struct search *s, const struct volume_snapshot *it, int64_t time_ns,
                           struct err *e)
 {
-	int readable = it && !it->suspect ? snapshot_is_readable(s->state, it, s->q, e) : 0;
+	int readable = it && !it->suspect ? snapshot_is_in_reach(s, it, e) : 0;
 
 	if (readable > 0)
 		offer(s, (struct volume_copy){ .kind = VOLUME_COPY_SNAPSHOT,
@@ -204,7 +257,7 @@ static int64_t time_of(const struct search *s, const struct volume_snapshot *it)
 }
 
 /* A volume that is gone lacks nothing. 1, 0, -1. */
-static int sibling_has(const struct search *s, struct str volume, struct str name, struct err *e)
+static int sibling_has(struct search *s, struct str volume, struct str name, struct err *e)
 {
 	const struct volume_snapshot *it;
 	struct volume_snapshots all;
@@ -217,12 +270,11 @@ static int sibling_has(const struct search *s, struct str volume, struct str nam
 	it = FIND_BY(&all, name, name);
 	if (!volume_fails_over_with_project(&v))
 		return 1;
-	return it && !it->suspect ? snapshot_is_readable(s->state, it, s->q, e) : 0;
+	return it && !it->suspect ? snapshot_is_in_reach(s, it, e) : 0;
 }
 
 /* Its node may have died before it had stored those of the other volumes. 1, 0, -1. */
-static int snapshot_is_whole(const struct search *s, const struct volume_snapshot *it,
-                             struct err *e)
+static int snapshot_is_whole(struct search *s, const struct volume_snapshot *it, struct err *e)
 {
 	int whole = it->scheduled;
 
@@ -367,9 +419,65 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 
 /* --- the newest of them --- */
 
-static int search_run(struct search *s, struct err *e)
+/* A failover prefers its snapshot to a backup that is a little newer, as it is much faster. */
+static bool backup_supersedes(const struct search *s, const struct volume_copy *backup)
+{
+	struct snapshot_schedule schedule = { 0 };
+
+	snapshot_schedule_effective(&s->v->options, &schedule, NULL);
+	return volume_copy_is_restorable(backup) && !backup_has_failed(s, backup) &&
+	       backup->time_ns - s->best.time_ns >
+	               (s->fell_back ? 0 : schedule.interval_ns + FAILOVER_LAG_NS);
+}
+
+/* Nobody is asked before a failover, so it mixes no instants for want of a node. */
+static int failover_find(struct search *s, struct err *e)
 {
 	struct volume_copy backup;
+
+	s->whole_only = volume_fails_over_with_project(s->v);
+	if (snapshot_find(s, e))
+		return -1;
+	if (s->whole_only && s->best.kind == VOLUME_COPY_NONE &&
+	    !(s->home_is_down && s->fell_back)) {
+		s->whole_only = false;
+		if (snapshot_find(s, e))
+			return -1;
+	}
+	if (!s->home_is_down || s->best.kind != VOLUME_COPY_SNAPSHOT)
+		return 0;
+	if (volume_backup_copy(s->state, s->v, s->q, &backup, e))
+		return -1;
+	if (backup_supersedes(s, &backup))
+		s->best = backup;
+	return 0;
+}
+
+/* A snapshot that the rest of its project lacks is still better than nothing. */
+static int others_find(struct search *s, struct err *e)
+{
+	struct volume_copy backup;
+
+	if (volume_backup_copy(s->state, s->v, s->q, &backup, e))
+		return -1;
+	if (volume_copy_is_restorable(&backup) && !backup_has_failed(s, &backup))
+		offer(s, backup);
+	if (s->best.kind == VOLUME_COPY_NONE && s->siblings.n) {
+		s->siblings.n = 0;
+		if (snapshot_find(s, e))
+			return -1;
+	}
+	if (files_find(s, e))
+		return -1;
+	if (s->best.kind == VOLUME_COPY_NONE)
+		s->best = backup;
+	return 0;
+}
+
+static int search_run(struct search *s, struct err *e)
+{
+	const bool fails_over = s->q.unattended && volume_fails_over(&s->v->options);
+	struct node home;
 
 	if (!s->q.restorable && !s->q.snapshots && standby_find(s, e))
 		return -1;
@@ -379,28 +487,17 @@ static int search_run(struct search *s, struct err *e)
 		return -1;
 	restore_settle_origin(&s->last);
 	s->since_ns = MAX(s->v->created.ns, s->last.origin_installed.ns);
-	s->whole_only = s->q.unattended && volume_fails_over_with_project(s->v);
-	if (snapshot_find(s, e))
+	if (node_read(s->state, s->v->node, &home, e))
 		return -1;
-	if (s->whole_only && s->best.kind == VOLUME_COPY_NONE) {
-		s->whole_only = false;
-		if (snapshot_find(s, e))
-			return -1;
-	}
-	if (s->q.snapshots)
+	s->home_is_down =
+		home.server && !node_is_in_reach(s->state, &home, (struct copy_query){ 0 });
+	if (s->home_is_down && !fails_over && !s->q.snapshots && siblings_read(s, e))
+		return -1;
+	if (fails_over ? failover_find(s, e) : snapshot_find(s, e))
+		return -1;
+	if (s->q.snapshots || (fails_over && s->best.kind != VOLUME_COPY_NONE))
 		return 0;
-	if (s->q.unattended && s->best.kind == VOLUME_COPY_SNAPSHOT &&
-	    volume_fails_over(&s->v->options))
-		return 0;
-	if (volume_backup_copy(s->state, s->v, s->q, &backup, e))
-		return -1;
-	if (volume_copy_is_restorable(&backup) && !backup_has_failed(s, &backup))
-		offer(s, backup);
-	if (files_find(s, e))
-		return -1;
-	if (s->best.kind == VOLUME_COPY_NONE)
-		s->best = backup;
-	return 0;
+	return others_find(s, e);
 }
 
 int volume_newest_copy(struct object_tree state, const struct volume *v, struct copy_query q,

@@ -16,7 +16,11 @@
  *    Where a failover may come before a removal, the plan names the older of their copies.
  * 7. Retention never deletes the newest copy of a volume whose node is lost, or the source of a
  *    restore. Of the newest default snapshot, a full disk gives up only its own copy.
- * 8. A project fails over to the newest instant of which all its volumes have a snapshot.
+ * 8. A project fails over to the newest instant of which all its volumes have a snapshot. After the
+ *    loss of its node, a restore too takes no snapshot whose counterparts are out of reach, unless
+ *    there is nothing else.
+ * 9. A failover takes a snapshot even if the backup is a little newer. If newer snapshots are out
+ * of reach or long overdue, the backup counts instead, and the failover does not happen.
  */
 #ifndef STORE_VOLUME_COPY_H
 #define STORE_VOLUME_COPY_H
@@ -31,8 +35,9 @@ struct copy_query {
 	struct strs without; /* ids of further nodes to take for gone */
 	bool patient;        /* other nodes that are lost are expected back */
 	bool restorable;     /* the standby of two copies does not count */
-	bool unattended;     /* a failover takes a snapshot, even if another copy is newer */
-	bool snapshots;      /* only those count, and also their parts on the volume's own node */
+	bool unattended;     /* as for a failover, by the rules 8 and 9 */
+	bool snapshots;      /* only those count, and also their parts on the volume's own node.
+	                        Rule 9 may still give the backup */
 };
 
 /* `out` lives in state.a. */

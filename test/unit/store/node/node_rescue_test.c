@@ -363,6 +363,88 @@ TEST(a_backup_counts_from_its_reading_until_damage_is_found)
 	close_datacenter();
 }
 
+/* Without a holder, its bytes are in its record, and so always within reach. */
+static void snapshot_put_on(const char *volume, const char *name, struct str holder)
+{
+	struct object_change q = {
+		.path = arena_printf(&f.a, "/alice/stor/volume-snapshots/%s/%s", volume, name),
+		.object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
+		.parents = true,
+	};
+
+	if (holder.n) {
+		q.object.blob = arena_printf(&f.a, "%024llx", (unsigned long long)f.revision);
+		q.object.size = 5000;
+		q.holders = (struct strs){ &holder, 1 };
+	}
+	f.now_ns += NS_PER_SECOND;
+	REQUIRE_OK(fixture_run(&f, CMD_OBJECT_PUT, object_change_fields, &q, NULL, NULL), f.e);
+}
+
+static void backup_take(const char *name)
+{
+	backup_store("bucket", name, true);
+	backup_read("bucket", name, NULL);
+}
+
+TEST(a_failover_takes_no_last_resort_that_is_older_than_the_backup)
+{
+	const struct copy_query failover = { .snapshots = true, .unattended = true };
+
+	open_datacenter();
+	pairs_add(&f.a, &data.options, STR("snapshot"), STR("1m"));
+	pairs_add(&f.a, &data.options, STR("failover"), STR("snapshot"));
+	schedule_set("bucket");
+	snapshot_put_on("data", "old", STR_NONE);
+	backup_take("first");
+	lose_home();
+	CHECK_STR(copy_for(failover).ref, "data@old");
+	snapshot_put_on("data", "out-of-reach", data.node);
+	CHECK_INT(copy_for(failover).kind, VOLUME_COPY_BACKUP);
+	snapshot_put_on("data", "new", STR_NONE);
+	CHECK_STR(copy_for(failover).ref, "data@new");
+	f.now_ns += 2 * NS_PER_HOUR; /* in which all snapshots have failed */
+	backup_take("second");
+	CHECK_STR(copy_for(failover).ref, "second");
+	close_datacenter();
+}
+
+static struct str copies_of_shop(void)
+{
+	struct str rows;
+
+	data.name = STR("rows");
+	rows = newest_copy().ref;
+	data.name = STR("uploads");
+	return arena_printf(&f.a, "%.*s %.*s", STR_ARG(rows), STR_ARG(newest_copy().ref));
+}
+
+TEST(a_removal_restores_a_project_as_of_one_instant)
+{
+	open_datacenter();
+	schedule_set("bucket");
+	pairs_add(&f.a, &data.labels, STR(LABEL_STACK), STR("shop"));
+	for (int i = 0; i < 2; i++) {
+		data.name = i ? STR("rows") : STR("uploads");
+		put(key_make(&f.a, KEY_VOLUME, f.account, data.name), volume_fields, &data);
+	}
+	lose_home();
+	snapshot_put_on("uploads", "a", STR_NONE);
+	snapshot_put_on("rows", "a", data.node);
+	CHECK_STR(copies_of_shop(), " uploads@a");
+	snapshot_put_on("uploads", "b", STR_NONE);
+	snapshot_put_on("rows", "b", STR_NONE);
+	snapshot_put_on("uploads", "c", STR_NONE); /* the rows have not changed */
+	CHECK_STR(copies_of_shop(), "rows@b uploads@c");
+	snapshot_put_on("uploads", "d", STR_NONE);
+	snapshot_put_on("rows", "d", data.node);
+	CHECK_STR(copies_of_shop(), "rows@b uploads@c");
+	backup_take("first");
+	snapshot_put_on("uploads", "e", STR_NONE);
+	CHECK_STR(copies_of_shop(), "first first");
+	close_datacenter();
+}
+
 TEST(a_backup_counts_with_its_repository_and_name)
 {
 	const struct volume_restore *restore;
