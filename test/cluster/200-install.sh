@@ -278,22 +278,21 @@ test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
 	is "$(release_of triton-backup)" local
 }
 
-# The door of release 0.4.0 gives up at a challenge without a token. The new one must get the
-# retry, and wait for a CA that takes longer than the pause between two orders.
+# An order has failed. A new door must get the retry, pass over a challenge without a token, and wait
+# for a CA that takes longer than the pause between two orders.
 test_a_new_door_orders_at_once_and_waits_for_a_slow_ca() {
 	world_create 1
-	triton_install --yes $N1
-	touch "$C/outside/sorted" # that door gives up for two minutes if the CA lists dns-persist-01 first
-	git -C "$ROOT" archive dc2e7c4 packaging | tar -x -C "$LAPTOP"
-	"$LAPTOP/packaging/door" "$("$ROOT/test/compat/build-release" dc2e7c4)/triton" | door_add
 	triton_install --domain example.test --yes $N1
-	echo 1 >"$C/outside/tokenless"
+	on 1 nft 'add table ip test; add chain ip test in { type filter hook prerouting priority -400; }
+		add rule ip test in tcp dport { 80, 443 } reject with tcp reset'
 	(PATIENCE=1 site_deploy 1) || :
-	until_ok 30 sh -c "nsenter -t $(server_pid 1) -a triton door status | grep 'parse challenge'"
+	until_ok 30 eval 'server 1 triton door status | grep "the next order is at"'
+	on 1 nft delete table ip test
+	IMAGE_RELEASE=local "$ROOT/packaging/door" "$TRITON" >"$LAPTOP/door.tar"
 	echo 1 >"$C/outside/tokenless"
 	: >"$C/outside/log"
 	echo 130 >"$C/outside/slow"
-	server 1 sh -ec 'triton system add /usr/local/lib/triton/triton-door-*; triton door enable'
+	door_add <"$LAPTOP/door.tar"
 	until_ok 10 grep -q '^POST acme.* /finalize-order' "$C/outside/log"
 	until_is 200 hello site 1
 	is "$(grep -c '^POST acme.* /finalize-order' "$C/outside/log")" 1
