@@ -63,6 +63,8 @@ static struct task_template template_make(const struct app *app)
 	c->host.network_mode = app->attached ? year.network : STR("none");
 	if (app_is_job(app))
 		strs_add(a, &c->config.cmd, STR(COMMAND_ONCE));
+	else if (r->flaw == SOUND && !year.plain)
+		c->task.probe_port = 80;
 	if (app->attached)
 		ARENA_APPEND(a, &c->secrets,
 		             (struct secret_file){ .id = year.config,

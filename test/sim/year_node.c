@@ -63,6 +63,21 @@ void container_crash(const struct container *c)
 	       (struct node_report){ .exited = true, .gen = c->start_gen, .exit_code = 1 });
 }
 
+/* However a run has come about, it gets no request before its port is open. */
+static void port_open(const struct host *h, const struct container *c)
+{
+	struct tasks all =
+		tasks_of(&(struct service){ .account = c->account, .id = c->task.service });
+
+	EACH_IN (t, all) {
+		if (!t->probed || !str_eq(t->container, c->id))
+			continue;
+		if (t->listens)
+			year_fail("%.*s counts as listening from its start", STR_ARG(c->name));
+		AS_OWNER(h, CMD_TASK_LISTENS, task_listens, { .id = c->id });
+	}
+}
+
 static void start(const struct host *h, const struct container *c)
 {
 	struct node_report r = { .gen = c->start_gen, .error = start_error(h, c) };
@@ -73,6 +88,8 @@ static void start(const struct host *h, const struct container *c)
 	report(h, c->id, r);
 	if (!r.running)
 		return;
+	if (c->task.id.n)
+		port_open(h, c);
 	reruns_see_start(c);
 	deploys_see_start(c);
 	if (c->host.auto_remove && c->exits)

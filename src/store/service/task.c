@@ -348,6 +348,8 @@ COMMAND(cmd_task_listens)
 		return 0;
 	if (q->surveyed)
 		return survey_note(c, &ct, q, e);
+	if (!container_is_running(&ct)) /* it has come after the end of its run */
+		return 0;
 	ct.task.probe_port = 0;
 	return container_save(c, &ct, e);
 }
