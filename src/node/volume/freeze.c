@@ -20,6 +20,7 @@ struct freeze {
 	struct arena arena;
 	struct str account, volume;
 	size_t frozen;
+	bool applied;
 	bool brief; /* and the limit has yet to be shortened */
 };
 
@@ -45,12 +46,20 @@ static struct local *next_writer(const struct freeze *f, size_t *at)
 	return NULL;
 }
 
+static bool any_covers(const struct local *l, bool applied)
+{
+	for (struct list *pos = freezes.next; pos != &freezes; pos = pos->next) {
+		const struct freeze *f = list_entry(pos, struct freeze, link);
+
+		if (writes(f, l) && (f->applied || !applied))
+			return true;
+	}
+	return false;
+}
+
 bool freeze_covers(const struct local *l)
 {
-	for (struct list *pos = freezes.next; pos != &freezes; pos = pos->next)
-		if (writes(list_entry(pos, struct freeze, link), l))
-			return true;
-	return false;
+	return any_covers(l, false);
 }
 
 static void freeze_end(struct freeze *f)
@@ -60,7 +69,7 @@ static void freeze_end(struct freeze *f)
 
 	list_remove(&f->link);
 	for (struct local *l; (l = next_writer(f, &at));) {
-		if ((l->rec.want_paused && !l->stop_sent) || freeze_covers(l))
+		if ((l->rec.want_paused && !l->stop_sent) || any_covers(l, true))
 			continue;
 		if (l->phase == RUNNING && runtime_pause(&f->n->rt, l->id, false, &e))
 			log_failed("a container could not be thawed after a snapshot", &e,
@@ -92,6 +101,7 @@ static bool apply(struct freeze *f)
 	size_t at = 0;
 	struct err e;
 
+	f->applied = true;
 	f->frozen = 0;
 	for (struct local *l; (l = next_writer(f, &at));) {
 		if (l->phase != RUNNING)
@@ -146,28 +156,36 @@ static void on_limit(struct loop_timer *t)
 		loop_after(&f->n->loop, t, FREEZE_MAX_MS);
 }
 
-int op_volume_freeze(struct ipc_req *r, void *in, struct err *e)
+int freeze_open(struct node_role *n, struct str account, struct str volume, struct err *e)
 {
-	const struct volume_call *q = in;
-	struct node_role *n = r->ctx;
 	auto_fd theirs = -1;
 	struct freeze *f;
 	int ours;
 
-	if (!n->settled)
-		return err_set(e, EAGAIN, "the node is starting");
 	if (fd_socket_pair(SOCK_STREAM, &ours, &theirs, e))
 		return -1;
 	f = or_die(malloc(sizeof *f));
 	*f = (struct freeze){ .n = n,
 		              .watch = { .fd = ours, .ready = on_order },
 		              .limit.fire = on_limit };
-	f->account = arena_str(&f->arena, q->account);
-	f->volume = arena_str(&f->arena, q->name);
+	f->account = arena_str(&f->arena, account);
+	f->volume = arena_str(&f->arena, volume);
 	list_add_tail(&freezes, &f->link);
 	loop_after(&n->loop, &f->limit, FREEZE_MAX_MS);
 	if (loop_add(&n->loop, &f->watch, EPOLLIN, e) == 0)
-		return ipc_reply(r, NULL, NULL, &theirs, 1);
+		return fd_take(&theirs);
 	freeze_end(f);
 	return -1;
+}
+
+int op_volume_freeze(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct volume_call *q = in;
+	struct node_role *n = r->ctx;
+	auto_fd theirs = -1;
+
+	if (!n->settled)
+		return err_set(e, EAGAIN, "the node is starting");
+	theirs = freeze_open(n, q->account, q->name, e);
+	return theirs < 0 ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
 }

@@ -85,6 +85,8 @@ void tracking_sweep(struct view_txn *t); /* ends the tracker if it has been turn
 
 /* --- freeze.c --- */
 
+/* Returns the caller's socket. */
+int freeze_open(struct node_role *n, struct str account, struct str volume, struct err *e);
 int op_volume_freeze(struct ipc_req *r, void *in, struct err *e);
 bool freeze_covers(const struct local *l); /* it must not start now */
 
