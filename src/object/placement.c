@@ -48,7 +48,7 @@ bool holder_is_first_up(const struct holders *all, struct str id)
 	return str_eq(first_manager_up(all), id);
 }
 
-static bool is_foreign(const struct holder *h, struct str group)
+bool holder_is_foreign(const struct holder *h, struct str group)
 {
 	return h && h->only_for.n && !str_eq(h->only_for, group_name(group));
 }
@@ -59,7 +59,7 @@ struct str placement_stray(const struct holders *all, const struct blob_copies *
 
 	for (size_t k = 0; k < 2; k++)
 		for (size_t i = 0; i < lists[k]->n; i++)
-			if (is_foreign(holders_find(all, lists[k]->v[i]), c->group))
+			if (holder_is_foreign(holders_find(all, lists[k]->v[i]), c->group))
 				return lists[k]->v[i];
 	return STR_NONE;
 }
@@ -69,7 +69,7 @@ int64_t placement_possible(const struct holders *all, struct str group, int64_t 
 	int64_t active = 0;
 
 	for (size_t i = 0; i < all->n && active < wanted; i++)
-		active += !all->v[i].draining && !is_foreign(&all->v[i], group);
+		active += !all->v[i].draining && !holder_is_foreign(&all->v[i], group);
 	return active ?: 1;
 }
 
@@ -97,8 +97,9 @@ static const struct holder *reserve_pick(const struct holders *all, struct str g
 	if (!have->n || placement_possible(all, group, 2) > 1)
 		return NULL;
 	for (const struct holder *h = all->v; h < all->v + all->n; h++)
-		if (h->up && h->draining && !h->failing && !h->retiring && !is_foreign(h, group) &&
-		    !strs_has(have, h->id) && !strs_has(skip, h->id))
+		if (h->up && h->draining && !h->failing && !h->retiring &&
+		    !holder_is_foreign(h, group) && !strs_has(have, h->id) &&
+		    !strs_has(skip, h->id))
 			return h;
 	return NULL;
 }
@@ -117,7 +118,7 @@ const struct holder *placement_pick(const struct holders *all, struct str group,
 		int rank =
 			4 * !h->failing + 2 * !shares_rack(all, have, h) + str_eq(h->id, preferred);
 
-		if (!is_usable(h) || is_foreign(h, group) || rank < best_rank ||
+		if (!is_usable(h) || holder_is_foreign(h, group) || rank < best_rank ||
 		    strs_has(have, h->id) || strs_has(skip, h->id))
 			continue;
 		total = rank > best_rank ? weight : total + weight;
@@ -137,11 +138,13 @@ bool placement_may_drop(const struct holders *all, const struct blob_copies *c, 
 	for (size_t i = 0; i < c->holders.n; i++) {
 		const struct holder *h = holders_find(all, c->holders.v[i]);
 
-		others += !str_eq(c->holders.v[i], id) && is_usable(h) && !is_foreign(h, c->group);
+		others += !str_eq(c->holders.v[i], id) && is_usable(h) &&
+		          !holder_is_foreign(h, c->group);
 	}
-	return others >= (strs_has(&c->holders, id) && !is_foreign(holders_find(all, id), c->group)
-	                          ? c->wanted
-	                          : placement_possible(all, c->group, c->wanted));
+	return others >=
+	       (strs_has(&c->holders, id) && !holder_is_foreign(holders_find(all, id), c->group)
+	                ? c->wanted
+	                : placement_possible(all, c->group, c->wanted));
 }
 
 /* A copy on a node that is down or drained stays: it costs nothing, and may yet be needed. */
@@ -188,6 +191,8 @@ struct verdict placement_judge(const struct holders *all, const struct blob_copi
 {
 	int64_t possible = placement_possible(all, c->group, c->wanted), known = 0, staying = 0;
 	struct verdict v = { .surplus = surplus_of(all, c) };
+	/* Such a copy may go only once enough others are up, so no lost node is waited for. */
+	const bool has_stray = placement_stray(all, c).n > 0;
 	const struct holder *next;
 	bool is_alone;
 
@@ -198,7 +203,8 @@ struct verdict placement_judge(const struct holders *all, const struct blob_copi
 
 		known += h != NULL;
 		v.readable += h && h->up;
-		staying += h && !h->draining && !h->overdue && !is_foreign(h, c->group);
+		staying += h && !h->draining && !h->overdue && (h->up || !has_stray) &&
+		           !holder_is_foreign(h, c->group);
 	}
 	if (v.readable)
 		v.health = v.readable < possible ? BLOB_DEGRADED : BLOB_HEALTHY;

@@ -22,6 +22,7 @@ DEFINE_LIST(holders, struct holder);
 /* Adds the node, unless it is only known from a backup. Returns NULL then. */
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n);
 const struct holder *holders_find(const struct holders *all, struct str id);
+bool holder_is_foreign(const struct holder *h, struct str group); /* a worker of another one */
 bool holder_is_first_up(const struct holders *all,
                         struct str id); /* of the managers: it looks after the buckets */
 

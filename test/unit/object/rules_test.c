@@ -142,6 +142,29 @@ TEST(copies_leave_the_workers_of_other_groups_and_none_is_lost)
 	}
 }
 
+TEST(a_copy_leaves_another_groups_worker_although_its_twin_is_on_a_lost_node)
+{
+	auto_arena a = ARENA_INIT;
+	struct holder v[] = {
+		{ .id = STR("lost") },
+		{ .id = STR("worker"), .only_for = STR("-"), .up = true, .worker = true },
+		{ .id = STR("a"), .up = true },
+		{ .id = STR("b"), .up = true },
+	};
+	struct holders all = { v, 4 };
+	struct blob_copies c = { .wanted = 2 };
+
+	strs_add(&a, &c.holders, v[0].id);
+	for (size_t i = 1; i < 3; i++) {
+		strs_add(&a, &c.holders, v[i].id);
+		CHECK(placement_judge(&all, &c).needs_copy);
+		CHECK(!placement_judge(&all, &c).surplus.n);
+	}
+	strs_add(&a, &c.holders, v[3].id);
+	CHECK(!placement_judge(&all, &c).needs_copy);
+	CHECK_STR(placement_judge(&all, &c).surplus, "worker");
+}
+
 TEST(repair_settles_and_never_drops_a_needed_copy)
 {
 	for (int round = 0; round < 2000; round++) {
