@@ -206,6 +206,22 @@ static int plan_make(struct req *r, struct group_change *q, bool of_node, struct
 	return 0;
 }
 
+/* For a change that has nothing else left. */
+static int copies_report(struct req *r, struct regrouping *out, struct err *e)
+{
+	struct strs reasons = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || group_copies_explain(&t, &r->arena, &reasons, e))
+		return -1;
+	for (size_t i = 0; i < reasons.n; i++)
+		remark(&r->arena, &out->obstacles, reasons.v[i]);
+	if (!reasons.n)
+		remark(&r->arena, &out->obstacles,
+		       STR("images or objects are being copied to the nodes that may keep them"));
+	return 0;
+}
+
 static int change_answer(struct req *r, struct str id, struct str name, bool of_node, struct err *e)
 {
 	struct group_change q = { .id = id, .group = req_query(r, "group") };
@@ -223,6 +239,8 @@ static int change_answer(struct req *r, struct str id, struct str name, bool of_
 	    round_run(r, &x, e) || plan_make(r, &q, of_node, &out, e))
 		return -1;
 	out.copies = x.copies_due;
+	if (out.former_group.n && out.copies && !out.left && copies_report(r, &out, e))
+		return -1;
 	out.moves = (int64_t)x.moves.moves.n;
 	for (size_t i = 0; i < x.moves.refused.n; i++)
 		remark(&r->arena, &out.obstacles, x.moves.refused.v[i]);

@@ -8,4 +8,7 @@
  * Nodes move them by themselves. */
 int64_t group_copies_due(struct view_txn *t, struct arena *a, struct err *e);
 
+/* What the objects among them wait for, in phrases that each differ. */
+int group_copies_explain(struct view_txn *t, struct arena *a, struct strs *out, struct err *e);
+
 #endif

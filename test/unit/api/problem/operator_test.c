@@ -3,7 +3,9 @@
 
 #include "base/clock.h"
 #include "model/node/failover.h"
+#include "model/node/group.h"
 #include "model/node/node_ssh.h"
+#include "model/object/object.h"
 #include "object/disk.h"
 #include "unit/store/fixture.h"
 
@@ -296,4 +298,43 @@ TEST(a_node_that_was_drained_for_its_removal_is_a_problem_until_it_is_activated)
 	           f.e);
 	REQUIRE_OK(fixture_run(&f, CMD_NODE_UPDATE, node_update_fields, &q, NULL, NULL), f.e);
 	CHECK(!strstr(listed(), "removal"));
+}
+
+static void regroup(int cmd, const char *name, const char *group, bool settles)
+{
+	REQUIRE_OK(RUN(&f, cmd, group_change, { str_of(name), str_of(group), settles }), f.e);
+}
+
+TEST(an_account_runs_on_a_manager_until_its_last_container_has_left)
+{
+	struct container c;
+
+	open_datacenter("mw", "10.0.0");
+	regroup(CMD_NODE_GROUP, "node2", "shop", false);
+	regroup(CMD_NODE_GROUP, "node2", "shop", true);
+	CHECK_LISTED("account alice runs on a manager");
+	REQUIRE_OK(fixture_create(&f, "", &c), f.e);
+	regroup(CMD_ACCOUNT_GROUP, "alice", "shop", false);
+	CHECK_LISTED("account alice runs on a manager");
+	fixture_put(&f, key_make(&f.a, KEY_CONTAINER, c.account, c.id), container_fields, NULL);
+	CHECK(!strstr(listed(), "runs on a manager"));
+}
+
+TEST(a_change_of_groups_names_the_copies_that_it_waits_for)
+{
+	struct blob_group g = { .id = STR("g"), .copies.wanted = 2, .blobs = 32 };
+	const struct str key = STR(KEY_GROUP "/g");
+
+	open_datacenter("mmw", "10.0.0");
+	strs_add(&f.a, &g.copies.holders, STR("node2"));
+	strs_add(&f.a, &g.copies.holders, STR("node3"));
+	put(key, blob_group_fields, &g);
+	regroup(CMD_NODE_GROUP, "node3", "shop", false);
+	CHECK_LISTED("copies of objects are moving off node node3");
+	strs_add(&f.a, &g.copies.holders, STR("node1"));
+	put(key, blob_group_fields, &g);
+	REQUIRE_OK(
+		RUN(&f, CMD_NODE_STATE, node_update, { .id = STR("node2"), .state = STR("lost") }),
+		f.e);
+	CHECK_LISTED("copies of objects cannot leave node node3 while node node2 is lost");
 }
