@@ -104,7 +104,7 @@ test_a_move_is_refused_before_anything_stops() {
 	fi
 	! said=$(t volume move big n2 2>&1) || said="it succeeded"
 	nsenter -m -t "$node" umount -l "$small"
-	has "$said" "no room for the copy"
+	has "$said" "no room for the copy on node n2"
 	is "$(d logs app) $(place app)" "up n1 running"
 
 	d volume create unused

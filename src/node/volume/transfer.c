@@ -207,6 +207,14 @@ static int transfer_begin(struct local_transfer *t, struct ipc_req *r,
 
 /* --- workers --- */
 
+static struct str own_name(struct local_transfer *t)
+{
+	struct node own = { 0 };
+
+	view_get(&t->txn, t->a, key_make(t->a, KEY_NODE, t->n->id), node_fields, &own, NULL);
+	return own.name;
+}
+
 static struct copy_worker worker_of(struct local_transfer *t, bool staged, int stream)
 {
 	/* What belongs to one run on one node. */
@@ -219,6 +227,7 @@ static struct copy_worker worker_of(struct local_transfer *t, bool staged, int s
 		.copy.trees = arena_new_n(t->a, struct copy_tree, t->count),
 		.copy.count = t->count,
 		.copy.stream = copy_stream_of(stream),
+		.copy.node = own_name(t),
 		.copy.archive = t->call->kind != TRANSFER_MIGRATION && !t->restore.from_tree,
 		.dir = t->n->rt.data,
 		.control = -1,

@@ -31,6 +31,7 @@ struct copy {
 	size_t count;
 	struct copy_stream stream;
 	int disk_fd; /* the receiver's: any file on the trees' disk that is outside their quotas */
+	struct str node; /* the name of the one that has this disk, for messages; may be empty */
 	int64_t reclaimable; /* bytes that the node frees on that disk as it fills up */
 	bool archive;        /* the sender hears no answers; the receiver gives only the digest */
 	/* A receiver of an archive that has a note starts by sending it as a COPY_VERIFIED. The

@@ -43,6 +43,7 @@ struct receiver {
 
 int copy_check_room(const struct copy *c, int64_t bytes, int64_t inodes, struct err *e)
 {
+	const char *on = c->node.n ? " on node " : "";
 	struct statvfs fs;
 	int64_t spare;
 
@@ -54,11 +55,13 @@ int copy_check_room(const struct copy *c, int64_t bytes, int64_t inodes, struct 
 	                  MIN(fs.f_blocks * fs.f_frsize / 20, RESERVE_BYTES));
 	if (bytes > spare)
 		return err_set(e, ENOSPC,
-		               "no room for the copy: it needs %lld MiB more than the disk can "
-		               "spare; free that much there, or add a server",
-		               (long long)((bytes - spare) >> 20) + 1);
+		               "no room for the copy%s%.*s: it needs %lld MiB more than the disk "
+		               "can spare; free that much there, or add a server",
+		               on, STR_ARG(c->node), (long long)((bytes - spare) >> 20) + 1);
 	if (fs.f_files && inodes > (int64_t)(fs.f_ffree - MIN(fs.f_files / 20, RESERVE_INODES)))
-		return err_set(e, ENOSPC, "no room for the copy: the disk has too few inodes left");
+		return err_set(e, ENOSPC,
+		               "no room for the copy%s%.*s: the disk has too few inodes left", on,
+		               STR_ARG(c->node));
 	return 0;
 }
 
