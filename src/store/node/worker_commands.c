@@ -257,7 +257,8 @@ static struct str host_of(struct str address)
 	return host;
 }
 
-/* It serves no API, and cannot draw to itself the traffic for a manager that is up. */
+/* It serves no API, and cannot draw to itself the traffic for a manager that is up. A promoted one
+ * counts as a worker until this very command, which has the listeners of its new APIs. */
 static int own_record(struct command_env *c, void *in, struct err *e)
 {
 	struct node *n = in;
@@ -268,7 +269,8 @@ static int own_record(struct command_env *c, void *in, struct err *e)
 	for (size_t i = 0; i < n->listeners.n; i++)
 		if (str_is(n->listeners.v[i].key, "peer") || str_is(n->listeners.v[i].key, "dns"))
 			pairs_add(c->a, &listeners, n->listeners.v[i].key, n->listeners.v[i].val);
-	n->listeners = listeners;
+	if (is_worker(c, c->node))
+		n->listeners = listeners;
 	if (nodes_list(c, &all, e))
 		return -1;
 	for (const struct node *m = all.v; m < all.v + all.n; m++)
