@@ -253,6 +253,15 @@ void managers_forget_removed(struct admin *c)
 		profiles_follow(c, &p);
 }
 
+/* Only a node that was on the list can be missed there: a name never is on it. */
+static bool own_has_left(struct admin *c, struct profile *p)
+{
+	return strs_has(&p->managers, p->docker_host) &&
+	       !str_eq(admin_endpoint(c), p->docker_host) &&
+	       managers_fetch(&c->http, &c->arena, &p->managers) &&
+	       !strs_has(&p->managers, p->docker_host);
+}
+
 int managers_connect(struct admin *c, struct err *e)
 {
 	struct profile p;
@@ -261,6 +270,11 @@ int managers_connect(struct admin *c, struct err *e)
 		return 0;
 	if (profile_load(&c->arena, c->as, &p, e) || connect_any(c, &p, e))
 		return -1;
-	refresh(c, &p);
+	if (own_has_left(c, &p)) {
+		profile_update(&c->arena, &p, &(struct err){ 0 });
+		profiles_follow(c, &p);
+	} else {
+		refresh(c, &p);
+	}
 	return 0;
 }

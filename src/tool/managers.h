@@ -9,8 +9,9 @@
 /* Asks the node that `http` is set up for. False leaves `out` as it is. */
 bool managers_fetch(struct http_client *http, struct arena *a, struct strs *out);
 
-/* Connects c->http before a request, to another manager if its own does not answer. A request is
- * never sent twice. The error is that of the first node that was tried. */
+/* Connects c->http before a request, to another manager if its own does not answer. If that is no
+ * manager any more, the profiles follow for good. A request is never sent twice. The error is that
+ * of the first node that was tried. */
 int managers_connect(struct admin *c, struct err *e);
 
 /* If the node of `p` is down, points `p` at a manager that answers; in memory. */

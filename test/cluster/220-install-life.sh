@@ -182,6 +182,7 @@ test_a_restore_fails_if_a_service_stays_down() {
 }
 
 context_host() { laptop docker context inspect -f '{{.Endpoints.docker.Host}}' triton-deploy; }
+on_other_laptop() { laptop env HOME="$LAPTOP/other" "$TRITON" "$@" --as deploy 2>&1; }
 
 test_the_laptop_follows_the_nodes() {
 	local out RELEASE
@@ -207,7 +208,8 @@ test_the_laptop_follows_the_nodes() {
 	[[ $(context_host) = tcp://198.51.100.[23]:2376 ]]
 	deploy ps
 	has "$(t status)" 'run `triton node promote n4 --as admin`'
-	has "$(triton_install --yes -k .ssh/id_ed25519 $N2 $N3 root@198.51.100.4)" "make this worker a manager"
+	has "$(triton_install --yes -k .ssh/id_ed25519 $N2 $N3 root@198.51.100.4)" "make this worker a manager" \
+		",198.51.100.4:8443"
 	is "$(t status --json | jq .state.voters)" 3
 
 	server_off "$(context_host | sed 's/.*\.\(.\):.*/\1/')"
@@ -217,7 +219,12 @@ test_the_laptop_follows_the_nodes() {
 	until_ok 40 advised_removal
 	has "$(t status || :)" "3 voters, 1 manager DOWN"
 	[[ $(advised_removal) = "triton install -k ~/.ssh/id_ed25519 --remove n"[23]" "*"root@198.51.100.4" ]]
+	mkdir "$LAPTOP/other" && cp -a "$LAPTOP/.triton" "$LAPTOP/other"
+	has "$(on_other_laptop account show)" "does not answer"
+	has "$(on_other_laptop account show)" "does not answer"
 	has "$(advice_paste)" "has 2 nodes"
+	has "$(on_other_laptop account show)" "from now on"
+	[[ $(on_other_laptop account show) != *"does not answer"* ]]
 
 	server 4 triton key remove deploy "$(server 4 triton key list deploy --json | jq -r '.[0].name')"
 	has "$(triton_install --yes root@198.51.100.4)" "Profile deploy: its key is no longer on the account"
