@@ -1,9 +1,15 @@
 #include "billing/stored.h"
 
 #include "base/clock.h"
+#include "model/account/account.h"
 
 #define DAY_S      86400
 #define GIB_MINUTE (INT64_C(60) << 20) /* in KiB-seconds */
+
+bool stored_is_billed(struct str login)
+{
+	return !str_is(login, EXPENDABLE_LOGIN) && !str_is(login, OPERATOR_ACCOUNT);
+}
 
 static void add(struct stored_charges *out, struct bill_item item, int64_t first_day,
                 int64_t last_day, int64_t kib_seconds)

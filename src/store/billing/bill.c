@@ -121,7 +121,7 @@ static int scan_stored(struct reader *r, struct err *e)
 		struct object_usage u = { 0 };
 		struct stored_charges due;
 
-		if (str_is(all.name, EXPENDABLE_LOGIN) ||
+		if (!stored_is_billed(all.name) ||
 		    (r->q->login.n && !str_eq(all.name, r->q->login)))
 			continue;
 		rc = rec_decode(&r->scratch, all.val, object_usage_fields, &u, e);

@@ -72,7 +72,7 @@ static int usage_update(struct edit *x, bool last, struct err *e)
 	due = stored_accrue(&u, x->login, c->now_ns > open_ns ? c->now_ns : open_ns, last);
 	u.objects += x->objects;
 	u.bytes += x->bytes;
-	if (!str_is(x->login, EXPENDABLE_LOGIN) && ledger_add(c, due.v, due.n, e))
+	if (stored_is_billed(x->login) && ledger_add(c, due.v, due.n, e))
 		return -1;
 	return last ? txn_del(c->t, key, e) : txn_put(c->t, key, object_usage_fields, &u, e);
 }

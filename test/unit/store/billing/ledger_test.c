@@ -3,6 +3,7 @@
 
 #include "codec/json.h"
 #include "model/billing/package.h"
+#include "model/object/object.h"
 #include "store/billing/bill.h"
 #include "unit/store/fixture.h"
 
@@ -369,4 +370,24 @@ TEST(an_ended_task_adds_nothing_to_an_open_bill)
 	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
 	at(600);
 	CHECK_INT(minutes(NOVEMBER, "stopped"), 0);
+}
+
+/* It has the logs of the door and of the backups. */
+TEST(the_objects_of_the_built_in_account_are_in_no_bill)
+{
+	struct bill_query q = { .former_holders = true, .period = month_of(NOVEMBER) };
+	auto_view t = { 0 };
+	struct bill b;
+
+	begin();
+	for (const char *const *login = (const char *[]){ "alice", OPERATOR_ACCOUNT, NULL }; *login;
+	     login++)
+		fixture_put(&f, key_make(&f.a, KEY_STORED, str_of(*login)), object_usage_fields,
+		            &(struct object_usage){ .bytes = 1 << 30, .since_s = NOVEMBER * DAY });
+	q.now_ns = time_of(3600);
+	REQUIRE_OK(view_begin(view, &t, &f.e), f.e);
+	REQUIRE_OK(bill_read(&t, &f.a, &q, &b, &f.e), f.e);
+	CHECK_INT(b.lines.n, 2);
+	for (size_t i = 0; i < b.lines.n; i++)
+		CHECK_STR(b.lines.v[i].account, "alice");
 }
