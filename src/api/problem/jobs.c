@@ -103,8 +103,13 @@ int check_job_run(struct problem_search *q, const void *record, struct err *e)
 		missed_turn_report(q, p, s);
 	} else if (s->run.error.n) {
 		p.wait = s->run.state == RUN_FAILED ? WAIT_NONE : WAIT_USUAL;
-		problem_reportf(q, p, "the job has failed: %.*s; see `docker service logs %.*s`",
-		                STR_ARG(s->run.error), STR_ARG(s->spec.name));
+		problem_reportf(
+			q, p,
+			str_is(s->account, OPERATOR_ACCOUNT)
+				? "the job has failed: %.*s; see `triton service logs %.*s "
+				  "--act-as " OPERATOR_ACCOUNT "`"
+				: "the job has failed: %.*s; see `docker service logs %.*s`",
+			STR_ARG(s->run.error), STR_ARG(s->spec.name));
 	}
 	return 0;
 }

@@ -4,6 +4,8 @@
 #include "base/clock.h"
 #include "tool/table.h"
 
+#define SILENCE_S 150 /* a backup renews its lease each minute */
+
 static struct str counted(struct arena *a, int64_t n, const char *noun)
 {
 	return n ? arena_printf(a, "%lld %s%s", (long long)n, noun, n == 1 ? "" : "s") : STR("");
@@ -33,6 +35,16 @@ static void scheduled_print(struct arena *a, const struct scheduled_backups *s)
 		puts("have not been read back yet");
 }
 
+/* One that was cut off keeps its lease for a while. */
+static bool any_is_running(const struct backup_status *s, int64_t now_ns)
+{
+	for (const struct backup_run *run = s->runs.v; run < s->runs.v + s->runs.n; run++)
+		if (run->expires.ns - now_ns > (BACKUP_LEASE_S - SILENCE_S) * NS_PER_SECOND &&
+		    run->started.ns > s->last_good.ns)
+			return true;
+	return false;
+}
+
 void backup_status_print(struct arena *a, const struct backup_status *s)
 {
 	struct str lost = backup_losses_text(a, s->lost);
@@ -43,9 +55,9 @@ void backup_status_print(struct arena *a, const struct backup_status *s)
 	else
 		printf("Backup       the last good one is %.*s old",
 		       STR_ARG(table_span(a, (now_ns - s->last_good.ns) / NS_PER_SECOND)));
-	puts(backup_hold_ns(s, now_ns) < INT64_MAX ? "; one is running"
-	     : s->scheduled.pending.name.n         ? "; one is being read back"
-	                                           : "");
+	puts(any_is_running(s, now_ns)     ? "; one is running"
+	     : s->scheduled.pending.name.n ? "; one is being read back"
+	                                   : "");
 	if (s->last_good.ns && s->last_good.ns == s->scheduled.former.good.started.ns)
 		printf("             it is in the former destination, %.*s\n",
 		       STR_ARG(table_clean(a, backup_former_place(a, s))));
