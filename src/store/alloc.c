@@ -151,7 +151,8 @@ int port_check_free(struct command_env *c, const struct published_port *p, struc
 		return -1;
 	if (!p->host_ip.n && pool_default(&pools, c->account)) /* it gets an address of its own */
 		return 0;
-	if (door_port_check(c, p->proto, p->host_port, e) || drbd_port_check(c, p->proto, p->host_port, e))
+	if (door_port_check(c, p->proto, p->host_port, e) || drbd_port_check(c, p->proto, p->host_port, e) ||
+	    port_check_tenant(c, c->account, p->proto, p->host_port, e))
 		return -1;
 	if (port_taken(c, p, STR_NONE))
 		return err_set(e, EBUSY, "the port %lld/%.*s is taken here; publish another", (long long)p->host_port, STR_ARG(p->proto));
@@ -162,7 +163,7 @@ int port_check_free(struct command_env *c, const struct published_port *p, struc
 static int pick_from(struct command_env *c, struct published_port *p, struct str id, struct err *e)
 {
 	for (p->host_port = p->first; p->host_port <= p->last; p->host_port++)
-		if (!port_taken(c, p, id))
+		if (!port_taken(c, p, id) && port_check_tenant(c, c->account, p->proto, p->host_port, &(struct err){ 0 }) == 0)
 			return 0;
 	p->host_port = 0;
 	return err_set(e, EBUSY, "all ports from %lld to %lld are allocated: port is already allocated", (long long)p->first, (long long)p->last);
@@ -265,7 +266,8 @@ static int take_ports(struct command_env *c, struct container *ct, enum port_cho
 			p->ephemeral = true;
 			if ((p->first ? pick_from : pick_port)(c, p, str_is(p->host_ip, "::") ? ct->id : STR_NONE, e)) /* [::] may share with 0.0.0.0 */
 				return -1;
-		} else if (door_port_check(c, p->proto, p->host_port, e) || drbd_port_check(c, p->proto, p->host_port, e)) {
+		} else if (door_port_check(c, p->proto, p->host_port, e) || drbd_port_check(c, p->proto, p->host_port, e) ||
+			   port_check_tenant(c, ct->account, p->proto, p->host_port, e)) {
 			return -1;
 		} else if (port_taken(c, p, ct->id)) {
 			return err_set(e, EBUSY, "driver failed programming external connectivity on endpoint %.*s: "

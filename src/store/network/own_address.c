@@ -112,22 +112,49 @@ static int take_next(struct command_env *c, const struct pool *p, struct contain
 	               STR_ARG(p->name), r[0].size, r[0].size - foreign, foreign);
 }
 
-int pool_take_next(struct command_env *c, const struct pool *p, struct str account,
-                   struct str holder, struct str *ip, struct err *e)
+/* The address that was last released under this identity; else "". */
+static int find_released(struct command_env *c, const struct pool *p, struct str identity,
+                         struct str *ip, struct err *e)
+{
+	auto_scan released = scan_keys(c->t, last_holders(c, p), e);
+
+	*ip = STR("");
+	while (!ip->n && scan_keys_next(&released))
+		if (str_eq(released.val, identity))
+			*ip = arena_str(c->a, released.name);
+	return released.rc;
+}
+
+int pool_address_take(struct command_env *c, const struct pool *p, struct str account,
+                      struct str holder, struct str *ip, struct err *e)
 {
 	struct container ct = { .id = holder, .account = account };
-	int rc = take_next(c, p, &ct, e);
+	struct pool_range r[2];
+	struct ip former;
+	int rc;
 
+	if (pool_parse(p, r, e) || find_released(c, p, holder, ip, e))
+		return -1;
+	if (ip_parse(*ip, &former) && pool_range_index(&r[0], former) >= 0 &&
+	    !txn_has(c->t, holder_key(c, p, *ip)) && !is_foreign(c, p, *ip) &&
+	    !address_rests(c, *ip, account))
+		return hold(c, p, *ip, holder, e);
+	rc = take_next(c, p, &ct, e);
 	*ip = ct.own.ip;
 	return rc;
+}
+
+int pool_address_give_back(struct command_env *c, const struct pool *p, struct str ip,
+                           struct str identity, struct err *e)
+{
+	return txn_put_raw(c->t, last_key(c, p, ip), identity, e)
+	               ?: address_holder_set(c, p, ip, STR_NONE, e);
 }
 
 /* The address of the container that `ct` replaces, whether that still exists or not; else "". */
 static int find_former(struct command_env *c, const struct pool *p, const struct container *ct,
                        struct str *ip, struct err *e)
 {
-	struct str identity = identity_of(c, ct);
-	auto_scan released = scan_keys(c->t, last_holders(c, p), e);
 	struct service_copies copies;
 
 	*ip = STR("");
@@ -138,10 +165,7 @@ static int find_former(struct command_env *c, const struct pool *p, const struct
 			*ip = copies.v[i].own.ip;
 			return 0;
 		}
-	while (!ip->n && scan_keys_next(&released))
-		if (str_eq(released.val, identity))
-			*ip = arena_str(c->a, released.name);
-	return released.rc;
+	return find_released(c, p, identity_of(c, ct), ip, e);
 }
 
 /* A recreated Compose container shares the address of the one that it replaces, which holds it
@@ -419,7 +443,5 @@ int own_address_release(struct command_env *c, const struct container *ct, struc
 		return -1;
 	if (sharer.n)
 		return hold(c, &p, ct->own.ip, sharer, e);
-	if (txn_put_raw(c->t, last_key(c, &p, ct->own.ip), identity_of(c, ct), e))
-		return -1;
-	return address_holder_set(c, &p, ct->own.ip, STR_NONE, e);
+	return pool_address_give_back(c, &p, ct->own.ip, identity_of(c, ct), e);
 }

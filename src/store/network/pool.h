@@ -13,9 +13,12 @@ int pools_forget_node(struct command_env *c, struct str node, struct err *e);
 /* Its id takes the place of its login, so that a pool that was reserved for it goes to nobody. */
 int pools_forget_account(struct command_env *c, const struct account *gone, struct err *e);
 
-/* The next free IPv4 address becomes `holder`'s. ENOSPC. */
-int pool_take_next(struct command_env *c, const struct pool *p, struct str account,
-                   struct str holder, struct str *ip, struct err *e);
+/* `holder` gets the IPv4 address that it has given back, if that is free, or else the next. ENOSPC.
+ */
+int pool_address_take(struct command_env *c, const struct pool *p, struct str account,
+                      struct str holder, struct str *ip, struct err *e);
+int pool_address_give_back(struct command_env *c, const struct pool *p, struct str ip,
+                           struct str identity, struct err *e);
 
 /* The container that holds an IPv4 address of the pool. 1, 0 if there is none, or -1. If a
  * service holds it: 1, and `out` stays as it is. */

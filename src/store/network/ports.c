@@ -1,12 +1,48 @@
 #include "store/network/ports.h"
 
 #include "model/keys.h"
+#include "model/node/listeners.h"
+#include "store/account/tenancy.h"
+#include "store/record.h"
 #include "store/scan.h"
 
 #include <errno.h>
 #include <sys/param.h>
 
 #define SHARE_LEAST 16
+#define SSH_PORT    22
+
+int port_check_listeners(struct command_env *c, struct str proto, int64_t port, struct err *e)
+{
+	auto_scan s = scan_all(c, STR(KEY_NODE "/"), node_fields, e);
+	struct node n;
+
+	while (SCAN_NEXT(&s, &n))
+		if (listeners_check_port(&n.listeners, proto, port, e)) {
+			e->code = EBUSY;
+			return -1;
+		}
+	return s.rc;
+}
+
+int port_check_tenant(struct command_env *c, struct str login, struct str proto, int64_t port,
+                      struct err *e)
+{
+	struct account owner = { 0 };
+	struct tenancy tenancy;
+
+	if (tenancy_load(c, &tenancy, e) || account_get(c, login, &owner, e) < 0)
+		return -1;
+	if (!tenancy.on || account_is_unfiltered(&owner))
+		return 0;
+	if (port == SSH_PORT && str_is(proto, "tcp"))
+		return err_set(
+			e, EBUSY,
+			"port %d of the nodes is kept for the servers' SSH; publish another, "
+			"or use an address of a pool",
+			SSH_PORT);
+	return port_check_listeners(c, proto, port, e);
+}
 
 int port_share_lower(struct command_env *c, struct port_share *share, struct str proto,
                      size_t wanted, struct err *e)

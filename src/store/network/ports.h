@@ -8,6 +8,13 @@
 /* EBUSY unless a new container of c->account could publish it. Also for a trial. */
 int port_check_free(struct command_env *c, const struct published_port *p, struct err *e);
 
+/* EBUSY if triton itself listens there on any node. */
+int port_check_listeners(struct command_env *c, struct str proto, int64_t port, struct err *e);
+/* The same for a tenant, who cannot have the port of SSH either. A published port gets the
+ * connections of a program whenever that is down. */
+int port_check_tenant(struct command_env *c, struct str login, struct str proto, int64_t port,
+                      struct err *e);
+
 /* Of a range that triton chooses from. Once three quarters are taken, an account may publish only
  * an eighth as many ports as are left, or 16. */
 struct port_share {

@@ -3,7 +3,6 @@
 #include "store/service/endpoint.h"
 
 #include "base/map_values.h"
-#include "model/node/listeners.h"
 #include "model/project/project.h"
 #include "store/network/address_use.h"
 #include "store/network/pool.h"
@@ -80,15 +79,16 @@ static int own_wanted(struct command_env *c, const struct service *s,
 	return 0;
 }
 
-static int own_release(struct command_env *c, const struct own_address *own, struct err *e)
+static int own_release(struct command_env *c, const struct service_endpoint *s, struct err *e)
 {
+	const struct own_address *own = &s->own;
 	struct pool p = { 0 };
 
 	if (!own->ip.n)
 		return 0;
 	if (pool_load(c, own->pool, &p, e))
 		return -1;
-	return address_holder_set(c, &p, own->ip, STR_NONE, e);
+	return pool_address_give_back(c, &p, own->ip, service_holder(c->a, s), e);
 }
 
 static int own_take(struct command_env *c, struct service_endpoint *now, struct err *e)
@@ -103,7 +103,8 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 		return err_set(e, EINVAL, "account %.*s has no address pool %.*s; ask an operator",
 		               STR_ARG(now->account), STR_ARG(str_head(own->pool, 64)));
 	if (!own->ip.n)
-		return pool_take_next(c, &p, now->account, service_holder(c->a, now), &own->ip, e);
+		return pool_address_take(c, &p, now->account, service_holder(c->a, now), &own->ip,
+		                         e);
 	key = key_make(c->a, KEY_ADDRESS, p.id, own->ip);
 	if (txn_has(c->t, key))
 		return err_set(e, EBUSY,
@@ -148,7 +149,7 @@ static int own_claim(struct command_env *c, struct own_address wanted, struct se
 {
 	if (str_eq(wanted.pool, now->own.pool) && (!wanted.ip.n || str_eq(wanted.ip, now->own.ip)))
 		return 0;
-	if (own_release(c, &now->own, e))
+	if (own_release(c, now, e))
 		return -1;
 	now->own = wanted;
 	return wanted.pool.n ? own_take(c, now, e) : 0;
@@ -292,19 +293,6 @@ static bool is_taken(struct command_env *c, const struct service_endpoint *was,
 	                             (long long)p->number),
 	                1, &holders, NULL) ||
 	       holders.n;
-}
-
-static int listeners_check(struct command_env *c, const struct endpoint_port *p, struct err *e)
-{
-	auto_scan s = scan_all(c, STR(KEY_NODE "/"), node_fields, e);
-	struct node n;
-
-	while (SCAN_NEXT(&s, &n))
-		if (listeners_check_port(&n.listeners, p->asked.protocol, p->number, e)) {
-			e->code = EBUSY;
-			return -1;
-		}
-	return s.rc;
 }
 
 /* It keeps the number that it has. On a pool address a new one is the task's, if that is free. */
@@ -459,7 +447,8 @@ static int keys_follow(struct command_env *c, const struct service_endpoint *was
 	}
 	for (const struct endpoint_port *p = now->ports.v; p < now->ports.v + now->ports.n; p++)
 		if (port_is_on_nodes(now, p) && !is_among(was, p, true) &&
-		    (listeners_check(c, p, e) ||
+		    (port_check_listeners(c, p->asked.protocol, p->number, e) ||
+		     port_check_tenant(c, now->account, p->asked.protocol, p->number, e) ||
 		     txn_put_raw(c->t, port_key(c, p), service_holder(c->a, now), e)))
 			return -1;
 	return 0;
@@ -480,6 +469,5 @@ int service_ports_claim(struct command_env *c, const struct service *s,
 
 int service_ports_release(struct command_env *c, const struct service_endpoint *was, struct err *e)
 {
-	return own_release(c, &was->own, e)
-	               ?: keys_follow(c, was, &(struct service_endpoint){ 0 }, e);
+	return own_release(c, was, e) ?: keys_follow(c, was, &(struct service_endpoint){ 0 }, e);
 }
