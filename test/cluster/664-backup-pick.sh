@@ -174,3 +174,24 @@ test_a_project_of_several_instants_makes_a_backup_incomplete() {
 	refused "volume bob/shop_db is not of the same instant" "$TRITON" backup --run-dir proxy --key key --data apart
 	is "$(backup list apart --json | jq -c 'map(.complete)')" "[false]"
 }
+
+test_nothing_of_a_removed_account_goes_to_the_next_with_its_login() {
+	local policy='{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:GetObject",
+		"Principal": {"AWS": "arn:aws:iam::carl:root"}, "Resource": "arn:aws:s3:::granted/*"}]}'
+	begin
+	account carl
+	as carl run --rm -v notes:/v bb:1 sh -c 'echo private >/v/file'
+	admin volume snapshot notes kept --account carl
+	is "$(s3_curl /granted -X PUT) $(s3_curl '/granted?policy=' -X PUT -d "$policy")" "200 204"
+	backup --data dest
+	admin account rm carl --force --yes
+	admin account add carl
+
+	refused "was removed" restore --volume carl/notes --force
+	refused "was removed" restore --volume carl/notes --to other
+	refused "was removed" restore --objects /carl/stor/volume-snapshots --to /carl/stor/old
+	is "$(s3_curl '/granted?policy=' -X PUT -d "$policy")" "MalformedPolicy 400"
+	restore --volume carl/notes --to carl/notes
+	is "$(s3_curl '/granted?policy=' -X DELETE) $(s3_curl '/granted?policy=' -X PUT -d "$policy")" "204 204"
+	admin account rm carl --force --yes
+}

@@ -89,6 +89,27 @@ static int policy_read(struct s3 *s, struct stored_policy *stored, struct bucket
 	return 0;
 }
 
+/* A policy is edited by reading it and putting it back, with the logins that it had. */
+static int heirs_refuse(struct s3 *s, const struct pairs *ids, struct err *e)
+{
+	struct stored_policy former = { 0 };
+	struct str account, user;
+
+	if (s3_setting_decode(s, S3_POLICY, stored_policy_fields, &former, e))
+		return -1;
+	for (const struct pair *it = ids->v; it < ids->v + ids->n; it++) {
+		const struct str *was = pairs_get(&former.ids, it->key);
+
+		bucket_principal_parse(it->key, &account, &user);
+		if (was && !str_eq(*was, it->val) && !str_eq(account, s->owner))
+			return err_set(e, EINVAL,
+			               "principal %.*s was removed, and another has that name now; "
+			               "if you mean that one, first put the policy without it",
+			               STR_ARG(it->key));
+	}
+	return 0;
+}
+
 static bool involves_others(struct s3 *s, const struct bucket_policy *policy)
 {
 	struct str account, user;
@@ -139,7 +160,7 @@ int s3_policy_put(struct s3 *s, struct err *e)
 
 	if (s3_body_load(s, &stored.json, e))
 		return -1;
-	if (policy_read(s, &stored, &policy, e)) {
+	if (policy_read(s, &stored, &policy, e) || heirs_refuse(s, &stored.ids, e)) {
 		s->code = e->code == EINVAL ? "MalformedPolicy" : NULL;
 		return -1;
 	}

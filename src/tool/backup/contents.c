@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "codec/rec.h"
+#include "model/account/account.h"
 #include "model/backup/disk_restore.h"
 #include "model/keys.h"
 #include "model/project/project.h"
@@ -75,6 +76,12 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 			         c.name);
 	} else if (str_starts(key, STR(KEY_NODE "/"))) {
 		strs_add(keep, &out->nodes, arena_str(keep, str_drop(key, strlen(KEY_NODE "/"))));
+	} else if (str_starts(key, STR(KEY_ACCOUNT "/"))) {
+		struct account it = { 0 };
+
+		if (rec_decode(&a, val, account_fields, &it, e))
+			return -1;
+		pairs_add(keep, &out->accounts, arena_str(keep, it.login), arena_str(keep, it.id));
 	} else if (str_is(key, KEY_BACKUP)) {
 		return rec_decode(keep, arena_str(keep, val), backup_status_fields, &out->backups,
 		                  e);

@@ -25,7 +25,8 @@ struct contents {
 	struct arena *a;
 	struct cluster cluster;
 	struct backup_status backups;
-	struct strs nodes; /* their ids */
+	struct strs nodes;     /* their ids */
+	struct pairs accounts; /* login -> id */
 	LIST_OF(struct state_tree) trees;
 	LIST_OF(struct volume) unsaved; /* those of projects that are copies */
 	LIST_OF(struct saved_image) images;

@@ -2,6 +2,7 @@
 #include "tool/backup/loader.h"
 
 #include "base/find.h"
+#include "model/admin.h"
 #include "model/volume/migration.h"
 #include "model/volume/node_volume.h"
 #include "model/volume/volume_snapshot.h"
@@ -14,6 +15,31 @@
 static int open_backup(struct inventory *from, const char *name, struct err *e)
 {
 	return inventory_choose(from, str_of(name), e) ? -1 : inventory_open(from, true, e);
+}
+
+/* A login may have passed to a stranger. `confirmation` is the value of --to that overrides this.
+ */
+static int owner_check(struct admin *c, struct inventory *from, struct str login,
+                       struct str confirmation, struct err *e)
+{
+	struct account_detail now = { 0 };
+	struct contents all;
+	struct str id;
+
+	if (contents_read(from->state.path, &from->a, &all, e))
+		return -1;
+	id = pairs_value(&all.accounts, arena_cstr(&from->a, login));
+	if (id.n &&
+	    admin_ask(c, "GET", arena_printf(&from->a, "/triton/v1/accounts/%.*s", STR_ARG(login)),
+	              account_detail_fields, &now, e))
+		return -1;
+	if (str_eq(id, now.account.id))
+		return 0;
+	return err_set(
+		e, EPERM,
+		"the account %.*s of backup %.*s was removed, and another has its login now; "
+		"if that is to get the data, say so with --to %.*s",
+		STR_ARG(login), STR_ARG(from->backup.name), STR_ARG(confirmation));
 }
 
 /* --- a volume --- */
@@ -109,7 +135,14 @@ int backup_pick_volume(struct backup_command *q, struct restic *repo, struct bac
 		               "volume %.*s/%.*s exists; choose another name with --to, or replace "
 		               "its files with --force",
 		               STR_ARG(to.account), STR_ARG(to.name));
-	if (open_backup(&from, q->name, e) || volume_find(&from, &saved, &tree, &snapshot, e))
+	if (open_backup(&from, q->name, e))
+		return -1;
+	if (!(q->to && strchr(q->to, '/')) &&
+	    owner_check(c, &from, to.account,
+	                arena_printf(&from.a, "%.*s/%.*s", STR_ARG(to.account), STR_ARG(to.name)),
+	                e))
+		return -1;
+	if (volume_find(&from, &saved, &tree, &snapshot, e))
 		return -1;
 	staged = staged_name(&from.a, &from, tree->name, to.name);
 	if (tree_stage(c, &from, tree, snapshot.v, to.account, staged, volume_quota(&saved), true,
@@ -184,7 +217,7 @@ int backup_pick_objects(struct backup_command *q, struct restic *repo, struct ba
                         struct err *e)
 {
 	auto_inventory from = inventory_of(repo, out, "Restoring");
-	struct str path = STR_NONE, to = STR_NONE;
+	struct str path = STR_NONE, to = STR_NONE, login, rest;
 	struct saved_objects all;
 	struct wanted *list;
 
@@ -193,6 +226,10 @@ int backup_pick_objects(struct backup_command *q, struct restic *repo, struct ba
 		return -1;
 	if (contents_objects(from.state.path, &from.a, path, &all, e))
 		return err_wrap(e, "backup %.*s", STR_ARG(from.backup.name));
+	str_cut(str_drop(path, 1), '/', &login, &rest);
+	if (str_starts(to, str_head(path, login.n + 2)) && !(q->to && str_eq(to, path)) &&
+	    owner_check(&q->admin, &from, login, path, e))
+		return -1;
 	if (inventory_read_index(&from, e))
 		return -1;
 	list = in_reading_order(&from, &all);
