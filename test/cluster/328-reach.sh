@@ -108,6 +108,34 @@ test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 	is "$(ann exec "$(task_on apart n3)" cat /d/file)" media
 }
 
+test_one_command_restores_a_projects_volumes() {
+	local said shop=(--label com.docker.compose.project=shop)
+	homes() { laptop volume list --json | jq -r 'sort_by(.name)[] | select(.name | test("^(shop|blog)_")).node' | xargs; }
+	tenant_begin
+	volume_on n3 blog_rows --label com.docker.compose.project=blog
+	volume_on n3 shop_cache "${shop[@]}" -o snapshot=off
+	volume_on n3 shop_files "${shop[@]}"
+	volume_on n3 shop_rows "${shop[@]}"
+	volume_on n1 shop_up "${shop[@]}"
+	for volume in blog_rows shop_files shop_rows shop_up; do laptop volume snapshot $volume; done
+	service till --mount src=shop_rows,dst=/rows --mount src=shop_files,dst=/files
+	until_is 20 n3 nodes_of till
+
+	link_down 3
+	until_ok 30 says "till of account ann.*volume restore" operator status
+	said=$(operator status | grep "till of account ann" || true)
+	has "$(laptop volume restore shop_rows --if-down)" "Restored shop_rows" "Restored shop_files"
+	is "$(grep -o "triton volume restore" <<<"$said" | wc -l)" 1
+	is "$(homes)" "n3 n3 n1 n1 n1"
+	has "$(laptop volume restore shop_files --if-down)" "nothing was changed"
+	until_is 20 n1 nodes_of till
+	link_up 3
+	until_ok 30 none_is_lost
+	has "$(laptop volume restore shop_files --if-down)" "nothing was changed"
+	refused "which is up" laptop volume restore shop_up --if-down
+	is "$(ann exec "$(task_on till n1)" cat /rows/file /files/file | xargs)" "shop_rows shop_files"
+}
+
 test_a_spec_that_no_node_takes_keeps_nothing_from_running() {
 	local first
 	tenant_begin

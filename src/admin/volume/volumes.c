@@ -12,6 +12,7 @@
 #include "api/volume/drbd_volumes.h"
 #include "api/volume/migrations.h"
 #include "api/volume/removed_volumes.h"
+#include "api/volume/restore_set.h"
 #include "api/volume/restores.h"
 #include "api/volume/volume_snapshots.h"
 #include "base/agreed_time.h"
@@ -468,13 +469,20 @@ int admin_volume_restore_parts(struct req *r, struct err *e)
 int admin_volume_restore(struct req *r, struct err *e)
 {
 	struct str snapshot = req_query(r, "snapshot");
+	bool if_down = req_query_bool(r, "if_down");
 	struct volume_restore restore;
 	struct volume v = { 0 };
+	int as_set;
 
-	if (volume_of(r, &v, e) || (req_query_bool(r, "if_down") && check_home_is_down(r, &v, e)) ||
+	if (volume_of(r, &v, e))
+		return -1;
+	if (if_down && !snapshot.n && restore_set_has_taken(r, &v, &restore))
+		return reply(r, 200, volume_restore_fields, &restore, e);
+	if ((if_down && check_home_is_down(r, &v, e)) ||
 	    (!snapshot.n && check_needs_no_label(r, &v, e)))
 		return -1;
-	if (tree_restore_begin(r, &v, snapshot, &restore, e)) {
+	as_set = snapshot.n ? 0 : restore_set_begin(r, &v, &restore, e);
+	if (as_set < 0 || (!as_set && tree_restore_begin(r, &v, snapshot, &restore, e))) {
 		if (e->code == ENOSPC)
 			e->code = EBUSY;
 		return -1;

@@ -3,6 +3,7 @@
 #include "model/account/grant.h"
 #include "model/container/vm.h"
 #include "model/node/failover.h"
+#include "model/project/project.h"
 #include "model/volume/binds.h"
 #include "model/volume/node_volume.h"
 #include "model/volume/share.h"
@@ -177,6 +178,30 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 	                    cause.p, copy.p, STR_ARG(s->volume.name));
 }
 
+/* Whether `triton volume restore` takes it along with its project (api/volume/restore_set.h). */
+static bool joins_set(const struct site *s)
+{
+	return volume_project(&s->volume).n && !s->volume.anonymous && !s->awaited.n &&
+	       volume_copy_is_restorable(&s->copy) && !s->copy.drained.n;
+}
+
+static bool go_together(const struct site *a, const struct site *b)
+{
+	return joins_set(a) && joins_set(b) && str_eq(a->volume.node, b->volume.node) &&
+	       str_eq(volume_project(&a->volume), volume_project(&b->volume));
+}
+
+/* The site named before that of mount `i` whose restore takes this one along, or NULL. */
+static const struct site *taken_along_by(const struct reach *r, size_t i)
+{
+	if (go_together(r->site, &r->all[i]))
+		return r->site;
+	for (size_t k = 0; k < i; k++)
+		if (go_together(&r->all[k], &r->all[i]))
+			return &r->all[k];
+	return NULL;
+}
+
 /* The container runs only when all of its volumes are back. Anonymous ones follow the others. */
 static struct str sites_explain_down(struct arena *a, const struct reach *r)
 {
@@ -185,13 +210,18 @@ static struct str sites_explain_down(struct arena *a, const struct reach *r)
 
 	strs_add(a, &named, r->site->volume.name);
 	for (size_t i = 0; i < r->mounts; i++) {
-		const struct site *s = &r->all[i];
+		const struct site *s = &r->all[i], *first = taken_along_by(r, i);
 
 		if (!str_is(s->home.state, "lost") || s->volume.anonymous ||
 		    volume_type_of(&s->volume.options).n || strs_has(&named, s->volume.name))
 			continue;
 		strs_add(a, &named, s->volume.name);
-		if (volume_copy_is_restorable(&s->copy) && !s->awaited.n)
+		if (first)
+			text = arena_printf(a, "%s. Restoring %.*s also restores %.*s, from %s",
+			                    text.p, STR_ARG(first->volume.name),
+			                    STR_ARG(s->volume.name),
+			                    volume_copy_describe(a, &s->copy).p);
+		else if (volume_copy_is_restorable(&s->copy) && !s->awaited.n)
 			text = arena_printf(
 				a,
 				"%s. It also needs `triton volume restore %.*s --if-down`, from %s",

@@ -46,7 +46,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(162, volume_restore, switch_time, "switch_time", FIELD_NO_JSON),
 	FIELD(170, volume_restore, set, "set", FIELD_NO_JSON),
 	FIELD(171, volume_restore, untouched, "untouched", FIELD_NO_JSON),
-	FIELD(172, volume_restore, with, "with", FIELD_NO_JSON),
+	FIELD(172, volume_restore, with, "with", FIELD_OMIT_EMPTY),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,

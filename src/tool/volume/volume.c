@@ -2,6 +2,7 @@
 #include "tool/volume/volume.h"
 #include "base/clock.h"
 #include "base/find.h"
+#include "deploy/spec.h"
 #include "model/admin.h"
 #include "model/messages.h"
 #include "model/node/failover.h"
@@ -445,12 +446,54 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 		fprintf(stderr, "warning: %.*s\n", STR_ARG(table_clean(a, r->notes.v[i])));
 }
 
-static int restore(struct admin *c, char **word, struct err *e)
+static int restore_report(struct admin *c, const struct volume_restore *r, struct err *e)
 {
 	struct arena *a = &c->arena;
+
+	if (r->installed && !c->json)
+		print_restore(a, r);
+	if (!r->installed)
+		return err_set(e, EIO, "cannot restore %.*s, %s: %.*s", STR_ARG(r->volume),
+		               r->switched ? "and its containers wait for another restore"
+		                           : "and nothing was changed",
+		               STR_ARG(table_clean(a, r->error)));
+	if (r->error.n)
+		return err_set(e, EIO, "%.*s", STR_ARG(table_clean(a, r->error)));
+	return 0;
+}
+
+/* Follows the restores of the volumes that go with that of `first`, and appends them to `out`. */
+static int set_await(struct admin *c, const struct volume_restore *first,
+                     struct volume_restores *out, struct err *e)
+{
+	struct arena *a = &c->arena;
+
+	if (first->with.n && !c->json) {
+		printf("These volumes of its project are restored together: %s.\n",
+		       table_clean(a, str_of(words_join(a, first->with))).p);
+		fflush(stdout);
+	}
+	for (size_t i = 0; i < first->with.n; i++) {
+		struct str path =
+			admin_path(c, VOLUMES "/", arena_cstr(a, first->with.v[i]), "/restore");
+		struct volume_restore r = { 0 };
+
+		if (str_eq(first->with.v[i], first->volume))
+			continue;
+		if (volume_poll(c, path, true, volume_restore_fields, &r, e) ||
+		    volume_await_restore(c, &r, e))
+			return -1;
+		ARENA_APPEND(a, out, r);
+	}
+	return 0;
+}
+
+static int restore(struct admin *c, char **word, struct err *e)
+{
 	struct str path = admin_path(c, VOLUMES "/", word[0], "/restore");
+	struct volume_restores others = { 0 };
 	struct volume_restore r = { 0 };
-	struct strs parts = { 0 };
+	struct strs parts = { 0 }, with;
 	int rc;
 
 	if (word[1] && !word[1][0])
@@ -466,23 +509,27 @@ static int restore(struct admin *c, char **word, struct err *e)
 		fflush(stdout);
 		return -1;
 	}
+	if (r.installed && !restore_is_running(&r) && !c->json) {
+		printf("%.*s has been restored with its project already, so nothing was changed.\n",
+		       STR_ARG(r.volume));
+		return 0;
+	}
+	with = r.with;
 	volume_warn_unkept(c, &r);
-	rc = volume_await_restore(c, &r, e) ?: volumes_await_restores(c, parts, e);
+	rc = set_await(c, &r, &others, e) || volume_await_restore(c, &r, e) ||
+	     volumes_await_restores(c, parts, e);
 	volume_progress(c, STR(""));
 	if (rc)
 		return -1;
+	r.with = with;
 	if (c->json)
 		admin_print_json(volume_restore_fields, &r);
-	else if (r.installed)
-		print_restore(a, &r);
-	if (!r.installed)
-		return err_set(e, EIO, "cannot restore %.*s, %s: %.*s", STR_ARG(r.volume),
-		               r.switched ? "and its containers wait for another restore"
-		                          : "and nothing was changed",
-		               STR_ARG(table_clean(a, r.error)));
-	if (r.error.n)
-		return err_set(e, EIO, "%.*s", STR_ARG(table_clean(a, r.error)));
-	return r.notes.n ? migrations_await(c, r.volume, e) : 0;
+	rc = restore_report(c, &r, e);
+	for (size_t i = 0; i < others.n; i++)
+		rc |= restore_report(c, &others.v[i], rc ? &(struct err){ 0 } : e);
+	for (size_t i = 0; !rc && i < others.n; i++)
+		rc = others.v[i].notes.n ? migrations_await(c, others.v[i].volume, e) : 0;
+	return !rc && r.notes.n ? migrations_await(c, r.volume, e) : rc;
 }
 
 int tool_volume(int argc, char **argv)

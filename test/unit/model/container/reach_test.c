@@ -138,3 +138,27 @@ TEST(the_remedy_names_each_lost_volume_once)
 	CHECK(strstr(text, "`triton volume restore cache --if-down`"));
 	CHECK(strstr(text, "volume files is on node") && !strstr(text, "restore files"));
 }
+
+TEST(one_command_is_advised_for_what_a_project_has_on_one_node)
+{
+	static const char *const names[] = { "rows", "files", "far", "other" };
+	auto_arena a = ARENA_INIT;
+	const char *text;
+	struct reach r;
+
+	begin(true);
+	for (size_t i = 0; i < MOUNTS; i++) {
+		struct site *s = add(LOCAL, i == 2 ? "b" : "a");
+
+		s->volume.name = str_of(names[i]);
+		s->home.state = STR("lost");
+		s->copy.kind = VOLUME_COPY_SNAPSHOT;
+		pairs_add(&a, &s->volume.labels, STR("com.docker.compose.project"),
+		          i == 3 ? STR("blog") : STR("shop"));
+	}
+	r = reach_on(&c, &sites, REACH_ELSEWHERE);
+	text = arena_cstr(&a, reach_explain(&a, &r));
+	CHECK(strstr(text, "restore other --if-down") && strstr(text, "restore far --if-down"));
+	CHECK(strstr(text, "restore rows --if-down") && !strstr(text, "restore files"));
+	CHECK(strstr(text, "also restores files"));
+}
