@@ -75,6 +75,21 @@ a_step_ends_with_its_driver() {
 	until_is 20 "" bob ps -aq
 }
 
+# A drain takes the cache of one worker to the other.
+builds_without_a_cache_that_is_lost() {
+	local name home other
+	cached() { printf 'FROM bb:1\nRUN --mount=type=cache,target=/lost echo %s >>/lost/all; cp /lost/all /\n' "$1" | classic ann -q -t cached -; }
+	ann builder prune -af
+	cached first
+	read -r name home < <(t volume list --all --json | jq -r '.[] | select(.account == "ann" and .state == "build-cache") | "\(.name) \(.node[1:])"')
+	other=$((5 - home))
+	t volume move "$name" n$other --account ann
+	link_down $other
+	until_ok 30 eval 't volume list --all | grep unreachable'
+	cached second
+	is "$(ann run --rm cached cat /all)" second
+}
+
 runs_a_job() {
 	local job
 	cp "$A/ann/line" "$A/ann/key.pem.pub"
@@ -114,6 +129,7 @@ test_builds_and_jobs_run_in_the_group() {
 	is "$(traces_on 4 $MARK)" ""
 	until_is 20 0 eval 'status_at 1 | jq ".images_short_of_copies // 0"' # Bob's second is on n1
 	a_step_ends_with_its_driver
+	builds_without_a_cache_that_is_lost
 
 	t node drain n4
 	refused "group default has no active" classic bob .

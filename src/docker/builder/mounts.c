@@ -1,6 +1,7 @@
 #include "docker/builder/mounts.h"
 
 #include "api/auth/confinement.h"
+#include "api/container/sizes.h"
 #include "base/budget.h"
 #include "base/cond.h"
 #include "base/fd.h"
@@ -76,6 +77,20 @@ static int plan_bind(struct build *b, struct run_mounts *all, const struct run_m
 	return 0;
 }
 
+/* A cache that has moved to a node which is lost now gives way to an empty one. */
+static struct str cache_name(struct build *b, struct str identity)
+{
+	struct str name =
+		arena_printf(b->a, "%s%.25s", build_cache_prefix(b->a, api_confinement(b->r)).p,
+	                     sha256_hex(b->a, identity).p);
+	struct volume v = { 0 };
+	struct err none;
+
+	if (api_volume_find(b->r, name, &v, &none) || !v.node.n || !api_node_is_lost(b->r, v.node))
+		return name;
+	return cache_name(b, name);
+}
+
 /* As in BuildKit, another owner, mode or seed makes another cache. */
 static void plan_cache(struct build *b, struct run_mounts *all, const struct run_mount *m,
                        struct str seed)
@@ -92,9 +107,7 @@ static void plan_cache(struct build *b, struct run_mounts *all, const struct run
 		                        .destination = m->target,
 		                        .rw = !m->read_only,
 		                        .no_copy = !seed.n };
-	volume->name =
-		arena_printf(b->a, "%s%.25s", build_cache_prefix(b->a, api_confinement(b->r)).p,
-	                     sha256_hex(b->a, identity).p);
+	volume->name = cache_name(b, identity);
 	pairs_set(b->a, &volume->labels, STR(LABEL_BUILD_CACHE), m->id);
 	if (m->exclusive)
 		strs_add(b->a, &all->exclusive, volume->name);
