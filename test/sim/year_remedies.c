@@ -142,7 +142,8 @@ static bool follow_for_service(struct app *app, struct str text)
 {
 	if (says(text, LABEL_RUN_TIMEOUT "="))
 		return limit_runs(app, word_after(text, LABEL_RUN_TIMEOUT "="));
-	if (says(text, DISK_FULL) && cannot_avoid_full_disk(app) && make_room())
+	if (says(text, DISK_FULL) && cannot_avoid_full_disk(app) && make_room() &&
+	    !says(text, "deploy a version that works"))
 		return true;
 	if (says(text, "deploy a version that works") || says(text, "use a read-only bind"))
 		return release_plain(app);

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "deploy/run.h"
+#include "model/backup/backup.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "store/project/read.h"
@@ -292,13 +293,17 @@ void operations_scan(struct api *api, struct view_txn *t)
 {
 	auto_records running = view_keys(t, STR(KEY_OPERATION_REQUEST "/"), NULL);
 	auto_arena a = ARENA_INIT;
+	struct backup_status backups = { 0 };
 	struct nodes all = { 0 };
 	struct str account, project;
 	struct operation op;
 	struct err damaged;
 
 	while (view_keys_next(&running)) {
-		if (!all.n && view_nodes(t, &a, &all, NULL))
+		if (!all.n && (view_nodes(t, &a, &all, NULL) ||
+		               view_get(t, &a, STR(KEY_BACKUP), backup_status_fields, &backups,
+		                        NULL) < 0 ||
+		               backups.restoring.n))
 			return;
 		str_cut(running.name, '/', &account, &project);
 		if (operation_get(object_tree_of(t, &running.a), account, project, 0,

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "model/backup/backup.h"
 #include "model/node/node_kind.h"
 #include "store/project/mixed.h"
 
@@ -176,10 +177,14 @@ static bool can_drive(struct command_env *c, struct str node)
 
 COMMAND(cmd_operation_claim)
 {
+	struct backup_status backups = { 0 };
 	struct operation op;
 
-	if (fenced_load(c, in, operation_fields, &op, e))
+	if (fenced_load(c, in, operation_fields, &op, e) ||
+	    txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &backups, e) < 0)
 		return -1;
+	if (backups.restoring.n) /* without its images it could neither go on nor go back */
+		return err_set(e, EBUSY, "the operation waits for the data of the backup");
 	if (!str_eq(op.node, c->node) && can_drive(c, op.node))
 		return err_set(e, EBUSY, "another node drives the operation");
 	op.node = c->node;

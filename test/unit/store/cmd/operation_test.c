@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/backup/backup.h"
 #include "model/project/operation.h"
 
 static struct fixture f;
@@ -149,6 +150,18 @@ TEST(operation_obeys_only_its_present_driver)
 	CHECK_ERR(report(2, PHASE_GONE_BACK), f.e, "cannot pass from verifying to gone-back");
 	REQUIRE_OK(report(2, PHASE_FAILED), f.e);
 	CHECK(!project().deploy_began.ns && !fixture_count(&f, KEY_OPERATION_REQUEST));
+	fixture_close(&f);
+}
+
+TEST(operation_in_a_backup_goes_on_only_when_its_data_is_back)
+{
+	deploy_begin();
+	fixture_put(&f, STR(KEY_BACKUP), backup_status_fields,
+	            &(struct backup_status){ .restoring = STR("nightly") });
+	CHECK_ERR(RUN(&f, CMD_OPERATION_CLAIM, operation_fence, { STR("shop"), 1, 1 }), f.e,
+	          "waits for the data");
+	fixture_put(&f, STR(KEY_BACKUP), backup_status_fields, &(struct backup_status){ 0 });
+	CHECK_OK(RUN(&f, CMD_OPERATION_CLAIM, operation_fence, { STR("shop"), 1, 1 }), f.e);
 	fixture_close(&f);
 }
 
