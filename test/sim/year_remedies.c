@@ -145,6 +145,8 @@ static bool follow_for_service(struct app *app, struct str text)
 	if (says(text, DISK_FULL) && cannot_avoid_full_disk(app) && make_room() &&
 	    !says(text, "deploy a version that works"))
 		return true;
+	if (says(text, "use a read-only bind") && app->spec.mode == MODE_GLOBAL)
+		make_room(); /* the new version runs on every node, and a full one rolls it back */
 	if (says(text, "deploy a version that works") || says(text, "use a read-only bind"))
 		return release_plain(app);
 	if (says(text, "`docker service logs ") || says(text, "`docker logs "))
