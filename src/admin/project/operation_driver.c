@@ -300,10 +300,10 @@ void operations_scan(struct api *api, struct view_txn *t)
 	struct err damaged;
 
 	while (view_keys_next(&running)) {
-		if (!all.n && (view_nodes(t, &a, &all, NULL) ||
-		               view_get(t, &a, STR(KEY_BACKUP), backup_status_fields, &backups,
-		                        NULL) < 0 ||
-		               backups.restoring.n))
+		if (!all.n &&
+		    (view_nodes(t, &a, &all, NULL) ||
+		     view_get(t, &a, STR(KEY_BACKUP), backup_status_fields, &backups, NULL) < 0 ||
+		     backups.restoring.n))
 			return;
 		str_cut(running.name, '/', &account, &project);
 		if (operation_get(object_tree_of(t, &running.a), account, project, 0,
