@@ -179,6 +179,24 @@ tree_snapshot_beside_that_of() { # PROJECT LABEL
 	by owner volume remove-snapshot "triton-binds.$1@own"
 }
 
+test_the_snapshot_of_a_copy_is_restored_only_into_a_copy() {
+	people_begin
+	project_begin live <<<'services: {web: {<<: *idle, volumes: [rows:/rows]}}
+volumes: {rows: {}}'
+	by owner deploy --yes
+	inside live_web 'echo customer >/rows/file'
+	by owner deploy --yes -p test --from live
+	by owner project snapshot test kept
+	by owner project restore test kept --yes
+	by owner project remove test --yes
+	by owner deploy --yes -p test
+	refused "has the data of live" by owner project restore test kept --to 1 --yes
+	is "$(inside test_web 'ls /rows')" ""
+	by owner deploy --yes -p opened --from test@kept
+	is "$(inside opened_web 'cat /rows/file')" customer
+	for project in opened test live; do by owner project remove $project --yes; done
+}
+
 test_a_copy_is_apart_and_a_removal_can_be_undone() {
 	local address removal
 	app_begin blog

@@ -30,6 +30,7 @@ const struct field project_snapshot_fields[] = {
 	FIELD(4, project_snapshot, release, "release", 0),
 	FIELD(5, project_snapshot, volumes, "volumes", 0),
 	FIELD(40, project_snapshot, lacks_migrations, "lacks_migrations", FIELD_NO_JSON),
+	FIELD(41, project_snapshot, copy_of, "copy_of", FIELD_NO_JSON),
 	FIELD_END,
 };
 

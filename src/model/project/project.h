@@ -93,6 +93,7 @@ struct project_snapshot {
 	int64_t release;
 	struct strs volumes;
 	bool lacks_migrations; /* one of that release was due */
+	struct str copy_of;    /* the project whose data it has, if it was taken of a copy */
 };
 extern const struct field project_snapshot_fields[];
 DEFINE_LIST(project_snapshots, struct project_snapshot);

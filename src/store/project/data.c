@@ -289,6 +289,13 @@ static int snapshot_choose(struct object_tree state, const struct project_record
 		               "%.*s has no snapshot %.*s; see `triton project show %.*s`, or "
 		               "`triton volume snapshots` for those of single volumes",
 		               STR_ARG(p->name), STR_ARG(str_head(label, 128)), STR_ARG(p->name));
+	if (s->copy_of.n && !p->copy_of.project.n) /* it has inherited that from a removed copy */
+		return err_set(
+			e, EPERM,
+			"the snapshot %.*s has the data of %.*s, and %.*s is no longer isolated "
+			"as a copy; open it with `triton deploy -p NAME --from %.*s@%.*s`",
+			STR_ARG(label), STR_ARG(s->copy_of), STR_ARG(p->name), STR_ARG(p->name),
+			STR_ARG(label));
 	*out = (struct restore_plan){
 		.source = arena_printf(state.a, "the snapshot %.*s", STR_ARG(label)),
 		.taken = s->created,

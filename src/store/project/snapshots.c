@@ -60,6 +60,7 @@ int project_snapshot_add(struct command_env *c, struct project_record *p, struct
 	if (due < 0)
 		return -1;
 	added.lacks_migrations = due;
+	added.copy_of = p->copy_of.project;
 	p->snapshots = project_snapshots_of(command_state(c), p, c->now_ns);
 	if (!str_is_name(label, 1, 128) || str_starts(label, STR(LOST_WRITES_LABEL)) ||
 	    FIND_BY(&p->snapshots, label, label))
