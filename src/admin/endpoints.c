@@ -183,6 +183,7 @@ const struct endpoint admin_endpoints[] = {
 	{ DELETE, "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ GET,    "/triton/v1/backup/status",              admin_backup_status,   ADMIN, "" },
 	{ POST,   "/triton/v1/backup/status",              admin_backup_step,     ADMIN, "" },
+	{ GET,    "/triton/v1/backup/blobs",               admin_backup_blobs_lost, ADMIN, "after" },
 	{ GET,    "/triton/v1/backup/blobs/{id}",          admin_backup_blob_get, ADMIN, "size" },
 	{ PUT,    "/triton/v1/backup/blobs/{id}",          admin_backup_blob_put, ADMIN, "" },
 	{ POST,   "/triton/v1/backup/trees",               admin_backup_tree_read, ADMIN, "account volume instance patches volumes snapshot_after" },

@@ -56,6 +56,7 @@ provider_changes() {
 	is "$(t backup schedule --json | jq .former)" null
 	: >"$C/outside/log"
 	order_place 1 second >>"$C/orders"
+	laptop "$TRITON" project snapshot shop saved --as deploy
 	backup_now
 	grep -q '^PUT .*second.example' "$C/outside/log" || fail "the new provider has got nothing"
 }
@@ -73,9 +74,12 @@ two_servers_are_lost() {
 	until_is 40 "triton install --remove n1,n2 root@198.51.100.3" advised_removal
 	refused "deploy each site that is down again" advice_paste
 	backup_is_announced "$out"
-	has "$out" "shop_db/by-hand has no copy" "The change of servers is complete."
+	has "$out" "shop_db/by-hand has no copy" "shop_db/by-hand is deleted, since no scheduled backup has it" \
+		"The change of servers is complete."
 	shop_deploy
 	until_is 30 "Poster Shop, version 2" site 3
+	shop_has_exactly 3 "$C/orders"
+	laptop "$TRITON" project restore shop saved --yes --as deploy
 	shop_has_exactly 3 "$C/orders"
 }
 

@@ -4,7 +4,10 @@
 #include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/clock.h"
+#include "codec/rec.h"
 #include "model/backup/backup.h"
+#include "model/backup/backup_schedule.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -13,6 +16,7 @@
 /* The client pauses for longer than others may, while restic starts, ends or seeks. */
 #define PAUSE_MS   (BACKUP_LEASE_S * 1000)
 #define WRITE_STEP (32 << 10) /* fits into a socket that is writable */
+#define LOST_PAGE  10000
 
 int admin_backup_status(struct req *r, struct err *e)
 {
@@ -52,6 +56,31 @@ static int blob_id(struct req *r, struct str *id, struct err *e)
 {
 	*id = req_var(r, "id");
 	return str_is_hex(*id, BLOB_ID_DIGITS) ? 0 : err_set(e, EINVAL, "invalid id of a blob");
+}
+
+int admin_backup_blobs_lost(struct req *r, struct err *e)
+{
+	struct str after = req_query(r, "after");
+	struct lost_blobs out = { 0 };
+	struct storage_view storage;
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || storage_view_read(&t, &r->arena, &storage, e))
+		return -1;
+	auto_records all = view_keys_from(&t, STR(KEY_BLOB "/"), blob_key(&r->arena, after), e);
+
+	while (out.ids.n < LOST_PAGE && view_keys_next(&all)) {
+		struct blob b = { 0 };
+
+		if (rec_decode(&all.a, all.val, blob_fields, &b, e))
+			return -1;
+		if (!b.parts.n && !str_eq(all.name, after) &&
+		    placement_judge(&storage.holders, &b.copies).health == BLOB_LOST)
+			strs_add(&r->arena, &out.ids, arena_str(&r->arena, all.name));
+	}
+	view_records_end(&all);
+	view_end(&t);
+	return all.failed ? -1 : reply(r, 200, lost_blobs_fields, &out, e);
 }
 
 int admin_backup_blob_get(struct req *r, struct err *e)

@@ -4,6 +4,7 @@
 #include "api/auth/credentials.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
+#include "api/volume/restores.h"
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/object/storage_report.h"
@@ -311,10 +312,12 @@ int admin_storage_check(struct req *r, struct err *e)
 /* After a restore, everything counts as lost until its data is back. */
 int admin_storage_prune(struct req *r, struct err *e)
 {
+	struct storage_health health;
 	struct nodes all = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e) ||
+	    storage_health_read(&t, &health, e))
 		return -1;
 	view_end(&t);
 	for (size_t i = 0; i < all.n; i++)
@@ -323,5 +326,8 @@ int admin_storage_prune(struct req *r, struct err *e)
 			               "node %.*s is known only from a backup; finish the "
 			               "restore and remove that node first",
 			               STR_ARG(all.v[i].name));
+	if (health.lost && backup_fetch_objects(r, e))
+		return err_wrap(e, "nothing is deleted until the scheduled backup can be read, or "
+		                   "after `triton backup schedule --off`");
 	return check_all(r, BLOB_LOST, true, e);
 }

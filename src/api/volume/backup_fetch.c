@@ -1,5 +1,5 @@
 /* Only the job of the backup schedule has the key and can reach the destination. So one more
- * container of that job fetches a volume or images (tool/backup/agent.c). */
+ * container of that job fetches a volume, images or objects (tool/backup/agent.c). */
 #include "api/volume/restores.h"
 
 #include "api/handler.h"
@@ -179,4 +179,20 @@ int backup_fetch_images(struct req *r, struct images_restored *out, struct err *
 	}
 	arena_release(&job.arena);
 	return rc ? err_wrap(e, "fetch %zu lost images from the scheduled backup", lost.n) : 0;
+}
+
+int backup_fetch_objects(struct req *r, struct err *e)
+{
+	struct principal own = { .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
+	struct req job = { .listener = r->listener, .principal = &own };
+	struct backup_status status = { 0 };
+	int rc;
+
+	if (api_get(r, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
+		return -1;
+	if (!status.scheduled.place.repository.n || !backup_last_scheduled(&status).n)
+		return 0;
+	rc = fetch(&job, BACKUP_AGENT_BLOBS, backup_last_scheduled(&status), &(int64_t){ 0 }, e);
+	arena_release(&job.arena);
+	return rc;
 }

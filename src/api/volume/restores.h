@@ -32,6 +32,8 @@ int backup_fetch(struct req *r, struct volume_restore *restore, struct err *e);
 /* Loads from there the images that no active node has. */
 struct images_restored;
 int backup_fetch_images(struct req *r, struct images_restored *out, struct err *e);
+/* Gives the lost objects that the schedule's last backup has their content again. */
+int backup_fetch_objects(struct req *r, struct err *e);
 /* Starts a container of the backup's job, which has a terminal, and returns the line it prints. */
 int backup_agent_run(struct req *r, struct container *c, int timeout_s, struct str *said,
                      struct err *e);

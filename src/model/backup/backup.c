@@ -95,6 +95,12 @@ struct backup_run backup_restorable(const struct backup_status *s)
 	return s->scheduled.damage.n ? (struct backup_run){ 0 } : backup_scheduled_good(s);
 }
 
+struct str backup_last_scheduled(const struct backup_status *s)
+{
+	return s->scheduled.former.secret.n ? s->scheduled.former.good.name
+	                                    : s->scheduled.good.name;
+}
+
 struct str backup_former_place(struct arena *a, const struct backup_status *s)
 {
 	const struct former_backups *former = &s->scheduled.former;

@@ -80,6 +80,8 @@ extern const struct field backup_status_fields[];
 struct backup_run backup_scheduled_good(const struct backup_status *s);
 /* The one that the data center would restore from; zeroed if there is none. */
 struct backup_run backup_restorable(const struct backup_status *s);
+/* The name of that one, but even if it is damaged: images and objects are checked as they load. */
+struct str backup_last_scheduled(const struct backup_status *s);
 /* "s3://BUCKET at ENDPOINT", or a directory. Empty if there is no former destination. */
 struct str backup_former_place(struct arena *a, const struct backup_status *s);
 

@@ -30,6 +30,11 @@ const struct field backup_schedule_fields[] = {
 	FIELD_END,
 };
 
+const struct field lost_blobs_fields[] = {
+	FIELD(1, lost_blobs, ids, "ids", 0),
+	FIELD_END,
+};
+
 const struct field images_restored_fields[] = {
 	FIELD(1, images_restored, lost, "lost", 0),
 	FIELD(2, images_restored, restored, "restored", 0),

@@ -34,6 +34,14 @@ extern const struct field backup_finding_fields[];
 #define BACKUP_AGENT_FETCH "fetch"
 /* Given ACCOUNT/ID,... it loads those images, and prints BACKUP_CHECK_FOUND and their number. */
 #define BACKUP_AGENT_IMAGES "images"
+/* Given a backup's name, it restores the lost blobs from it, and prints the same. */
+#define BACKUP_AGENT_BLOBS "blobs"
+
+/* The answer to GET /triton/v1/backup/blobs?after=ID: the next few that have no copy. */
+struct lost_blobs {
+	struct strs ids;
+};
+extern const struct field lost_blobs_fields[];
 
 /* The answer to POST /triton/v1/backup/schedule/images. */
 struct images_restored {

@@ -88,7 +88,8 @@ static void account_end(struct search *s)
 
 	l.text = arena_printf(a,
 	                      "%lld can no longer be read, since node %.*s had the last copy and "
-	                      "was removed. Their names include: %.*s",
+	                      "was removed, except those that a backup has given back since. Their "
+	                      "names include: %.*s",
 	                      (long long)at->count, STR_ARG(s->node->name),
 	                      STR_ARG(strs_join(a, &at->names, ' ')));
 	if (at->count)

@@ -143,13 +143,6 @@ static int fetch(struct admin *c, const char *dest, struct str wanted)
 	return 0;
 }
 
-/* Even a damaged one may have the images, which are checked as they are loaded. */
-static struct str images_backup(const struct backup_status *s)
-{
-	return s->scheduled.former.secret.n ? s->scheduled.former.good.name
-	                                    : s->scheduled.good.name;
-}
-
 /* Prints one line, and nothing else. */
 static int fetch_images(struct admin *c, const char *dest, struct str wanted)
 {
@@ -162,11 +155,29 @@ static int fetch_images(struct admin *c, const char *dest, struct str wanted)
 		return 2;
 	if (backup_status_get(c, &status, &e) ||
 	    repository_open(c, dest, &repo, &(struct stored){ 0 }, &e) ||
-	    backup_load_images(c, &repo, images_backup(&status), wanted, &totals, &e)) {
+	    backup_load_images(c, &repo, backup_last_scheduled(&status), wanted, &totals, &e)) {
 		puts(e.msg);
 		return 1;
 	}
 	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)(totals.images - totals.problems));
+	return 0;
+}
+
+/* Prints one line, and nothing else. */
+static int fetch_blobs(struct admin *c, const char *dest, struct str name)
+{
+	struct backup_totals totals = { 0 };
+	struct err e = { 0 };
+	struct restic repo;
+
+	if (!freopen("/dev/null", "w", stderr))
+		return 2;
+	if (repository_open(c, dest, &repo, &(struct stored){ 0 }, &e) ||
+	    backup_load_blobs(c, &repo, name, &totals, &e)) {
+		puts(e.msg);
+		return 1;
+	}
+	printf(BACKUP_CHECK_FOUND "%lld\n", (long long)totals.objects);
 	return 0;
 }
 
@@ -234,5 +245,7 @@ int backup_agent_main(int argc, char **argv)
 		return fetch(&c.admin, c.dest, str_of(argv[3]));
 	if (strcmp(argv[1], BACKUP_AGENT_IMAGES) == 0)
 		return fetch_images(&c.admin, c.dest, str_of(argv[3]));
+	if (strcmp(argv[1], BACKUP_AGENT_BLOBS) == 0)
+		return fetch_blobs(&c.admin, c.dest, str_of(argv[3]));
 	return check(&c.admin, c.dest, strcmp(argv[1], "create") == 0);
 }

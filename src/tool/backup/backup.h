@@ -97,6 +97,9 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 /* Those of the backup `name` that `wanted` lists, as ACCOUNT/ID,... */
 int backup_load_images(struct admin *c, struct restic *repo, struct str name, struct str wanted,
                        struct backup_totals *out, struct err *e);
+/* Those of the backup `name` that have no copy any more. */
+int backup_load_blobs(struct admin *c, struct restic *repo, struct str name,
+                      struct backup_totals *out, struct err *e);
 int backup_pick_volume(struct backup_command *q, struct restic *repo, struct backup_totals *out,
                        struct err *e);
 /* Stores the files of that very volume, from the backup `name`, as the snapshot VOLUME@NAME. */

@@ -4,6 +4,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "model/account/account.h"
+#include "model/backup/backup_schedule.h"
 #include "model/project/project.h"
 #include "model/volume/migration.h"
 #include "model/volume/volume_snapshot.h"
@@ -429,6 +430,47 @@ int backup_load_images(struct admin *c, struct restic *repo, struct str name, st
 	}
 	l.contents.images.n = kept;
 	return load_images(&l, e);
+}
+
+/* Enters them by the names of their pieces. */
+static int lost_blobs_read(struct admin *c, struct map *out, struct err *e)
+{
+	struct str after = STR("");
+
+	for (;;) {
+		struct lost_blobs page = { 0 };
+
+		if (admin_ask(c, "GET",
+		              arena_printf(&c->arena, "/triton/v1/backup/blobs?after=%.*s",
+		                           STR_ARG(after)),
+		              lost_blobs_fields, &page, e))
+			return -1;
+		if (!page.ids.n)
+			return 0;
+		for (size_t i = 0; i < page.ids.n; i++)
+			map_put(out, blob_piece(&c->arena, page.ids.v[i]), c);
+		after = page.ids.v[page.ids.n - 1];
+	}
+}
+
+int backup_load_blobs(struct admin *c, struct restic *repo, struct str name,
+                      struct backup_totals *out, struct err *e)
+{
+	auto_loader l = { .c = c, .from = inventory_of(repo, out, "Restoring") };
+	auto_map lost = { 0 };
+	struct pieces all;
+
+	if (lost_blobs_read(c, &lost, e) || read_head(&l, name, e) < 0)
+		return -1;
+	all = inventory_pieces(&l.from, &l.from.a, STR("blobs/"));
+	for (const struct piece *p = all.v; p < all.v + all.n; p++)
+		if (map_get(&lost, p->name) && load_blob(&l, p, e))
+			return -1;
+	if (out->problems)
+		return err_set(e, ENODATA,
+		               "%lld parts of objects could not be restored from backup %.*s",
+		               (long long)out->problems, STR_ARG(name));
+	return 0;
 }
 
 int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals *out, struct err *e)

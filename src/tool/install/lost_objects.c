@@ -1,5 +1,6 @@
-/* The objects that went with dead nodes. Logs and snapshots are given up without a flag, except a
- * snapshot that somebody has kept of a removed volume: that is data of its own. */
+/* The objects that went with dead nodes, which come back if the scheduled backup has them. Logs and
+ * snapshots are given up without a flag, except a snapshot that somebody has kept of a removed
+ * volume: that is data of its own. */
 #include "tool/install/install.h"
 
 #include "model/project/deploy.h"
@@ -22,17 +23,28 @@ static bool volume_exists(const struct volume_homes *all, struct str account, st
 	return false;
 }
 
-static bool is_expendable(struct str path, const struct volume_homes *volumes)
+/* The volume of a snapshot that somebody has taken by hand, or nothing. */
+static struct str kept_snapshot_volume(struct str path)
 {
 	struct str snapshots = STR("stor/volume-snapshots/"), login, rest, volume, name;
 
+	if (str_cut(str_drop(path, 1), '/', &login, &rest) && str_starts(rest, snapshots) &&
+	    str_cut(str_drop(rest, snapshots.n), '/', &volume, &name) &&
+	    !is_dated(name, STR("default-")) && !snapshot_name_is_automatic(name))
+		return volume;
+	return STR_NONE;
+}
+
+static bool is_expendable(struct str path, const struct volume_homes *volumes)
+{
+	struct str volume = kept_snapshot_volume(path), login, rest;
+
 	if (!str_cut(str_drop(path, 1), '/', &login, &rest))
 		return false;
-	if (!str_starts(rest, snapshots))
-		return str_starts(rest, STR("reports/logs/"));
-	return str_cut(str_drop(rest, snapshots.n), '/', &volume, &name) &&
-	       (volume_exists(volumes, login, volume) || is_dated(name, STR("default-")) ||
-	        snapshot_name_is_automatic(name));
+	if (volume.n)
+		return volume_exists(volumes, login, volume);
+	return str_starts(rest, STR("stor/volume-snapshots/")) ||
+	       str_starts(rest, STR("reports/logs/"));
 }
 
 int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e)
@@ -66,11 +78,23 @@ int lost_objects_read(struct install *i, struct lost_objects *out, struct err *e
 static int prune(struct install *i, const struct step *step, struct err *e)
 {
 	const struct storage_health *health = &i->dc.status.storage;
+	LIST_OF(struct storage_problem) deleted = { 0 };
 	struct patience p = { 0 };
+	struct str text;
 
 	(void)step;
-	if (manager_call(i, NULL, e, "storage", "prune"))
+	if (manager_call(i, &text, e, "storage", "prune", "--json")) {
+		install_remark(i, "the lost objects stay until `triton storage prune` works: %s",
+		               e->msg);
+		return 0; /* the sites need the further steps more */
+	}
+	if (json_decode_list(i->a, text, storage_problem_fields, sizeof *deleted.v, &deleted, e))
 		return -1;
+	for (size_t k = 0; k < deleted.n; k++)
+		if (kept_snapshot_volume(deleted.v[k].path).n)
+			install_remark(i,
+			               "snapshot %.*s is deleted, since no scheduled backup has it",
+			               STR_ARG(deleted.v[k].path));
 	if (manager_call(i, NULL, NULL, "storage", "check"))
 		return 0; /* other objects are lost too, which the summary says */
 	do {
@@ -87,7 +111,8 @@ void plan_lost_objects(struct install *i)
 
 	if ((health->unavailable || health->lost) && (i->flags.force || lost->are_expendable))
 		plan_add(i, (struct step){ .run = prune },
-		         "delete the snapshots and logs that are lost");
+		         "restore the lost objects from the backup, or delete them if they are "
+		         "snapshots or logs");
 	for (size_t k = 0; k < lost->all.n && k < OBJECTS_SHOWN; k++)
 		install_announce(i, "object %.*s has no copy on a node that is up",
 		                 STR_ARG(lost->all.v[k].path));

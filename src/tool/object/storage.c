@@ -17,7 +17,8 @@
 const char storage_usage[] =
 	"usage: triton storage status               health, settings, and what each node holds\n"
 	"       triton storage check [PATH] [--all]  list unreadable objects; fails if any is\n"
-	"       triton storage prune                delete the snapshots and logs that are lost\n"
+	"       triton storage prune                restore lost objects from the scheduled "
+        "backup, and delete the lost snapshots and logs that it lacks\n"
 	"       triton storage scrub                verify every copy now, in buckets too\n"
 	"       triton storage adopt DIR            take in the objects of an old data directory\n"
 	"       triton storage price PRICE [--from DAY]    per GiB and hour, for each copy\n"

@@ -250,7 +250,8 @@ TEST(a_removed_node_leaves_a_record_of_all_that_it_took)
 	                             "node node2 was removed\n"));
 	CHECK(str_contains(losses(),
 	                   "objects  deleted: 1 can no longer be read, since node node2 had the "
-	                   "last copy and was removed. Their names include: single\n"));
+	                   "last copy and was removed, except those that a backup has given back "
+	                   "since. Their names include: single\n"));
 	CHECK(str_contains(losses(), "image app:1 emptied"));
 	close_datacenter();
 }
