@@ -257,6 +257,10 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 	return 0;
 }
 
+#define PRUNE_ADVICE                                                                               \
+	"; `triton storage prune` restores lost ones from the backup, and gives up the snapshots " \
+	"and logs that it lacks"
+
 int find_object_problems(struct problem_search *s, struct err *e)
 {
 	const struct storage_health *h = &s->dc->storage;
@@ -272,10 +276,7 @@ int find_object_problems(struct problem_search *s, struct err *e)
 			"%lld short of copies, %lld unavailable, %lld lost; repair runs by itself, "
 			"on nodes that are up and have room (`triton storage check --all`)%s",
 			(long long)h->degraded, (long long)h->unavailable, (long long)h->lost,
-			h->lost ? "; `triton storage prune` restores lost ones from the backup, "
-		                  "and gives "
-				  "up the snapshots and logs that it lacks"
-				: "");
+			h->lost ? PRUNE_ADVICE : "");
 	return 0;
 }
 
