@@ -314,6 +314,18 @@ static int load_disk(struct loader *l, const struct state_tree *instance,
 	return 0;
 }
 
+/* An incomplete backup has named what it lacks. */
+static void warn_of_late_tree(const struct loader *l, const struct state_tree *t)
+{
+	if (!l->from.backup.complete)
+		return;
+	backup_progress_end();
+	fprintf(stderr,
+	        "triton: warning: %s %.*s was new when the backup ended, so it goes with its old "
+	        "node\n",
+	        t->kind, STR_ARG(t->shown));
+}
+
 /* The disks come last, because an instance goes to the node of its volumes. */
 static int load_trees(struct loader *l, bool disks, struct err *e)
 {
@@ -321,8 +333,12 @@ static int load_trees(struct loader *l, bool disks, struct err *e)
 		const struct state_tree *t = &l->contents.trees.v[i];
 		const struct saved_tree *saved = inventory_tree(&l->from, t->name);
 
-		if (!saved || t->is_disk != disks)
+		if (t->is_disk != disks)
 			continue;
+		if (!saved) {
+			warn_of_late_tree(l, t);
+			continue;
+		}
 		*(disks ? &l->from.totals->instances : &l->from.totals->volumes) += 1;
 		if ((disks ? load_disk(l, t, saved, e) : load_volume(l, &t->volume, saved, e)) &&
 		    load_problem(&l->from, t->kind, t->shown, e))
