@@ -72,8 +72,9 @@ static int try_in(struct arena *a, int dir, struct err *e)
 
 void check_file_system(struct checker *c, const char *path)
 {
-	const char *name = "file-system", *elsewhere = "put the data directory on ext4 or XFS, as "
-	                                               "`triton install --data-disk file` does";
+	const char *name = "file-system";
+	const char *elsewhere =
+		"put the data directory on ext4 or XFS, as `triton install --data-disk file` does";
 	auto_fd dir = open_nearest(c->a, path);
 	struct err e;
 
