@@ -304,7 +304,8 @@ test_compose() {
 		services: {app: {build: {context: ., secrets: [word]}, network_mode: none}}
 		secrets: {word: {environment: WORD}}
 	END
-	WORD=desopmoc exits 0 "$compose" up --build
+	# With bake it would call the machine's buildx, and that of `make up` is too old for it.
+	COMPOSE_BAKE=false WORD=desopmoc exits 0 "$compose" up --build
 	# Compose does not wait for the output of a container that exits at once, so the log is asked.
 	logged=$(docker logs bk-app-1)
 	docker rm bk-app-1 >/dev/null
