@@ -125,7 +125,7 @@ async function seeWhatIsWrong(tab) {
   await tab.sees('tr', 'rescued', 'kept');
   const [home] = (await tab.find('tr', 'rescued').textContent()).match(/n[12]/);
   ann('run', '--rm', '-e', `constraint:node==${home}`, '-v', 'rescued:/d', 'bb:1', 'sh', '-c', 'echo new >/d/newer');
-  await tab.act(['rescued', 'Undelete'], { 'Put it in place of the present volume of that name': true });
+  await tab.act(['kept', 'Undelete'], { 'Put it in place of the present volume of that name': true });
   await tab.sees('tr', 'rescued', 'replaced');
   ann('run', '--rm', '-v', 'rescued:/d', 'bb:1', 'sh', '-c', '[ ! -e /d/newer ]');
   await tab.act(['replaced', 'Purge']);
