@@ -111,6 +111,7 @@ link_start() { # SEED
 }
 place_create() { # I
 	ip netns add "$NS-$1" && link add "$1" "/run/netns/$NS-$1" || return 1
+	on "$1" sysctl -qw net.ipv4.ip_forward=0 # it inherits this machine's, which `make up` turns on
 	on "$1" ip link set lo up && on "$1" ip link set e0 address "02:00:0a:4d:00:0$1" && on "$1" ip addr add "10.77.0.$1/24" dev e0 && on "$1" ip link set e0 up &&
 		on "$1" ip route add default via 10.77.0.254
 }
