@@ -312,7 +312,7 @@ A_OBJ   := $(SRC:%.c=$A/obj/%.o)
 A_UNITS := $(UNIT:%.c=$A/obj/%.o)
 A_LINK   = $(ASAN_CC) $(SANITIZE) $(1) -o $@ $(2) -Wl,--start-group $(ASAN_LIBS) -Wl,--end-group -lpthread
 
-# QUICK=1, for `make test`: build/asan-quick takes a third of the time to build. It is not optimized and not instrumented for
+# QUICK=1, for `test/run asan fuzz`: build/asan-quick takes a third of the time to build. It is not optimized and not instrumented for
 # fuzzing. A null pointer is left to AddressSanitizer. On x86-64, where the types of musl and glibc agree, it is linked with the program's own, uninstrumented libraries.
 ifdef QUICK
 ASAN += -O0 -g1 -fno-sanitize=fuzzer-no-link,null -isystem build/vendor/include
