@@ -464,17 +464,22 @@ void overlay_network_touch(struct overlay *o, struct str id)
 
 int overlay_sync_touched(struct overlay *o, struct err *e)
 {
+	size_t first = 0;
 	struct net *n;
+	int due = 0;
 
+	for (size_t i = o->nnet; i-- > 0;)
+		if (o->net[i].checks_due) {
+			first = i;
+			due++;
+		}
 	while (o->next_touched < o->nnet && !o->net[o->next_touched].checks_due)
 		o->next_touched++;
 	if (o->next_touched >= o->nnet || !o->touched) {
-		o->touched = 0;
-		for (size_t i = o->nnet; i-- > 0;)
-			if (o->net[i].checks_due) {
-				o->next_touched = i;
-				o->touched++;
-			}
+		o->next_touched = first;
+		o->touched = due;
+	} else if (due > o->touched) {
+		o->touched = due;
 	}
 	if (!o->touched)
 		return 0;

@@ -93,7 +93,7 @@ struct overlay {
 	bool        cache_failed;                     /* and the log says so */
 	struct net *net;
 	size_t      nnet, next, next_touched;         /* that overlay_sync_next() and overlay_sync_touched() look at */
-	int         touched;                          /* networks, when the present round of the latter began */
+	int         touched;                          /* the most networks that were due in the present round of the latter */
 	size_t      links_credit;                     /* overlay_sync_node() */
 	struct overlay_port *ports;                   /* last list given, to repair with; ids point to port_ids */
 	size_t      nports;

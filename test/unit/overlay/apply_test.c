@@ -938,6 +938,22 @@ static void default_route(int ns, const char *via)
 	REQUIRE_OK(netlink_commit(&nl, &e), e);
 }
 
+/* The caller takes its pace from that number. */
+TEST(networks_that_are_touched_during_a_round_count_for_it)
+{
+	static const char *const names[] = { "one", "two", "three", "four" };
+
+	setup();
+	for (size_t i = 0; i < 4; i++)
+		ensure(names[i], "172.17.0.0/16");
+	overlay_network_touch(o, STR("one"));
+	CHECK_INT(overlay_sync_touched(o, &e), 1);
+	for (size_t i = 0; i < 4; i++)
+		overlay_network_touch(o, str_of(names[i]));
+	for (size_t i = 0; i < 3; i++)
+		CHECK_INT(overlay_sync_touched(o, &e), 4);
+}
+
 /* A host that was no router must not become one because containers need forwarding; one that was must stay one. */
 TEST(forwarding_between_others_stays_as_it_was)
 {
