@@ -10,7 +10,7 @@ busy_cli() { "$TRITON" volume "$@" --run-dir "$RUN/1"; }
 busy_ms() { # COMMAND...
 	local begin
 	begin=$(now_ms)
-	"$@" >"$C/said"
+	"$@" >"$C/said" || return
 	echo $(($(now_ms) - begin))
 }
 busy_copy() { cp -r --reflink=never "$(busy_files)" "$C/copy" && sync -f "$C/copy"; }

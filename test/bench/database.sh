@@ -196,7 +196,7 @@ database_restore() {
 	find "$(snapshot_files pg)" -mindepth 1 -delete
 	database_trim
 	database_evict
-	ms=$(busy_ms snapshot_cli restore pg --json)
+	ms=$(busy_ms snapshot_cli restore pg "$(snapshot_newest pg)" --json) || exit
 	database_forget
 	database_evict
 	copy=$(busy_ms database_copy)

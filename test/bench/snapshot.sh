@@ -12,6 +12,7 @@
 
 snapshot_files() { echo "$C/4/data/fs/volumes/operator/$1/_data"; }
 snapshot_cli() { "$TRITON" volume "$@" --run-dir "$RUN/4"; }
+snapshot_newest() { snapshot_cli snapshots "$1" --json | jq -r '.[-1].name'; } # VOLUME: its label
 percent() { awk "BEGIN { printf \"%.1f\", 100 * $1 / $2 }"; }
 
 snapshot_once() { # VOLUME: prints its ms, and the bytes that it added
@@ -156,7 +157,7 @@ snapshot_freeze() { # MIB; and the restore recovers
 	done >"$C/frozen"
 	figure "freeze under pgbench, $1 MiB, each round's ms (goal 500)" "$(xargs <"$C/frozen")"
 	docker_at 4 rm -f db >/dev/null
-	snapshot_cli restore pg --json >/dev/null
+	snapshot_cli restore pg "$(snapshot_newest pg)" --json >/dev/null || exit
 	database true
 	is "$(in_db psql -qAtc 'select count(*) > 0 and sum(delta) = (select sum(abalance) from pgbench_accounts)
 		from pgbench_history')" t "the restored accounts add up"
