@@ -38,7 +38,7 @@ GCC_MIN     := $(if $(CROSS),15,16)
 GCC_FETCHED := build/cache/gcc-$(ARCH)/bin/$(ARCH)-conda-linux-gnu-gcc
 GCC := $(shell [ "$$($(CROSS)gcc -dumpversion 2>/dev/null | cut -d . -f 1)" -ge $(GCC_MIN) ] 2>/dev/null && \
 	echo $(CROSS)gcc || echo $(GCC_FETCHED))
-CC  := $(GCC) -specs $(SPECS)
+CC  := $(GCC) -specs $(SPECS) -specs packaging/libgcc.specs
 # The compiler takes its directory from here, and -ffile-prefix-map must match it.
 export PWD := $(CURDIR)
 
@@ -78,7 +78,7 @@ FLAGS   = -std=gnu23 -D_GNU_SOURCE -include base/banned.h -Isrc --embed-dir=$B -
 CFLAGS  = -O2 -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables $(HARDEN) $(FLAGS) -isystem $B/vendor/include -idirafter $B/uapi
 
 # The link line is our own because `musl-gcc -static-pie` silently makes a dynamic program.
-GCC_LIB = $(shell $(GCC) -print-file-name=$(1))
+GCC_LIB = "$(shell $(GCC) -print-file-name=$(1))"
 # The stack size is that of threads which ask for none (musl's default is 128 KiB).
 LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,relro,-z,now,-z,noexecstack \
 	-Wl,-z,separate-code,-z,stack-size=524288,--gc-sections,--build-id=sha1 -o $@ \
