@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # nodes 0
-# Only a complete backup is restored unasked, so no account may keep backups from being complete.
+# An incomplete backup is not restored unasked, so no account may keep backups from counting.
 
 t() { "$TRITON" "$@" --run-dir "$RUN/1"; }
 
@@ -62,4 +62,55 @@ test_volumes_that_are_created_all_the_time() {
 	is "$(docker_at 1 volume ls -q | xargs)" "job1 job2 kept"
 	is "$(t status --json | jq .no_content.volumes)" 0
 	is "$(docker_at 1 run --rm -v kept:/v bb:1 cat /v/file)" row
+}
+
+# limit test_a_volume_that_cannot_be_read_ages_no_other 400
+test_a_volume_that_cannot_be_read_ages_no_other() {
+	local first pid
+	write() { docker_at 1 run --rm --mount "src=$1,dst=/v,volume-label=com.docker.compose.project=${1%_*}" -w /v bb:1 sh -c "$2"; }
+	field() { t status --json | jq -r ".backup.$1"; }
+	idle() { [ "$(t status --json | jq '.backup | .runs + [.scheduled.pending // empty] | length')" = 0 ]; }
+	backup_again() {
+		local before
+		before=$(field error)$(field last_good)
+		sleep 1 # Backups are named by the second.
+		t backup schedule --now
+		until_ok 120 eval '[ "$(field error)$(field last_good)" != "$before" ] && idle'
+	}
+	stored() { t backup list scheduled --key key --json | jq -r "map($1) | join(\" \")"; }
+	begin
+	"$ROOT/test/online" "$ROOT/packaging/backup" >backup.tar
+	t system add backup.tar
+	for volume in blog_db shop_db shop_files; do write $volume 'echo 1 >file'; done
+	t backup schedule "$PWD/scheduled" --key key --keep 1
+	until_ok 120 eval '[ "$(field last_good)" != null ]'
+	first=$(stored .name)
+
+	write shop_files 'mkdir d; for i in $(seq 20); do mkdir e; mv d "e/$(printf %0250d 0)"; mv e d; done'
+	for version in 2 3 4; do
+		for volume in blog_db shop_db; do write $volume "echo $version >file"; done
+		backup_again
+	done
+	has "$(t status)" "shop_files is not in the backup"
+	for volume in blog_db shop_db; do write $volume 'echo 5 >file'; done
+	t volume restore blog_db
+	is "$(write blog_db 'cat file')" 4
+	# A project comes back as of one instant, whose backup outlasts --keep.
+	t volume restore shop_db
+	is "$(write shop_db 'cat file')" 1
+	until_is 60 "true false" stored '.complete | tostring'
+	is "$(stored .name | cut -d' ' -f1)" "$first"
+	t restore --data scheduled --key key --volume operator/shop_files --to picked
+	is "$(docker_at 1 run --rm -v picked:/v bb:1 sh -c 'echo /v/*')" /v/file
+
+	pid=$(serve_pid 1)
+	kill -USR1 "$pid"
+	until_ok 60 test ! -e "/proc/$pid"
+	node_forget 1
+	mkdir "$C/1"
+	"$TRITON" restore scheduled --key key --data-dir "$C/1/data"
+	NAME=again serve_start 1
+	until_ok 30 docker_at 1 ps
+	has "$(t restore --data scheduled --key key 2>&1)" "volume operator/shop_db comes from the older backup $first"
+	is "$(for volume in blog_db shop_db shop_files; do write $volume 'cat file'; done | xargs)" "4 1 1"
 }

@@ -1,10 +1,21 @@
 #include "model/backup/backup.h"
 
+#include "model/backup/backup_gaps.h"
+
 static const struct field run_fields[] = {
 	FIELD(1, backup_run, name, "name", 0),
 	FIELD(2, backup_run, started, "started", 0),
 	FIELD(3, backup_run, expires, "expires", 0),
 	FIELD(4, backup_run, by_job, "by_job", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+const struct field backup_gap_fields[] = {
+	FIELD(1, backup_gap, account, "account", FIELD_REQUIRED),
+	FIELD(2, backup_gap, group, "group", FIELD_OMIT_EMPTY),
+	FIELD(3, backup_gap, whole.name, "backup", FIELD_OMIT_EMPTY),
+	FIELD(4, backup_gap, whole.started, "started", FIELD_OMIT_EMPTY),
+	FIELD(5, backup_gap, whole.stored, "stored", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -43,6 +54,13 @@ static const struct field scheduled_fields[] = {
 	FIELD_LIST(15, scheduled_backups, parts, "parts", FIELD_OMIT_EMPTY, part_fields,
 	           struct backup_part),
 	FIELD_OBJ(16, scheduled_backups, former, "former", FIELD_OMIT_EMPTY, former_fields),
+	FIELD(32, scheduled_backups, partial.name, "partial", FIELD_OMIT_EMPTY),
+	FIELD(33, scheduled_backups, partial.started, "partial_started", FIELD_OMIT_EMPTY),
+	FIELD(34, scheduled_backups, partial.stored, "partial_stored", FIELD_OMIT_EMPTY),
+	FIELD_LIST(35, scheduled_backups, gaps, "gaps", FIELD_OMIT_EMPTY, backup_gap_fields,
+	           struct backup_gap),
+	FIELD_LIST(36, scheduled_backups, pending_gaps, "pending_gaps", FIELD_NO_JSON,
+	           backup_gap_fields, struct backup_gap),
 	FIELD_END,
 };
 
@@ -73,6 +91,8 @@ const struct field backup_step_fields[] = {
 	FIELD(10, backup_step, by_job, "by_job", FIELD_OMIT_EMPTY),
 	FIELD(11, backup_step, parts, "parts", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(12, backup_step, former, "former", FIELD_NO_JSON, former_fields),
+	FIELD_LIST(13, backup_step, gaps, "gaps", FIELD_OMIT_EMPTY, backup_gap_fields,
+	           struct backup_gap),
 	FIELD_END,
 };
 
@@ -88,17 +108,20 @@ struct backup_run backup_scheduled_good(const struct backup_status *s)
 	                             : (struct backup_run){ .started = s->last_good };
 }
 
-struct backup_run backup_restorable(const struct backup_status *s)
+struct backup_run backup_restorable(const struct backup_status *s, struct str account,
+                                    struct str group)
 {
 	if (s->scheduled.former.secret.n)
 		return s->scheduled.former.good;
-	return s->scheduled.damage.n ? (struct backup_run){ 0 } : backup_scheduled_good(s);
+	return s->scheduled.damage.n ? (struct backup_run){ 0 }
+	                             : backup_last_whole(s, account, group);
 }
 
 struct str backup_last_scheduled(const struct backup_status *s)
 {
-	return s->scheduled.former.secret.n ? s->scheduled.former.good.name
-	                                    : s->scheduled.good.name;
+	return s->scheduled.former.secret.n  ? s->scheduled.former.good.name
+	       : s->scheduled.partial.name.n ? s->scheduled.partial.name
+	                                     : s->scheduled.good.name;
 }
 
 struct str backup_former_place(struct arena *a, const struct backup_status *s)

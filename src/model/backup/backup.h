@@ -19,6 +19,17 @@ struct backup_run {
 
 DEFINE_LIST(backup_runs, struct backup_run);
 
+/* The volumes of a project, or another volume or a disk, that a partial backup could not read whole
+ * (model/backup/backup_gaps.h). */
+struct backup_gap {
+	struct str account;
+	struct str group;        /* empty: all of that account's */
+	struct backup_run whole; /* the last backup that could; zeroed if there is none */
+};
+
+DEFINE_LIST(backup_gaps, struct backup_gap);
+extern const struct field backup_gap_fields[];
+
 /* What a complete backup lacks, because its last copy went with a removed node. */
 struct backup_losses {
 	int64_t images, objects;
@@ -53,9 +64,12 @@ struct former_backups {
 struct scheduled_backups {
 	bool recorded; /* releases up to 0.6.0 have kept only `last_good` */
 	struct backup_place place;
-	struct backup_run good;    /* the last one that counts */
+	struct backup_run good;    /* the last complete one that counts */
+	struct backup_run partial; /* a later one, which counts for all but the `gaps` */
+	struct backup_gaps gaps;
 	struct backup_run pending; /* it is stored, and is being read back */
 	struct backup_losses pending_lost;
+	struct backup_gaps pending_gaps;
 	LIST_OF(struct backup_part) parts; /* none until all has been read once */
 	struct field_time checked;         /* the last reading, whatever it found */
 	struct field_time verified;        /* every part has been read since then */
@@ -78,9 +92,11 @@ extern const struct field backup_status_fields[];
 
 /* The last good backup in the schedule's destination. Its name may be unknown. */
 struct backup_run backup_scheduled_good(const struct backup_status *s);
-/* The one that the data center would restore from; zeroed if there is none. */
-struct backup_run backup_restorable(const struct backup_status *s);
-/* The name of that one, but even if it is damaged: images and objects are checked as they load. */
+/* The one that the data center would restore that group from; zeroed if there is none. */
+struct backup_run backup_restorable(const struct backup_status *s, struct str account,
+                                    struct str group);
+/* The name of the one for images and objects, even if it is damaged: they are checked as they load.
+ */
 struct str backup_last_scheduled(const struct backup_status *s);
 /* "s3://BUCKET at ENDPOINT", or a directory. Empty if there is no former destination. */
 struct str backup_former_place(struct arena *a, const struct backup_status *s);
@@ -92,6 +108,7 @@ struct backup_step {
 	struct str action; /* begin, renew, end, read, restored, scheduled */
 	struct str name, error;
 	struct backup_losses lost;    /* with `end` */
+	struct backup_gaps gaps;      /* with `end`: the backup counts despite its `error` */
 	struct backup_place place;    /* other actions than `scheduled` have only the repository */
 	bool by_job;                  /* with `begin` */
 	int64_t parts;                /* with `read`, whose `error` is the damage */

@@ -131,8 +131,11 @@ static int mark_backup(struct arena *a, struct str *val, struct str data, struct
 		if (!str_eq(s.runs.v[i].name, data))
 			continue;
 		s.last_good = s.runs.v[i].started;
-		if (s.runs.v[i].by_job)
-			s.scheduled.good = s.runs.v[i];
+		if (!s.runs.v[i].by_job)
+			continue;
+		s.scheduled.good = s.runs.v[i];
+		s.scheduled.partial = (struct backup_run){ 0 };
+		s.scheduled.gaps = (struct backup_gaps){ 0 };
 	}
 	s.scheduled.pending = (struct backup_run){ 0 };
 	s.scheduled.former = (struct former_backups){ 0 };

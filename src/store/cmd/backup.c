@@ -69,10 +69,12 @@ static int begin(struct command_env *c, struct backup_status *s, const struct ba
  * schedule, the data center gives up their key too. */
 static void former_note(struct scheduled_backups *own, const struct backup_step *q)
 {
-	if (q->former.dest.n && own->good.started.ns && !own->damage.n &&
+	const struct backup_run last = own->partial.name.n ? own->partial : own->good;
+
+	if (q->former.dest.n && last.started.ns && !own->damage.n &&
 	    !str_eq(own->place.repository, q->place.repository))
 		own->former = (struct former_backups){ q->former.dest, own->place.endpoint,
-			                               q->former.secret, own->good };
+			                               q->former.secret, last };
 	if (!q->place.repository.n)
 		own->former.secret = STR_NONE;
 }
@@ -102,12 +104,26 @@ static void count(struct backup_status *s, struct backup_run run, struct backup_
 		return;
 	if (of_schedule && run.started.ns > own->good.started.ns)
 		own->good = run;
+	if (of_schedule && run.started.ns > own->partial.started.ns) {
+		own->partial = (struct backup_run){ 0 };
+		own->gaps = (struct backup_gaps){ 0 };
+	}
 	if (of_schedule)
 		own->former = (struct former_backups){ 0 };
 	if (run.started.ns > s->last_good.ns) {
 		s->last_good = run.started;
 		s->lost = lost;
 	}
+}
+
+/* What only the former destination has is restored by hand from now on. */
+static void count_partial(struct scheduled_backups *own)
+{
+	if (own->damage.n || !own->verified.ns || own->pending.started.ns <= own->good.started.ns)
+		return;
+	own->partial = own->pending;
+	own->gaps = own->pending_gaps;
+	own->former.secret = STR_NONE;
 }
 
 static void end(struct backup_status *s, struct backup_run run, const struct backup_step *q)
@@ -117,8 +133,9 @@ static void end(struct backup_status *s, struct backup_run run, const struct bac
 	} else if (is_of_schedule(s, q)) {
 		s->scheduled.pending = run;
 		s->scheduled.pending_lost = q->lost;
+		s->scheduled.pending_gaps = q->gaps;
 	}
-	s->error = STR_NONE;
+	s->error = str_head(q->error, ERR_MSG_MAX);
 	s->unfinished = false;
 }
 
@@ -134,9 +151,12 @@ static int read_back(struct command_env *c, struct backup_status *s, const struc
 		own->damage = str_head(q->error, ERR_MSG_MAX);
 	else
 		backup_parts_note(c->a, own, q->parts, c->now_ns);
-	if (str_eq(q->name, own->pending.name))
+	if (str_eq(q->name, own->pending.name) && own->pending_gaps.n)
+		count_partial(own);
+	else if (str_eq(q->name, own->pending.name))
 		count(s, own->pending, own->pending_lost, true);
 	own->pending = (struct backup_run){ 0 };
+	own->pending_gaps = (struct backup_gaps){ 0 };
 	return 0;
 }
 
@@ -178,7 +198,7 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		schedule_note(s, q->place);
 		return 0;
 	}
-	if (str_is(q->action, "end") && q->error.n) {
+	if (str_is(q->action, "end") && q->error.n && !(q->gaps.n && run.by_job)) {
 		if (str_eq(q->name, s->scheduled.pending.name))
 			s->scheduled.pending = (struct backup_run){ 0 };
 		s->error = str_head(q->error, ERR_MSG_MAX);

@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/backup/backup.h"
+#include "model/backup/backup_gaps.h"
 #include "model/keys.h"
 #include "model/project/deploy.h"
 #include "model/service/placeholder.h"
@@ -335,7 +335,10 @@ static int backup_choose(struct object_tree state, const struct project_record *
 		out->taken.ns = copy.time_ns;
 		strs_add(state.a, &out->volumes, it->volume.name);
 	}
-	out->until.ns = backup_restorable(&status).stored.ns ?: out->taken.ns;
+	out->until.ns =
+		backup_restorable(&status, p->account, backup_group_of_project(state.a, p->name))
+				.stored.ns
+			?: out->taken.ns;
 	out->release = release_current_at(p, out->taken.ns);
 	out->deployed_meanwhile = release_deployed_during(p, out->taken.ns, out->until.ns);
 	if (out->volumes.n)

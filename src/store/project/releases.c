@@ -5,7 +5,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/json_tree.h"
 #include "codec/rec.h"
-#include "model/backup/backup.h"
+#include "model/backup/backup_gaps.h"
 #include "model/door/route_labels.h"
 #include "model/project/deploy.h"
 #include "model/volume/binds.h"
@@ -237,11 +237,13 @@ static bool snapshot_needs(const struct project_snapshots *all, int64_t number)
 static bool backup_needs(struct command_env *c, const struct project_record *p, int64_t number)
 {
 	struct backup_status backups = { 0 };
+	struct backup_run own;
 
 	txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &backups, NULL);
-	return number ==
-	       release_current_at(p, backups.scheduled.former.good.started.ns
-	                                     ?: backup_scheduled_good(&backups).started.ns);
+	own = backup_last_whole(&backups, p->account, backup_group_of_project(c->a, p->name));
+	if (backups.scheduled.former.secret.n || !own.started.ns)
+		own = backups.scheduled.former.good;
+	return number == release_current_at(p, own.started.ns);
 }
 
 /* A release that was made by hand may be read with the help of this one (release_get()), and must

@@ -2,7 +2,7 @@
 
 #include "base/find.h"
 #include "model/account/account.h"
-#include "model/backup/backup.h"
+#include "model/backup/backup_gaps.h"
 #include "model/backup/backup_schedule.h"
 #include "model/command.h"
 #include "model/keys.h"
@@ -401,7 +401,7 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 	*out = (struct volume_copy){ 0 };
 	if (state_get(state, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
 		return -1;
-	own = backup_restorable(&status);
+	own = backup_restorable(&status, v->account, backup_group_of_volume(state.a, v));
 	if (volume_is_of_copy(v) ||
 	    (status.scheduled.damage.n && status.last_good.ns == status.scheduled.good.started.ns))
 		return 0;

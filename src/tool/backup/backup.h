@@ -13,11 +13,14 @@
  * is written last. It has the tag name=BACKUP, and uses=NAME for each archive that it needs:
  *
  *   state           what `triton backup FILE` writes
- *   lists           JSON: those archives, and the trees, which are the volumes and disks
+ *   lists           JSON: those archives, the trees, which are the volumes and disks, and the gaps
  *   index           JSON: where each piece is; repeated for every thousand
  *   aliases         JSON: the piece that each stands for; likewise, and absent if there is none
  *   manifests       those of all trees, end to end
  *   end             a line for each thing that is missing, up to a limit
+ *
+ * The head has the tag `complete` if nothing is missing. A backup with gaps has `partial`, and
+ * needs=BACKUP for each older one that they name.
  *
  * The first format, which is still read, has only a head. Between `state` and `end` it holds
  * blobs/ID, images/ACCOUNT/ID/ with the files of `docker save`, and an empty volumes/ACCOUNT/NAME
@@ -84,7 +87,7 @@ struct backup_order {
 	bool by_job;  /* of the schedule, so it is read back before it counts */
 };
 
-/* Fails also if it stored a backup that has problems. */
+/* Fails also if it stored a backup that has problems, unless that is partial. */
 int backup_save(struct admin *c, struct restic *repo, struct backup_order order,
                 struct backup_totals *out, struct err *e);
 /* An empty `name` is the latest good backup. `parts` is as for restic_check(). Unless that is the

@@ -34,6 +34,7 @@ static const struct field stored_fields[] = {
 	FIELD(0, stored_backup, datacenter, "datacenter", 0),
 	FIELD(0, stored_backup, cluster, "datacenter_id", 0),
 	FIELD(0, stored_backup, complete, "complete", 0),
+	FIELD(0, stored_backup, partial, "partial", FIELD_OMIT_EMPTY),
 	FIELD(0, stored_backup, damaged, "damaged", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
@@ -157,6 +158,7 @@ static int list(struct admin *c, struct restic *repo, struct err *e)
 	for (size_t i = 0; i < all.n; i++)
 		table_row(&t, all.v[i].name, all.v[i].datacenter, str_head(all.v[i].cluster, 8),
 		          str_of(all.v[i].complete  ? "complete"
+		                 : all.v[i].partial ? "partial"
 		                 : all.v[i].damaged ? "damaged"
 		                                    : "incomplete"));
 	table_print(&t, stdout);

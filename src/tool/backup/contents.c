@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/account/account.h"
+#include "model/backup/backup_gaps.h"
 #include "model/backup/disk_restore.h"
 #include "model/keys.h"
 #include "model/project/project.h"
@@ -30,6 +31,8 @@ static void add_tree(struct contents *c, struct state_tree t, struct str name)
 	t.name = arena_printf(c->a, "%s/%s/%s", t.is_disk ? "disks" : "volumes", t.account.p,
 	                      t.id.p);
 	t.shown = arena_printf(c->a, "%s/%.*s", t.account.p, STR_ARG(name));
+	t.group = t.is_disk ? backup_group_of_disk(c->a, t.id)
+	                    : backup_group_of_volume(c->a, &t.volume);
 	ARENA_APPEND(c->a, &c->trees, t);
 }
 

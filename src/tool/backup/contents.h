@@ -17,6 +17,7 @@ struct state_tree {
 	struct str name;  /* as in an inventory */
 	const char *kind; /* "volume" or "instance" */
 	struct str account, id, shown;
+	struct str group;     /* as in struct backup_gap */
 	struct volume volume; /* zeroed for a disk */
 	bool is_disk, running;
 };

@@ -121,7 +121,7 @@ static int describe(struct restic *repo, struct err *e)
 	newest = &from.stored.backups.v[from.stored.backups.n - 1];
 	run = FIND_BY(&contents.backups.runs, name, totals.name);
 	r.out.name = totals.name;
-	r.out.newer = newest->complete ? STR_NONE : newest->name;
+	r.out.newer = str_eq(newest->name, totals.name) ? STR_NONE : newest->name;
 	r.out.began = run ? run->started : head.made;
 	r.out.datacenter = head.datacenter;
 	r.out.ca_pem = head.ca_cert;

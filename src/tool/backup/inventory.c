@@ -39,6 +39,8 @@ static const struct field tree_fields[] = {
 const struct field inventory_lists_fields[] = {
 	FIELD_LIST(0, inventory_lists, archives, "archives", 0, piece_fields, struct piece),
 	FIELD_LIST(0, inventory_lists, trees, "trees", 0, tree_fields, struct saved_tree),
+	FIELD_LIST(0, inventory_lists, gaps, "gaps", FIELD_OMIT_EMPTY, backup_gap_fields,
+	           struct backup_gap),
 	FIELD_END,
 };
 
@@ -48,7 +50,7 @@ struct inventory inventory_of(struct restic *repo, struct backup_totals *totals,
 		                   .problems = BUF_INIT(PROBLEMS_MAX) };
 }
 
-static void stop_reading(struct inventory *c)
+void inventory_pause(struct inventory *c)
 {
 	restic_abort(c->repo, NULL);
 	if (c->reader)
@@ -58,7 +60,7 @@ static void stop_reading(struct inventory *c)
 
 void inventory_release(struct inventory *c)
 {
-	stop_reading(c);
+	inventory_pause(c);
 	scratch_remove(&c->state);
 	fd_close(&c->manifests);
 	map_release(&c->pieces);
@@ -133,13 +135,13 @@ int inventory_choose(struct inventory *c, struct str name, struct err *e)
 			               "%s has backups of several data centers; choose one from "
 			               "`triton backup list` with --backup",
 			               c->repo->dest);
-		if (name.n ? str_eq(all->v[i].name, name) : all->v[i].complete)
+		if (name.n ? str_eq(all->v[i].name, name) : all->v[i].complete || all->v[i].partial)
 			c->backup = all->v[i];
 	}
 	if (!c->backup.id.n)
 		return err_set(e, ENOENT, "%s has no backup %.*s; see `triton backup list`",
 		               c->repo->dest, STR_ARG((name.n ? name : STR("that is complete"))));
-	if (!name.n && !all->v[all->n - 1].complete)
+	if (!name.n && !str_eq(all->v[all->n - 1].id, c->backup.id))
 		fputs("triton: warning: there is a newer, incomplete backup; see `triton backup "
 		      "list`\n",
 		      stderr);
@@ -153,7 +155,7 @@ static int start_reading(struct inventory *c, const struct stored_backup *b, str
 {
 	const struct tar_limits limits = { .max_entries = INT64_MAX, .max_size = OBJECT_SIZE_MAX };
 
-	stop_reading(c);
+	inventory_pause(c);
 	if (restic_read_begin(c->repo, b, e))
 		return -1;
 	c->reader = tar_reader_new(source_of_fd(&c->repo->stream), &limits);
@@ -166,7 +168,7 @@ static int start_reading(struct inventory *c, const struct stored_backup *b, str
 static int damaged(struct inventory *c, struct err *e)
 {
 	restic_abort(c->repo, e);
-	stop_reading(c);
+	inventory_pause(c);
 	map_count_set(&c->broken, c->archive, (size_t)c->position);
 	e->code = EBADMSG;
 	return err_wrap(e, "backup %.*s cannot be read", STR_ARG(c->backup.name));
@@ -300,7 +302,7 @@ int inventory_read_index(struct inventory *c, struct err *e)
 			return -1;
 	if (copy_entry(c, collect, &c->problems, e))
 		return -1;
-	stop_reading(c);
+	inventory_pause(c);
 	return 0;
 }
 

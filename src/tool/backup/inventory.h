@@ -37,6 +37,7 @@ DEFINE_LIST(saved_trees, struct saved_tree);
 struct inventory_lists {
 	struct pieces archives; /* each with its name, and the size of all that was written to it */
 	struct saved_trees trees;
+	struct backup_gaps gaps; /* only of a partial backup */
 };
 extern const struct field piece_fields[], alias_fields[], inventory_lists_fields[];
 
@@ -78,8 +79,8 @@ bool piece_has_hash(struct str name, const struct sha256 *sum);
 
 /* --- reading (inventory.c), in this order --- */
 
-/* Sets c->stored and c->backup. An empty `name` is the latest complete backup. ENOTUNIQ: that is
- * ambiguous, since several data centers have some. */
+/* Sets c->stored and c->backup. An empty `name` is the latest complete or partial backup. ENOTUNIQ:
+ * that is ambiguous, since several data centers have some. */
 int inventory_choose(struct inventory *c, struct str name, struct err *e);
 /* Reads c->lists, which the first format lacks until the next call. With `state`, it writes the
  * state to c->state.path. */
@@ -91,6 +92,8 @@ int inventory_read_index(struct inventory *c, struct err *e);
  * destination is damaged, or what was passed does not have the piece's hash. */
 int inventory_read(struct inventory *c, struct str name, tar_write_fn *write, void *ctx,
                    struct err *e);
+/* Lets another inventory use the repository until the next inventory_read(). */
+void inventory_pause(struct inventory *c);
 
 /* --- writing (inventory_write.c) --- */
 

@@ -258,5 +258,12 @@ int inventory_store(struct inventory *c, int state, struct err *e)
 		strs_add(&c->a, &c->backup.uses, name);
 	}
 	c->backup.complete = !c->totals->problems;
+	c->backup.partial = c->lists.gaps.n;
+	for (size_t i = 0; i < c->lists.gaps.n; i++) {
+		struct str name = c->lists.gaps.v[i].whole.name;
+
+		if (name.n && !strs_has(&c->backup.needs, name))
+			strs_add(&c->a, &c->backup.needs, name);
+	}
 	return write_head(c, state, e);
 }

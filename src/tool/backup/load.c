@@ -4,6 +4,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "model/account/account.h"
+#include "model/backup/backup_gaps.h"
 #include "model/backup/backup_schedule.h"
 #include "model/project/project.h"
 #include "model/volume/migration.h"
@@ -19,6 +20,7 @@
 struct loader {
 	struct admin *c;
 	struct inventory from;
+	struct inventory older; /* the last one that a gap of `from` has led to */
 	struct contents contents;
 	struct volume_homes homes;
 	struct map layers;    /* "ACCOUNT/DIGEST" of those that the node has got */
@@ -28,6 +30,8 @@ struct loader {
 static void loader_release(struct loader *l)
 {
 	inventory_release(&l->from);
+	if (l->older.repo)
+		inventory_release(&l->older);
 	map_release(&l->layers);
 	map_release(&l->snapshots);
 }
@@ -260,12 +264,11 @@ static void warn_removed_copies(struct loader *l)
 }
 
 /* In the first format, the snapshot has come back with the other objects. */
-static int load_volume(struct loader *l, const struct volume *v, const struct saved_tree *tree,
-                       struct err *e)
+static int load_volume(struct loader *l, struct inventory *from, const struct volume *v,
+                       const struct saved_tree *tree, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_arena answers = ARENA_INIT;
-	struct inventory *from = &l->from;
 	struct str snapshot = from->first_format ? first_format_snapshot(&a, from, v)
 	                                         : staged_name(&a, from, tree->name, v->name);
 	const struct volume_home *home = home_of(l, v);
@@ -289,11 +292,11 @@ static int load_volume(struct loader *l, const struct volume *v, const struct sa
 	return 0;
 }
 
-static int load_disk(struct loader *l, const struct state_tree *instance,
+static int load_disk(struct loader *l, struct inventory *from, const struct state_tree *instance,
                      const struct saved_tree *tree, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct str snapshot = staged_name(&a, &l->from, tree->name, instance->id);
+	struct str snapshot = staged_name(&a, from, tree->name, instance->id);
 	struct str target = arena_printf(&a, "/triton/v1/backup/disks/%s?account=%s",
 	                                 instance->id.p, instance->account.p);
 	struct str owner = STR(OPERATOR_ACCOUNT); /* of the snapshot */
@@ -303,7 +306,7 @@ static int load_disk(struct loader *l, const struct state_tree *instance,
 	if (backup_call(l->c, &a, "PUT", target, load_answer_fields, &answer, e))
 		return -1;
 	if (!answer.kept &&
-	    (tree_stage(l->c, &l->from, tree, NULL, owner, snapshot, 0, false, e) ||
+	    (tree_stage(l->c, from, tree, NULL, owner, snapshot, 0, false, e) ||
 	     admin_open(l->c, "PUT",
 	                arena_printf(&a, "%s&from=%s&start=%d", target.p,
 	                             staged_path(&a, owner, snapshot).p, instance->running),
@@ -312,6 +315,14 @@ static int load_disk(struct loader *l, const struct state_tree *instance,
 		return -1;
 	snapshot_discard(l->c, owner, snapshot);
 	return 0;
+}
+
+static int load_tree(struct loader *l, struct inventory *from, const struct state_tree *t,
+                     const struct saved_tree *saved, struct err *e)
+{
+	*(t->is_disk ? &from->totals->instances : &from->totals->volumes) += 1;
+	return t->is_disk ? load_disk(l, from, t, saved, e)
+	                  : load_volume(l, from, &t->volume, saved, e);
 }
 
 /* An incomplete backup has named what it lacks. */
@@ -326,22 +337,65 @@ static void warn_of_late_tree(const struct loader *l, const struct state_tree *t
 	        t->kind, STR_ARG(t->shown));
 }
 
+/* ENOENT: it has been deleted. */
+static int older_open(struct loader *l, struct str name, struct err *e)
+{
+	struct backup_totals *totals = l->from.totals;
+	const struct str own = totals->name;
+	int rc;
+
+	if (str_eq(l->older.backup.name, name))
+		return 0;
+	if (l->older.repo)
+		inventory_release(&l->older);
+	l->older = inventory_of(l->from.repo, totals, l->from.doing);
+	rc = inventory_choose(&l->older, name, e) || inventory_open(&l->older, false, e) ||
+	     inventory_read_index(&l->older, e);
+	totals->name = own;
+	if (rc)
+		l->older.backup.name = STR_NONE;
+	return rc ? -1 : 0;
+}
+
+/* A project with a gap comes back as of the instant at which it was last read whole. Returns 1 if
+ * that backup lacks this tree. */
+static int load_older_tree(struct loader *l, const struct state_tree *t, struct str backup,
+                           struct err *e)
+{
+	const struct saved_tree *saved;
+	int rc;
+
+	inventory_pause(&l->from);
+	if (older_open(l, backup, e))
+		return e->code == ENOENT ? 1 : -1;
+	saved = inventory_tree(&l->older, t->name);
+	if (!saved || saved->created_ns != t->volume.created.ns)
+		return 1;
+	load_warn_of_older(t->kind, t->shown, backup);
+	rc = load_tree(l, &l->older, t, saved, e);
+	inventory_pause(&l->older);
+	return rc;
+}
+
 /* The disks come last, because an instance goes to the node of its volumes. */
 static int load_trees(struct loader *l, bool disks, struct err *e)
 {
 	for (size_t i = 0; i < l->contents.trees.n; i++) {
 		const struct state_tree *t = &l->contents.trees.v[i];
 		const struct saved_tree *saved = inventory_tree(&l->from, t->name);
+		const struct backup_gap *gap =
+			backup_gap_of(&l->from.lists.gaps, t->account, t->group);
+		int rc = 1;
 
 		if (t->is_disk != disks)
 			continue;
-		if (!saved) {
+		if (gap && gap->whole.name.n)
+			rc = load_older_tree(l, t, gap->whole.name, e);
+		if (rc > 0 && saved)
+			rc = load_tree(l, &l->from, t, saved, e);
+		if (rc > 0)
 			warn_of_late_tree(l, t);
-			continue;
-		}
-		*(disks ? &l->from.totals->instances : &l->from.totals->volumes) += 1;
-		if ((disks ? load_disk(l, t, saved, e) : load_volume(l, &t->volume, saved, e)) &&
-		    load_problem(&l->from, t->kind, t->shown, e))
+		if (rc < 0 && load_problem(&l->from, t->kind, t->shown, e))
 			return -1;
 	}
 	return 0;

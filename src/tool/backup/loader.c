@@ -75,6 +75,16 @@ int load_problem(struct inventory *from, const char *kind, struct str name, stru
 	return 0;
 }
 
+void load_warn_of_older(const char *kind, struct str name, struct str backup)
+{
+	backup_progress_end();
+	fprintf(stderr,
+	        "triton: warning: %s %.*s comes from the older backup %.*s, since it or its "
+	        "project "
+	        "could not be read later\n",
+	        kind, STR_ARG(name), STR_ARG(backup));
+}
+
 /* --- objects --- */
 
 static int write_content(struct inventory *from, const struct saved_object *o, int *to,

@@ -33,6 +33,8 @@ int load_answer_read(struct admin *c, struct load_answer *out, struct err *e);
  * prints such an error, and returns -1 for any other. */
 int load_problem(struct inventory *from, const char *kind, struct str name, struct err *e);
 
+void load_warn_of_older(const char *kind, struct str name, struct str backup);
+
 /* Stores `o` at `path`. *kept: something is there already, and `replace` was not set. */
 int load_object(struct admin *c, struct inventory *from, const struct saved_object *o,
                 struct str path, bool replace, bool *kept, struct err *e);

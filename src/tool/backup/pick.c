@@ -3,6 +3,7 @@
 
 #include "base/find.h"
 #include "model/admin.h"
+#include "model/backup/backup_gaps.h"
 #include "model/volume/migration.h"
 #include "model/volume/node_volume.h"
 #include "model/volume/volume_snapshot.h"
@@ -84,14 +85,17 @@ static int volume_create(struct admin *c, const struct volume *saved, const stru
 	return admin_send(c, "POST", target, volume_fields, &v, e);
 }
 
-/* Fills in `v` from the saved state, and in the first format finds its snapshot. */
+/* Fills in `v` from the saved state, and in the first format finds its snapshot. If a partial
+ * backup lacks the volume, it fails, and `older` is the name of the one to try. */
 static int volume_find(struct inventory *from, struct volume *v, const struct saved_tree **tree,
-                       struct saved_objects *snapshot, struct err *e)
+                       struct saved_objects *snapshot, const char **older, struct err *e)
 {
 	struct arena *a = &from->a;
 	struct str name =
 		arena_printf(a, "volumes/%.*s/%.*s", STR_ARG(v->account), STR_ARG(v->name));
 	struct str path = staged_path(a, v->account, first_format_snapshot(a, from, v));
+	const struct backup_gap *gap = NULL;
+	const struct state_tree *known;
 	const struct backup_run *run;
 	struct contents all;
 
@@ -104,11 +108,15 @@ static int volume_find(struct inventory *from, struct volume *v, const struct sa
 	run = FIND_BY(&all.backups.runs, name, from->backup.name);
 	from->totals->began_ns = run ? run->started.ns : 0;
 	*tree = inventory_tree(from, name);
-	for (size_t i = 0; *tree && i < all.trees.n; i++)
-		if (str_eq(all.trees.v[i].name, name)) {
-			*v = all.trees.v[i].volume;
-			return 0;
-		}
+	known = FIND_BY(&all.trees, name, name);
+	if (*tree && known) {
+		*v = known->volume;
+		return 0;
+	}
+	if (known)
+		gap = backup_gap_of(&from->lists.gaps, known->account, known->group);
+	if (gap && gap->whole.name.n && str_cmp(gap->whole.name, from->backup.name) < 0)
+		*older = arena_cstr(from->repo->a, gap->whole.name);
 	return err_set(e, ENOENT,
 	               "backup %.*s has no volume %.*s/%.*s; see `triton backup list --volumes`",
 	               STR_ARG(from->backup.name), STR_ARG(v->account), STR_ARG(v->name));
@@ -122,6 +130,7 @@ int backup_pick_volume(struct backup_command *q, struct restic *repo, struct bac
 	struct saved_objects snapshot = { 0 };
 	const struct saved_tree *tree;
 	struct admin *c = &q->admin;
+	const char *older = NULL;
 	struct str staged;
 	bool exists;
 	int rc;
@@ -142,8 +151,13 @@ int backup_pick_volume(struct backup_command *q, struct restic *repo, struct bac
 	                arena_printf(&from.a, "%.*s/%.*s", STR_ARG(to.account), STR_ARG(to.name)),
 	                e))
 		return -1;
-	if (volume_find(&from, &saved, &tree, &snapshot, e))
-		return -1;
+	if (volume_find(&from, &saved, &tree, &snapshot, &older, e)) {
+		if (!older || q->name)
+			return -1;
+		load_warn_of_older("volume", str_of(q->volume), str_of(older));
+		q->name = older;
+		return backup_pick_volume(q, repo, out, e);
+	}
 	staged = staged_name(&from.a, &from, tree->name, to.name);
 	if (tree_stage(c, &from, tree, snapshot.v, to.account, staged, volume_quota(&saved), true,
 	               e))
@@ -166,10 +180,12 @@ int backup_stage_volume(struct admin *c, struct restic *repo, struct str name,
 	struct saved_objects source = { 0 };
 	const struct saved_tree *tree;
 	struct volume saved = *v;
+	const char *older = NULL;
 
 	if (open_backup(&from, arena_cstr(&from.a, name), e) ||
-	    volume_find(&from, &saved, &tree, &source, e))
-		return -1;
+	    volume_find(&from, &saved, &tree, &source, &older, e))
+		return older ? backup_stage_volume(c, repo, str_of(older), v, snapshot, out, e)
+		             : -1;
 	if (volume_id(&saved) != volume_id(v))
 		return err_set(e, ENOENT, "backup %.*s has only another volume of this name",
 		               STR_ARG(from.backup.name));

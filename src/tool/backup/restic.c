@@ -270,6 +270,7 @@ static struct stored_backup describe(struct arena *a, const struct listed *l)
 		.datacenter = tag_value(l, "datacenter="),
 		.cluster = tag_value(l, "cluster="),
 		.complete = strs_has(&l->tags, STR("complete")),
+		.partial = strs_has(&l->tags, STR("partial")),
 	};
 
 	b.is_archive = b.name.n > 0;
@@ -278,6 +279,8 @@ static struct stored_backup describe(struct arena *a, const struct listed *l)
 	for (size_t i = 0; i < l->tags.n; i++)
 		if (str_starts(l->tags.v[i], STR("uses=")))
 			strs_add(a, &b.uses, str_drop(l->tags.v[i], strlen("uses=")));
+		else if (str_starts(l->tags.v[i], STR("needs=")))
+			strs_add(a, &b.needs, str_drop(l->tags.v[i], strlen("needs=")));
 	return b;
 }
 
@@ -351,6 +354,7 @@ int restic_list(struct restic *r, struct stored *out, struct err *e)
 		for (size_t i = 0; i < b->uses.n; i++)
 			b->damaged |= !stored_find(&out->archives, b->uses.v[i]);
 		b->complete &= !b->damaged;
+		b->partial &= !b->damaged;
 	}
 	return 0;
 }
@@ -429,7 +433,7 @@ int restic_prune(struct restic *r, const struct stored *all, struct str cluster,
                  bool archives, struct err *e)
 {
 	struct strs old = { 0 }, unused = { 0 };
-	auto_map used = { 0 };
+	auto_map used = { 0 }, needed = { 0 };
 
 	/* The archives of a backup that is not listed would seem unused. */
 	if (all->warning.n)
@@ -441,13 +445,15 @@ int restic_prune(struct restic *r, const struct stored *all, struct str cluster,
 		struct stored_backup *b = &all->backups.v[i];
 		bool ours = str_eq(b->cluster, cluster);
 
-		if (ours && !keep) {
+		if (ours && !keep && !map_get(&needed, b->name)) {
 			strs_add(r->a, &old, b->id);
 			if (b->mark.n)
 				strs_add(r->a, &old, b->mark);
 			continue;
 		}
-		keep -= ours && b->complete;
+		for (size_t k = 0; keep && k < b->needs.n; k++)
+			map_put(&needed, b->needs.v[k], b);
+		keep -= ours && keep && (b->complete || b->partial);
 		for (size_t k = 0; k < b->uses.n; k++)
 			map_put(&used, b->uses.v[k], b);
 	}
@@ -474,7 +480,7 @@ static const char *path_of(const struct stored_backup *b)
  * gives the other side ECONNRESET instead, so our death cannot pass for the end. */
 int restic_write_begin(struct restic *r, const struct stored_backup *b, struct err *e)
 {
-	const char **args = arena_new_n(r->a, const char *, b->uses.n + 9);
+	const char **args = arena_new_n(r->a, const char *, b->uses.n + b->needs.n + 9);
 	size_t n = 0;
 	auto_fd theirs = -1;
 
@@ -489,10 +495,14 @@ int restic_write_begin(struct restic *r, const struct stored_backup *b, struct e
 	args[n++] = arena_printf(r->a, "--tag=triton,%s=%.*s,datacenter=%.*s,cluster=%.*s%s",
 	                         b->is_archive ? "archive" : "name", STR_ARG(b->name),
 	                         STR_ARG(b->datacenter), STR_ARG(b->cluster),
-	                         b->complete ? ",complete" : "")
+	                         b->complete  ? ",complete"
+	                         : b->partial ? ",partial"
+	                                      : "")
 	                    .p;
 	for (size_t i = 0; i < b->uses.n; i++)
 		args[n++] = arena_printf(r->a, "--tag=uses=%.*s", STR_ARG(b->uses.v[i])).p;
+	for (size_t i = 0; i < b->needs.n; i++)
+		args[n++] = arena_printf(r->a, "--tag=needs=%.*s", STR_ARG(b->needs.v[i])).p;
 	return start(r, args, theirs, -1, e);
 }
 

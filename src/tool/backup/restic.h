@@ -25,8 +25,10 @@ struct stored_backup {
 	struct str mark;  /* the id of a snapshot that says that it is complete (first format) */
 	struct strs uses; /* the names of the archives that have its data */
 	bool complete;
-	bool damaged;    /* one of those is gone, so it is not complete either */
-	bool is_archive; /* it is no backup, and has only an id, a name and a cluster */
+	bool partial;      /* it counts for all but its gaps (model/backup/backup_gaps.h) */
+	struct strs needs; /* the names of the older backups that fill those */
+	bool damaged;      /* one of those is gone, so it is neither complete nor partial */
+	bool is_archive;   /* it is no backup, and has only an id, a name and a cluster */
 };
 
 DEFINE_LIST(stored_backups, struct stored_backup); /* oldest first */
@@ -63,8 +65,9 @@ int restic_read_begin(struct restic *r, const struct stored_backup *b, struct er
 /* Stops the child, if there is one. If it has failed by itself, its error replaces `e`. */
 void restic_abort(struct restic *r, struct err *e);
 
-/* Deletes the backups of `cluster` that are older than its last `keep` complete ones, and with
- * `archives` also its archives that no remaining backup uses. It fails if `all` has a warning. */
+/* Deletes the backups of `cluster` that are older than its last `keep` complete or partial ones and
+ * that those do not need, and with `archives` also its archives that no remaining backup uses. It
+ * fails if `all` has a warning. */
 int restic_prune(struct restic *r, const struct stored *all, struct str cluster, int64_t keep,
                  bool archives, struct err *e);
 

@@ -5,6 +5,7 @@
 #include "api/volume/volume_snapshots.h"
 #include "base/clock.h"
 #include "base/map_values.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/messages.h"
 #include "model/object/bucket.h"
@@ -194,9 +195,18 @@ static void read_previous(struct saver *s)
 	inventory_retire(p);
 }
 
+static int incomplete(const struct inventory *c, struct err *e)
+{
+	return err_set(e, ENODATA, "backup %s %s, but incomplete (%lld missing): %.*s",
+	               c->backup.name.p, c->backup.partial ? "is good for the rest" : "is stored",
+	               (long long)c->totals->problems,
+	               (int)str_find(buf_as_str(&c->problems), '\n'), c->problems.p);
+}
+
 static int store(struct saver *s, struct err *e)
 {
 	struct inventory *next = &s->next;
+	const int64_t of_trees = next->totals->problems;
 	auto_fd state = open(next->state.path, O_RDONLY | O_CLOEXEC);
 
 	if (state < 0)
@@ -206,13 +216,11 @@ static int store(struct saver *s, struct err *e)
 	for (size_t i = 0; i < s->contents.images.n; i++)
 		if (add_image(s, &s->contents.images.v[i], e))
 			return -1;
+	if (next->totals->problems > of_trees)
+		next->lists.gaps.n = 0;
 	if (inventory_store(next, state, e))
 		return -1;
-	if (!next->totals->problems)
-		return 0;
-	return err_set(e, ENODATA, "backup %s is stored, but incomplete (%lld missing): %.*s",
-	               next->backup.name.p, (long long)next->totals->problems,
-	               (int)str_find(buf_as_str(&next->problems), '\n'), next->problems.p);
+	return next->backup.complete || next->backup.partial ? 0 : incomplete(next, e);
 }
 
 static int run(struct saver *s, struct backup_order order, struct err *e)
@@ -234,6 +242,9 @@ static int run(struct saver *s, struct backup_order order, struct err *e)
 	s->next.manifests = scratch_file(e);
 	if (s->next.manifests < 0 || saver_read_state(s, e))
 		return -1;
+	/* The cause may pass, so the job first fails, which has it repeated soon. */
+	s->may_be_partial =
+		order.by_job && before.error.n && s->contents.cluster.records >= RECORDS_0_9;
 	if (!order.full)
 		read_previous(s);
 	return saver_add_trees(s, e) ? -1 : store(s, e);
@@ -272,7 +283,11 @@ int backup_save(struct admin *c, struct restic *repo, struct backup_order order,
 	end.name = s.next.backup.name = out->name;
 	rc = run(&s, order, e);
 	restic_abort(repo, NULL);
-	end.error = rc ? str_of(e->msg) : STR_NONE;
+	if (!rc && s.next.backup.partial) {
+		incomplete(&s.next, e);
+		end.gaps = s.next.lists.gaps;
+	}
+	end.error = rc || end.gaps.n ? str_of(e->msg) : STR_NONE;
 	end.lost = out->lost;
 	end.place.repository = repo->id;
 	rc |= backup_step(&s.control, &end, NULL, rc ? &ignored : e);

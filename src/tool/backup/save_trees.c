@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/backup/backup_gaps.h"
 #include "model/project/project.h"
 #include "tool/backup/expand.h"
 #include "tool/table.h"
@@ -278,6 +279,13 @@ static struct tree_set set_of(const struct saver *s, const struct state_tree *fi
 	return missing.is_part ? missing : whole;
 }
 
+static void gap_note(struct saver *s, const struct state_tree *w)
+{
+	if (s->may_be_partial)
+		backup_gap_add(&s->listed, &s->next.lists.gaps, &s->contents.backups, w->account,
+		               w->group);
+}
+
 /* The backup is then incomplete, so that it pushes out none that has the project at one instant.
  * But no later one would be better with nodes of 0.8.0, or of a project with too many volumes. */
 static void note_apart(struct saver *s, const struct state_tree *w, const struct str *failure,
@@ -294,6 +302,7 @@ static void note_apart(struct saver *s, const struct state_tree *w, const struct
 	        STR_ARG(w->shown), STR_ARG(why));
 	if (s->contents.cluster.records >= RECORDS_0_9 && !is_part) {
 		buf_str(&s->next.problems, backup_problem(s->next.totals, &a, &e));
+		gap_note(s, w);
 		return;
 	}
 	backup_progress_end();
@@ -377,6 +386,7 @@ int saver_add_trees(struct saver *s, struct err *e)
 		} else if (why) {
 			err_set(e, EIO, "%s", why->p);
 			saver_leave_out(s, w->kind, w->shown, e);
+			gap_note(s, w);
 		}
 	}
 	s->next.lists.trees = kept;

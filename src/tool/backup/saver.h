@@ -12,6 +12,7 @@ struct saver {
 	struct inventory previous, next;
 	struct arena listed; /* of `contents` */
 	struct contents contents;
+	bool may_be_partial;
 	struct map blobs;      /* of the state, by id: 1 + its size, or BLOB_DONE */
 	struct pairs failures; /* a tree's name and creation -> why */
 	struct map readings;   /* a tree's name -> struct reading (save_trees.c) */

@@ -61,6 +61,12 @@ void backup_status_print(struct arena *a, const struct backup_status *s)
 	if (s->last_good.ns && s->last_good.ns == s->scheduled.former.good.started.ns)
 		printf("             it is in the former destination, %.*s\n",
 		       STR_ARG(table_clean(a, backup_former_place(a, s))));
+	if (s->scheduled.partial.name.n)
+		printf("             all but %s is in one that is %.*s old\n",
+		       s->scheduled.gaps.n == 1 ? "one project or volume"
+		                                : "some projects or volumes",
+		       STR_ARG(table_span(a, (now_ns - s->scheduled.partial.started.ns) /
+		                                     NS_PER_SECOND)));
 	if (lost.n)
 		printf("             it lacks %s\n", lost.p);
 	scheduled_print(a, &s->scheduled);
