@@ -459,7 +459,7 @@ struct image_host *image_host_new(const struct image_host_config *config, struct
 			goto failed;
 	}
 	h->staging = path_open(config->data, "staging", O_RDONLY | O_DIRECTORY, 0, e);
-	if (h->staging < 0 || remove_leftovers(h->staging, e) || loop_init(&h->loop, e))
+	if (h->staging < 0 || layers_await_placing(config->data, e) || remove_leftovers(h->staging, e) || loop_init(&h->loop, e))
 		goto failed;
 	return h;
 failed:

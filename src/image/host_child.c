@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -154,6 +155,7 @@ static void fail_now(struct child *c, const struct err *e)
 
 static void start_unpack(struct child *c)
 {
+	const pid_t node = getpid();
 	struct child_result r = { 0 };
 	struct err e;
 	pid_t pid;
@@ -169,6 +171,9 @@ static void start_unpack(struct child *c)
 			fd_close_others(keep, 5);
 		else if (errand_begin(groups, c->op->call.account, "triton-image", keep, 5, &r.err))
 			finish(to, &r, -1);
+		/* The next node role empties the staging directory, and this would put what is left of the layer into place. */
+		if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != node)
+			_exit(1);
 		finish(to, &r, unpack_and_place(c->op, c, &r));
 	}
 	fd_close(&c->blob);

@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -151,9 +152,18 @@ int layer_place(int data, int from, const char *name, int blobs, const char *dif
 	snprintf(file, sizeof file, "%s.size", hex);
 	if (renameat(from, mine, layers, file))
 		return err_sys(e, "put the layer's size into place");
+	if (flock(layers, LOCK_SH))
+		return err_sys(e, "lock the layers");
 	if (!found && renameat(from, name, layers, hex) && errno != EEXIST && errno != ENOTEMPTY)
 		return err_sys(e, "put the layer into place");
 	return fsync(kept) || fsync(layers) ? err_sys(e, "write the layer to the disk") : 0;
+}
+
+int layers_await_placing(int data, struct err *e)
+{
+	auto_fd layers = open_dir(data, "fs/layers", e);
+
+	return layers < 0 ? -1 : flock(layers, LOCK_EX) ? err_sys(e, "lock the layers") : 0;
 }
 
 int blobs_place(int data, int from, const struct strs *digests, struct err *e)

@@ -21,6 +21,9 @@ bool layer_has_blob(int data, const struct layer_note *note);
  * layer that is there already wins, `name` stays then; but if it has no blob it takes this one. */
 int layer_place(int data, int from, const char *name, int blobs, const char *diff_id, const struct layer_note *note, struct err *e);
 
+/* A process that was killed in layer_place() may still be moving its directory. This waits until none is. */
+int layers_await_placing(int data, struct err *e);
+
 /* Move files from/<hex> into blobs/sha256: owned by root, read only, synced. Those up to 8 MiB are hashed again here; larger ones were
  * by the unpacker. One that is there already wins. */
 int blobs_place(int data, int from, const struct strs *digests, struct err *e);

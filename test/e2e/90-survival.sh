@@ -209,6 +209,23 @@ test_d04_killed_in_pull() {
 	printf '{"auths":{"%s":{"auth":"%s"}}}' "$REGISTRY" "$(printf pusher:secret | base64)" >"$TMP/config/config.json"
 	walk pull
 }
+
+# The next node role deletes its files, so it must not live to put the rest of them into place.
+test_d04_an_unpacker_ends_with_its_node() {
+	local node unpacker
+	node=$(role_pid node)
+	unique_tar
+	{ head -c 1000000 "$TMP/dd.tar"; until [ -e "$TMP/end" ]; do sleep 0.1; done; } | docker import - kx-image >/dev/null 2>&1 &
+	wait_for 10 pgrep -P "$node" -x triton-image
+	unpacker=$(pgrep -P "$node" -x triton-image)
+	wait_for 10 pgrep -P "$unpacker"
+	kill -STOP "$unpacker"
+	kill -KILL "$node"
+	touch "$TMP/end"
+	until_ok 5 not_alive "$unpacker" || { kill -KILL "$unpacker"; fail "it has outlived the node role"; }
+	wait_for 30 answers
+}
+
 # limit test_d04_killed_in_import 120
 test_d04_killed_in_import() { export TMP; walk import; }
 # limit test_d04_killed_in_commit 90
