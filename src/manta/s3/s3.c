@@ -97,11 +97,11 @@ int s3_bucket_check(struct s3 *s, struct err *e)
 {
 	if (s->root.directory)
 		return 0;
-	return err_set(
-		e, ESRCH,
-		"account %.*s has no bucket %.*s; create it, or name the account that shares "
-		"it in " S3_OWNER_HEADER,
-		STR_ARG(s->owner), STR_ARG(s->bucket));
+	/* restic passes only the text on, and `triton backup` knows it by Amazon's words. */
+	return err_set(e, ESRCH,
+	               "bucket %.*s does not exist in account %.*s; create it, or name the account "
+	               "that shares it in " S3_OWNER_HEADER,
+	               STR_ARG(s->bucket), STR_ARG(s->owner));
 }
 
 /* A preflight tells only that the request will name an owner, and so is for the shared bucket. */
