@@ -44,7 +44,7 @@ test_three_nodes_of_156f5c1_are_upgraded_at_once_in_spite_of_interruptions() {
 
 	# A run has stopped all, and replaced one program. Then that server and another have restarted.
 	for i in 1 2 3; do server $i systemctl stop triton; done
-	server 1 sh -c 'cat >/usr/local/bin/triton' <"$TRITON"
+	server 1 sh -c 'cat >/usr/local/bin/new && chmod 755 /usr/local/bin/new && mv /usr/local/bin/new /usr/local/bin/triton' <"$TRITON"
 	for i in 1 2; do server $i systemctl start --no-block triton; done
 	until_ok 30 eval 'server 1 triton status 2>&1 | grep "n2.*upgrade all nodes at once"'
 

@@ -311,7 +311,9 @@ holds_take() {
 	local role pid rest
 	counts_take
 	while read -r role pid rest; do
-		echo "descriptors-of-$role $(ls -l "/proc/$pid/fd" | grep -vc "$DATA/state/log/")"
+		# A timer opens some files once, whenever it first comes.
+		echo "descriptors-of-$role $(find "/proc/$pid/fd" -type l -printf '%l\n' 2>/dev/null | grep -v "$DATA/state/log/" |
+			awk '!/^[/]proc[/]sys[/]|[/]audit$|[/]usage[/]ended-/ || seen[$0]++' | wc -l)"
 	done <"$RUN/roles"
 	echo "records $("$TRITON" state dump --run-dir "$RUN" | grep -vE '^(bill/(charge|prices|settings)|loss/)' | grep -c '^[^eqUYy ]')" # bills and losses stay, events and totals of usage come by themselves, addresses rest a minute
 }
