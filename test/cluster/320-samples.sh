@@ -25,7 +25,7 @@ test_sample_projects_run_after_a_sync() {
 		cd "$project" || return
 		developer "$TRITON" sync .
 		if [ -e Dockerfile ] && [ -x "$with_buildx" ]; then
-			has "$(developer env -u DOCKER_BUILDKIT "$with_buildx" build 2>&1)" "naming to"
+			has "$(developer env -u DOCKER_BUILDKIT COMPOSE_BAKE=false "$with_buildx" build 2>&1)" "naming to"
 		fi
 		is "$(developer "$compose" --progress quiet run --rm -T check </dev/null | tail -1)" "${project##*/}"
 	done

@@ -8,7 +8,6 @@ backup() { admin backup --key key "$@"; }
 stored() { backup list "$1" --json | jq -c '[.[].complete]'; }
 begin() {
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
-	[ "${TEST_LONG:-}" ] || skip "only with TEST_LONG"
 	s3_begin
 	echo secret >key
 }

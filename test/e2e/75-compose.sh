@@ -25,7 +25,7 @@ test_every_option_of_every_compose_command() {
 	local registry
 	compose_begin opts
 	registry=$(registry_of)
-	DOCKER_CONFIG=$TMP/config /usr/bin/python3 "$ROOT/test/e2e/sdk/compose-cli.py" "$registry"
+	DOCKER_BUILDKIT=0 DOCKER_CONFIG=$TMP/config /usr/bin/python3 "$ROOT/test/e2e/sdk/compose-cli.py" "$registry"
 }
 
 # limit test_every_key_of_a_service_in_a_compose_file 90

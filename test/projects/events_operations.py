@@ -209,6 +209,7 @@ def stack_is_removed_in_a_deploy(project):
         operation.finish("gone-back")
     check_is(shown(project.name)["services"], [], "the services after `docker stack rm`")
     deploy_anew(project)
+    project.page_before = None
 
 
 @event(1)
