@@ -81,6 +81,10 @@ void container_show_package(struct command_env *c, struct container *ct)
 	ct->asked.no_package = !pairs_get(&ct->config.labels, STR(PACKAGE_LABEL));
 	if (!ct->asked.no_package || (raised && !ct->booking.overcommits)) {
 		ct->asked.no_memory = ct->asked.no_package;
+		/* The other two follow, or no container could be made of what inspect shows. */
+		if (ct->host.memory && ct->host.memory_swap >= ct->host.memory)
+			ct->host.memory_swap = ct->resources.memory + ct->resources.swap;
+		ct->host.memory_reservation = ct->resources.memory_reservation = sizing_reservation(ct);
 		ct->host.memory = ct->resources.memory;
 	}
 	pairs_set(c->a, &ct->config.labels, STR(PACKAGE_LABEL), ct->resources.package);

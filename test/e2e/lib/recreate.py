@@ -77,6 +77,8 @@ OPTIONS = [
 OURS = [
     {"Labels": {"com.joyent.package": "t4-standard-256M"}},
     {"Labels": {"com.joyent.package": "t4-standard-1G"}},
+    {"Labels": {"com.joyent.package": "t4-standard-256M"}, **host(MemoryReservation=1500 * MIB)},
+    {"Labels": {"com.joyent.package": "t4-standard-1G"}, **host(Memory=256 * MIB, MemorySwap=300 * MIB)},
     {"MacAddress": "02:00:00:00:00:09"},
     {"Healthcheck": {"Test": ["CMD", "true"], "StartInterval": SECOND}},
     endpoint(MacAddress="02:00:00:00:00:08", GwPriority=3),
@@ -94,6 +96,7 @@ OURS = [
 ]
 # Docker fills these in too, if they were not given.
 DEFAULTS = {"MemorySwap", "SecurityOpt", "MaskedPaths", "ReadonlyPaths", "NetworkMode"}
+OF_A_PACKAGE = {"Memory", "MemorySwap", "MemoryReservation"}  # if a label names one
 OF_ONE_CONTAINER = re.compile(
     r"(\w+_)?ids?|node|created(_ns)?|uid_slot|ip6?|mac|Hostname|DNSNames|Runtime")
 
@@ -145,8 +148,9 @@ def check(option, plain):
         assert refusal.args[0] in (400, 403, 501), refusal
         return None
     own = {**shown, "Env": [one for one in shown["Env"] or [] if not one.startswith("PATH=")]}
-    wrong = unlike(own, body)
-    by_label = {"Memory"} if "com.joyent.package" in body.get("Labels", {}) else set()
+    by_label = OF_A_PACKAGE if "com.joyent.package" in body.get("Labels", {}) else set()
+    asked = {key: value for key, value in body.get("HostConfig", {}).items() if key not in by_label}
+    wrong = unlike(own, {**body, "HostConfig": asked})
     for key in plain.keys() - body.get("HostConfig", {}).keys() - DEFAULTS - by_label:
         if DUMP and shown["HostConfig"].get(key) != plain[key]:
             wrong.append(f"{key} was not asked for, and is {shown['HostConfig'].get(key)}")
