@@ -33,6 +33,8 @@ use_buildx() {
 buildx() { "$CLIENTS/docker-buildx" "$@"; } # without the docker command, which starts it twice
 build() { out=$("${BUILDER[@]}" -t bk-app "$@" 2>&1) || fail "build failed: $out"; }
 build_fails() { cat >Dockerfile; refused "$1" "${BUILDER[@]}" "${@:2}" .; } # PART ARGS... <DOCKERFILE
+# While it looks for a policy in a context that fails, buildx 0.34 may crash (docker/buildx#3875).
+remote_build_fails() { refused "$1" buildx build --policy disabled=true "${@:2}"; } # PART ARGS...
 in_image() { docker run --rm "${2:-bk-app}" sh -c "$1" | xargs; }
 image_id() { api GET /images/bk-app/json | jq -r .Id; }
 no_containers() { [ "$(api GET '/containers/json?all=1')" = '[]' ]; }
@@ -383,7 +385,7 @@ test_git_with_compose_bake_and_credentials() {
 	use_buildx
 	serve_repositories
 	echo "{name: bk, services: {app: {image: bk-app, build: '$APP#v1:web'}}}" >compose.yaml
-	exits 0 "$ROOT/build/cache/compose2/bin/docker-compose" build
+	COMPOSE_BAKE=false exits 0 "$ROOT/build/cache/compose2/bin/docker-compose" build
 	is "$(in_image 'cat /app/f')" one
 	rm compose.yaml
 	echo '{"target": {"default": {"context": "web", "tags": ["bk-app"]}}}' >"$www/app.git/docker-bake.json"
@@ -392,7 +394,7 @@ test_git_with_compose_bake_and_credentials() {
 	is "$(in_image 'cat /app/f')" main
 	cp "$www/cgi-bin/git" "$www/cgi-bin/private"
 	echo /private:x-access-token:word >"$www/cgi-bin/httpd.conf"
-	refused "could not read Username" buildx build "${APP/git/private}#v1:web"
+	remote_build_fails "could not read Username" "${APP/git/private}#v1:web"
 	build "http://x-access-token:word@192.0.2.2/cgi-bin/private/app.git#main:web"
 	has_not "$out" :word
 	WORD=word build --secret id=GIT_AUTH_TOKEN.192.0.2.2,env=WORD "${APP/git/private}#v1:web"
@@ -400,7 +402,7 @@ test_git_with_compose_bake_and_credentials() {
 	git -C "$www/app.git" update-server-info
 	build "http://192.0.2.2/app.git/.git?branch=side&subdir=web" --policy disabled=true
 	is "$(in_image 'cat /app/f')" side
-	refused "has no directory nosuch" buildx build "$APP#v1:nosuch"
+	remote_build_fails "has no directory nosuch" "$APP#v1:nosuch"
 	build_fails "but the checksum says 0000" <<<"FROM scratch"$'\n'"ADD --checksum=0000 $APP /"
 }
 
@@ -421,10 +423,10 @@ test_git_by_ssh_and_on_a_node_without_git() {
 	servers+=($!)
 	trap 'kill "${servers[@]}"; forget_builds' EXIT
 	wait_for 10 test -s "$TMP/pid"
-	refused "host key is unknown" buildx build --ssh default=../key "root@192.0.2.2:$E2E/www/app.git#main:web"
+	remote_build_fails "host key is unknown" --ssh default=../key "root@192.0.2.2:$E2E/www/app.git#main:web"
 	echo "192.0.2.2 $(dropbearkey -y -f "$TMP/host" | grep ^ssh-)" >../known
 	local known=(--secret "id=GIT_KNOWN_HOSTS,src=../known")
-	refused "Permission denied" buildx build "${known[@]}" --ssh "default=$E2E/keys/me" "root@192.0.2.2:$E2E/www/app.git#main:web"
+	remote_build_fails "Permission denied" "${known[@]}" --ssh "default=$E2E/keys/me" "root@192.0.2.2:$E2E/www/app.git#main:web"
 	build "${known[@]}" --ssh default=../key "root@192.0.2.2:$E2E/www/app.git#main:web"
 	is "$(in_image 'cat /app/f /app/lib/l')" "main lib"
 
@@ -433,7 +435,7 @@ test_git_by_ssh_and_on_a_node_without_git() {
 		inside() { unshare -m sh -c 'mount --bind /dev/null /usr/bin/git && exec "$@"' - "$@"; }
 		serve_start
 	)
-	refused "this node has no git*alpine/git" buildx build git://192.0.2.2/app.git#v1:web
+	remote_build_fails "this node has no git*alpine/git" git://192.0.2.2/app.git#v1:web
 	cp "$E2E/busybox.tar" ../git.tar
 	# shellcheck disable=SC2046
 	tar -rhf ../git.tar /usr/bin/git $(ldd /usr/bin/git | grep -o '/[^ ]*') 2>/dev/null
