@@ -41,6 +41,7 @@ int missing_on_macos(int unused, ...);
 #ifdef __APPLE__
 #define CLOCK_BOOTTIME CLOCK_MONOTONIC /* which counts sleep there */
 #define MSG_MORE       0               /* only saves packets */
+#define POLLRDHUP      POLLHUP         /* which a half-close raises there */
 #define st_mtim        st_mtimespec
 
 /* Codes of struct err. They never cross the network: a node sends an HTTP status and a text. */
