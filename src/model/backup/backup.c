@@ -16,6 +16,9 @@ const struct field backup_gap_fields[] = {
 	FIELD(3, backup_gap, whole.name, "backup", FIELD_OMIT_EMPTY),
 	FIELD(4, backup_gap, whole.started, "started", FIELD_OMIT_EMPTY),
 	FIELD(5, backup_gap, whole.stored, "stored", FIELD_OMIT_EMPTY),
+	FIELD(6, backup_gap, clean.name, "clean", FIELD_OMIT_EMPTY),
+	FIELD(7, backup_gap, clean.started, "clean_started", FIELD_OMIT_EMPTY),
+	FIELD(8, backup_gap, clean.stored, "clean_stored", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

@@ -25,6 +25,7 @@ struct backup_gap {
 	struct str account;
 	struct str group;        /* empty: all of that account's */
 	struct backup_run whole; /* the last backup that could; zeroed if there is none */
+	struct backup_run clean; /* likewise the last in which that account had no gap at all */
 };
 
 DEFINE_LIST(backup_gaps, struct backup_gap);

@@ -1,5 +1,6 @@
 #include "model/backup/backup_gaps.h"
 
+#include "base/find.h"
 #include "codec/crypto/pubkey.h"
 #include "model/image/image.h"
 #include "model/project/project.h"
@@ -44,22 +45,18 @@ struct backup_run backup_last_whole(const struct backup_status *s, struct str ac
 	return gap ? gap->whole : s->scheduled.partial;
 }
 
-/* It goes back as far as any gap of that account did. */
-static struct backup_gap account_gap(const struct backup_status *before, struct str account)
+static struct backup_run last_clean(const struct backup_status *s, struct str account)
 {
-	const struct scheduled_backups *own = &before->scheduled;
-	struct backup_gap gap = { account, .whole = backup_last_whole(before, account, STR_NONE) };
+	const struct backup_gap *any = FIND_BY(&s->scheduled.gaps, account, account);
 
-	for (const struct backup_gap *it = own->gaps.v; it < own->gaps.v + own->gaps.n; it++)
-		if (str_eq(it->account, account) && it->whole.started.ns < gap.whole.started.ns)
-			gap.whole = it->whole;
-	return gap;
+	return any ? any->clean : backup_last_whole(s, account, STR_NONE);
 }
 
 void backup_gap_add(struct arena *a, struct backup_gaps *all, const struct backup_status *before,
                     struct str account, struct str group)
 {
-	struct backup_gap gap = { account, group, backup_last_whole(before, account, group) };
+	struct backup_gap gap = { account, group, backup_last_whole(before, account, group),
+		                  last_clean(before, account) };
 	size_t own = 0, kept = 0;
 
 	if (backup_gap_of(all, account, group))
@@ -67,7 +64,8 @@ void backup_gap_add(struct arena *a, struct backup_gaps *all, const struct backu
 	for (size_t i = 0; i < all->n; i++)
 		own += str_eq(all->v[i].account, account);
 	if (own == BACKUP_GAPS_MAX) {
-		gap = account_gap(before, account);
+		gap.group = STR_NONE;
+		gap.whole = gap.clean;
 		for (size_t i = 0; i < all->n; i++)
 			if (!str_eq(all->v[i].account, account))
 				all->v[kept++] = all->v[i];

@@ -244,6 +244,12 @@ static int write_head(struct inventory *c, int state, struct err *e)
 	return end_file(c, e);
 }
 
+static void need(struct inventory *c, struct str backup)
+{
+	if (backup.n && !strs_has(&c->backup.needs, backup))
+		strs_add(&c->a, &c->backup.needs, backup);
+}
+
 int inventory_store(struct inventory *c, int state, struct err *e)
 {
 	if (end_file(c, e) || restic_list(c->repo, &c->stored, e))
@@ -260,10 +266,8 @@ int inventory_store(struct inventory *c, int state, struct err *e)
 	c->backup.complete = !c->totals->problems;
 	c->backup.partial = c->lists.gaps.n;
 	for (size_t i = 0; i < c->lists.gaps.n; i++) {
-		struct str name = c->lists.gaps.v[i].whole.name;
-
-		if (name.n && !strs_has(&c->backup.needs, name))
-			strs_add(&c->a, &c->backup.needs, name);
+		need(c, c->lists.gaps.v[i].whole.name);
+		need(c, c->lists.gaps.v[i].clean.name);
 	}
 	return write_head(c, state, e);
 }
