@@ -1,5 +1,7 @@
 #include "os/drbd.h"
 
+#include "base/clock.h"
+#include "base/rand.h"
 #include "os/mount.h"
 #include "os/mount_table.h"
 #include "os/path.h"
@@ -16,6 +18,9 @@
 #define PROC_MAX   (1 << 20)
 #define MOUNTS_MAX (64 << 20)
 #define HELPER     "/bin/true" /* the kernel asks it to fence the peer, and 0 is no answer to that */
+
+#define PART_TRIES    3
+#define PART_PAUSE_MS 200
 
 /* Older headers lack linux/ext4.h. */
 #define EXT4_IOC_SHUTDOWN           _IOR('X', 125, uint32_t)
@@ -327,6 +332,20 @@ int drbd_disconnect(const struct drbd_peers *p, struct err *e)
 
 	return SETUP(e, "disconnect", endpoint(&a, p->self, p->port),
 	             endpoint(&a, p->other, p->port), "--force=yes");
+}
+
+/* If both sides ask at once, both may be refused. */
+int drbd_part(const struct drbd_peers *p, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	for (int i = 0; i < PART_TRIES; i++) {
+		if (SETUP(e, "disconnect", endpoint(&a, p->self, p->port),
+		          endpoint(&a, p->other, p->port)) == 0)
+			return 0;
+		clock_sleep_ms((int)(rand_u64() % PART_PAUSE_MS));
+	}
+	return drbd_disconnect(p, e);
 }
 
 int drbd_pause_sync(int minor, struct err *e)

@@ -47,6 +47,9 @@ struct drbd_peers {
 int drbd_connect(int minor, const struct drbd_peers *p, struct str secret, struct err *e);
 /* Without a word to the peer, so that a primary there freezes. */
 int drbd_disconnect(const struct drbd_peers *p, struct err *e);
+/* The secondary's disk becomes stale, and the primary does not freeze. If the peer does not agree,
+ * it is as drbd_disconnect(). */
+int drbd_part(const struct drbd_peers *p, struct err *e);
 int drbd_pause_sync(int minor, struct err *e);
 int drbd_resume_sync(int minor, struct err *e);
 

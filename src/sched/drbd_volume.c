@@ -109,6 +109,11 @@ static enum drbd_volume_action pace_resync(const struct drbd_volume_facts *f)
 	return waits ? DO_PAUSE_SYNC : DO_RESUME_SYNC;
 }
 
+static enum drbd_volume_action part(const struct drbd_status *d)
+{
+	return d->link == DRBD_CONNECTED && d->disk == DRBD_UP_TO_DATE ? DO_PART : DO_DISCONNECT;
+}
+
 /* The link goes first, so that the device cannot freeze while it is unmounted. */
 static enum drbd_volume_action take_down(const struct drbd_volume_facts *f)
 {
@@ -118,7 +123,7 @@ static enum drbd_volume_action take_down(const struct drbd_volume_facts *f)
 	if (!d->exists)
 		return DO_NOTHING;
 	if (d->link != DRBD_STANDALONE)
-		return DO_DISCONNECT;
+		return d->primary || f->removed ? DO_DISCONNECT : part(d);
 	if (f->removed)
 		return d->frozen ? DO_RESUME : down;
 	if (d->primary && (d->frozen || (f->attached && d->disk != DRBD_DISKLESS)))
@@ -130,7 +135,7 @@ static enum drbd_volume_action keep_linked(const struct drbd_volume_facts *f)
 {
 	if (f->device.link == DRBD_STANDALONE)
 		return f->record->standby.n ? DO_CONNECT : DO_NOTHING;
-	return f->right_peer ? pace_resync(f) : DO_DISCONNECT;
+	return f->right_peer ? pace_resync(f) : part(&f->device);
 }
 
 /* A failed disk freezes nothing, and may look good when it is attached again. The link goes first:

@@ -11,6 +11,11 @@
  * DRBD_VOLUME_ALONE, which it must before it becomes primary. Until then it can give the volume
  * back.
  *
+ * A flush that is in flight when DRBD 8.4 freezes is never completed. When a peer falls silent, the
+ * writers have long been waiting for it, but not when it hangs up. So two healthy copies part by
+ * agreement: DRBD marks the secondary's disk as outdated, and the primary writes on. A node that is
+ * promoted with such a disk gives the volume back.
+ *
  * A sync need not wait for the standby's flush, so a power cut may take acknowledged writes from
  * the standby. A promoted node therefore flushes before it takes over, and gives the volume back if
  * it has restarted since it last saw the old home. */
@@ -66,6 +71,7 @@ enum drbd_volume_action {
 	DO_ATTACH,
 	DO_CONNECT,
 	DO_DISCONNECT,
+	DO_PART, /* disconnect by agreement */
 	DO_PAUSE_SYNC,
 	DO_RESUME_SYNC,
 	DO_FLUSH,

@@ -21,7 +21,7 @@ struct host {
 	struct writes durable; /* these two survive a crash */
 	bool consistent;
 	bool down, cut;
-	bool crashed; /* since its last resync */
+	bool crashed, outdated; /* since its last resync */
 	/* the kernel, and the run directory */
 	struct drbd_status device;
 	bool attached, mounted;
@@ -155,6 +155,22 @@ static void lose_link(struct host *h, enum drbd_link now)
 	trace(h, "loses its link, frozen", h->device.frozen);
 }
 
+/* A crash may come before the mark on the secondary's disk is durable. */
+static void part(struct host *h)
+{
+	struct host *p = &w.hosts[h->peer], *secondary = h->device.primary ? p : h;
+
+	if (is_linked(h) && h->device.link == DRBD_CONNECTED &&
+	    h->device.primary != p->device.primary && secondary->device.disk) {
+		secondary->device.disk = DRBD_STALE;
+		secondary->consistent &= roll(2);
+		secondary->outdated = true;
+		h->device.link = p->device.link = DRBD_CONNECTING;
+		p->device.peer_disk = DRBD_STALE;
+	}
+	lose_link(h, DRBD_STANDALONE);
+}
+
 static void handshake(struct host *h, struct host *p)
 {
 	struct writes resent = p->disk;
@@ -194,7 +210,7 @@ static void run_kernel(struct host *h)
 	           !roll(4)) {
 		p->durable = p->disk = h->disk;
 		p->consistent = true;
-		h->crashed = p->crashed = false;
+		h->crashed = p->crashed = h->outdated = p->outdated = false;
 		h->device.link = p->device.link = DRBD_CONNECTED;
 		h->device.peer_disk = p->device.disk = DRBD_UP_TO_DATE;
 	} else if (h->device.link == DRBD_CONNECTING && p->device.link == DRBD_CONNECTING &&
@@ -221,6 +237,9 @@ static void run_device_job(struct host *h)
 		break;
 	case DO_DISCONNECT:
 		lose_link(h, DRBD_STANDALONE);
+		break;
+	case DO_PART:
+		part(h);
 		break;
 	case DO_FLUSH:
 		h->durable = h->disk;
@@ -404,6 +423,13 @@ static void replace_standby(void)
 	w.record.generation++;
 }
 
+/* As when encryption is switched, or a standby shuts down: the volume may be in sync. */
+static void change_address(struct host *h)
+{
+	if (!h->device_job && h->device.link == DRBD_CONNECTED && h->device.disk)
+		h->device_job = DO_PART;
+}
+
 static void cut_power(void)
 {
 	for (int i = 0; i < HOSTS; i++)
@@ -425,7 +451,7 @@ static void fault(void)
 {
 	struct host *h = &w.hosts[roll(HOSTS)];
 	struct drbd_volume_step promote = drbd_volume_step_of(&w.record, DRBD_VOLUME_PROMOTE);
-	int what = roll(16);
+	int what = roll(17);
 
 	trace(h, "fault", what);
 	if (what < 4)
@@ -442,6 +468,8 @@ static void fault(void)
 		restart_role(h);
 	else if (what == 13)
 		replace_standby();
+	else if (what == 14)
+		change_address(h);
 	else
 		fail_disk(h);
 }
@@ -456,8 +484,8 @@ static void check(void)
 
 	require(has_all(&home->durable) || (can_give_back && has_all(&standby->durable)),
 	        "the home lacks an acknowledged write");
-	require(!w.record.in_sync || standby->crashed || disk_failed(standby) ||
-	                has_all(&standby->disk),
+	require(!w.record.in_sync || standby->crashed || standby->outdated ||
+	                disk_failed(standby) || has_all(&standby->disk),
 	        "a standby that is in sync lacks an acknowledged write");
 }
 

@@ -77,9 +77,9 @@ static int link_down(const struct drbd_volume_job *j, struct err *e)
 {
 	struct drbd_peers old;
 
-	return drbd_volume_peers_read(j->run, &old)
-	               ? drbd_disconnect(&old, e)
-	               : err_set(e, EIO, "the device's peer is not known");
+	if (!drbd_volume_peers_read(j->run, &old))
+		return err_set(e, EIO, "the device's peer is not known");
+	return j->action == DO_PART ? drbd_part(&old, e) : drbd_disconnect(&old, e);
 }
 
 /* A restore has left its files in the volume's directory; otherwise that is empty. */
@@ -120,6 +120,7 @@ int drbd_volume_job_run(struct runtime *rt, const struct drbd_volume_job *j, str
 	case DO_CONNECT:
 		return link_up(j, e);
 	case DO_DISCONNECT:
+	case DO_PART:
 		return link_down(j, e);
 	case DO_PAUSE_SYNC:
 		return drbd_pause_sync(j->minor, e);
