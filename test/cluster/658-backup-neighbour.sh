@@ -83,7 +83,7 @@ test_a_volume_that_cannot_be_read_ages_no_other() {
 	t system add backup.tar
 	for volume in blog_db shop_db shop_files; do write $volume 'echo 1 >file'; done
 	t backup schedule "$PWD/scheduled" --key key --keep 1
-	until_ok 120 eval '[ "$(field last_good)" != null ]'
+	until_ok 120 eval '[ "$(field scheduled.name)" != null ]'
 	first=$(stored .name)
 
 	write shop_files 'mkdir d; for i in $(seq 20); do mkdir e; mv d "e/$(printf %0250d 0)"; mv e d; done'
@@ -92,6 +92,7 @@ test_a_volume_that_cannot_be_read_ages_no_other() {
 		backup_again
 	done
 	has "$(t status)" "shop_files is not in the backup"
+	is "$(t volume list --json | jq -r '.[] | select(.name == "blog_db").newest_copy_time')" "$(field scheduled.partial_started)"
 	for volume in blog_db shop_db; do write $volume 'echo 5 >file'; done
 	t volume restore blog_db
 	is "$(write blog_db 'cat file')" 4

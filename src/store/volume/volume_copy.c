@@ -396,6 +396,7 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 {
 	struct backup_status status = { 0 };
 	struct backup_run own;
+	int64_t last_ns;
 	int in_reach = 0;
 
 	*out = (struct volume_copy){ 0 };
@@ -407,11 +408,11 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 		return 0;
 	if (own.started.ns && existed_at(v, own.started.ns) && !status.restoring.n)
 		in_reach = backup_is_in_reach(state, q, e);
+	last_ns = MAX(status.last_good.ns, own.started.ns); /* that may be a partial one */
 	if (in_reach > 0)
 		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, own.started.ns, .ref = own.name };
-	else if (status.last_good.ns && existed_at(v, status.last_good.ns))
-		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, status.last_good.ns,
-			                     .manual = true };
+	else if (last_ns && existed_at(v, last_ns))
+		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, last_ns, .manual = true };
 	if (out->manual && out->time_ns == status.scheduled.former.good.started.ns)
 		out->place = backup_former_place(state.a, &status);
 	return in_reach < 0 ? -1 : 0;
