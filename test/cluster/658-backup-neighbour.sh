@@ -11,6 +11,18 @@ begin() {
 	echo secret >key
 }
 
+state_restore() { # DEST NAME: onto an empty node of that name, in place of the old one
+	local pid
+	pid=$(serve_pid 1)
+	kill -USR1 "$pid"
+	until_ok 60 test ! -e "/proc/$pid"
+	node_forget 1
+	mkdir "$C/1"
+	"$TRITON" restore "$1" --key key --data-dir "$C/1/data"
+	NAME=$2 serve_start 1
+	until_ok 30 docker_at 1 ps
+}
+
 test_a_project_with_more_volumes_than_one_request_reads() {
 	local i mounts=()
 	begin
@@ -23,7 +35,6 @@ test_a_project_with_more_volumes_than_one_request_reads() {
 
 # A proxy has a new volume written whenever the backup asks for a volume.
 test_volumes_that_are_created_all_the_time() {
-	local pid
 	begin
 	docker_at 1 run --rm -v kept:/v bb:1 sh -c 'echo row >/v/file'
 	mkdir proxy
@@ -49,14 +60,7 @@ test_volumes_that_are_created_all_the_time() {
 	"$TRITON" backup --run-dir proxy --data dest --key key
 	t backup verify dest --key key
 
-	pid=$(serve_pid 1)
-	kill -USR1 "$pid"
-	until_ok 60 test ! -e "/proc/$pid"
-	node_forget 1
-	mkdir "$C/1"
-	"$TRITON" restore dest --key key --data-dir "$C/1/data"
-	NAME=restored serve_start 1
-	until_ok 30 docker_at 1 ps
+	state_restore dest restored
 	has "$(t restore --data dest --key key 2>&1)" "job3 was new when the backup ended"
 	t node remove n1
 	is "$(docker_at 1 volume ls -q | xargs)" "job1 job2 kept"
@@ -66,7 +70,7 @@ test_volumes_that_are_created_all_the_time() {
 
 # limit test_a_volume_that_cannot_be_read_ages_no_other 400
 test_a_volume_that_cannot_be_read_ages_no_other() {
-	local first pid
+	local first
 	write() { docker_at 1 run --rm --mount "src=$1,dst=/v,volume-label=com.docker.compose.project=${1%_*}" -w /v bb:1 sh -c "$2"; }
 	field() { t status --json | jq -r ".backup.$1"; }
 	idle() { [ "$(t status --json | jq '.backup | .runs + [.scheduled.pending // empty] | length')" = 0 ]; }
@@ -104,14 +108,7 @@ test_a_volume_that_cannot_be_read_ages_no_other() {
 	t restore --data scheduled --key key --volume operator/shop_files --to picked
 	is "$(docker_at 1 run --rm -v picked:/v bb:1 sh -c 'echo /v/*')" /v/file
 
-	pid=$(serve_pid 1)
-	kill -USR1 "$pid"
-	until_ok 60 test ! -e "/proc/$pid"
-	node_forget 1
-	mkdir "$C/1"
-	"$TRITON" restore scheduled --key key --data-dir "$C/1/data"
-	NAME=again serve_start 1
-	until_ok 30 docker_at 1 ps
+	state_restore scheduled again
 	has "$(t restore --data scheduled --key key 2>&1)" "volume operator/shop_db comes from the older backup $first"
 	is "$(for volume in blog_db shop_db shop_files; do write $volume 'cat file'; done | xargs)" "4 1 1"
 }

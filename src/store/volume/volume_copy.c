@@ -408,7 +408,7 @@ int volume_backup_copy(struct object_tree state, const struct volume *v, struct 
 		return 0;
 	if (own.started.ns && existed_at(v, own.started.ns) && !status.restoring.n)
 		in_reach = backup_is_in_reach(state, q, e);
-	last_ns = MAX(status.last_good.ns, own.started.ns); /* that may be a partial one */
+	last_ns = MAX(status.last_good.ns, own.started.ns); /* `own` may be a partial backup */
 	if (in_reach > 0)
 		*out = (struct volume_copy){ VOLUME_COPY_BACKUP, own.started.ns, .ref = own.name };
 	else if (last_ns && existed_at(v, last_ns))

@@ -80,8 +80,7 @@ void load_warn_of_older(const char *kind, struct str name, struct str backup)
 	backup_progress_end();
 	fprintf(stderr,
 	        "triton: warning: %s %.*s comes from the older backup %.*s, since it or its "
-	        "project "
-	        "could not be read later\n",
+	        "project could not be read later\n",
 	        kind, STR_ARG(name), STR_ARG(backup));
 }
 

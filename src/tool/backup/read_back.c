@@ -53,7 +53,7 @@ int backup_read_back(struct admin *c, struct restic *repo, struct str name, stru
 	done.parts =
 		backup_parts_due(&status.scheduled, status.scheduled.pending.started.ns, every_ns);
 	if (backup_verify(repo, name, done.parts, &(struct backup_totals){ 0 }, e) == 0 ||
-	    e->code == ENODATA) /* it is partial */
+	    e->code == ENODATA) /* a partial backup is intact too */
 		return backup_step(c, &done, NULL, e);
 	if (is_damage(repo, e))
 		return backup_report_damage(c, repo->id, e);
