@@ -174,7 +174,8 @@ static int forwarding(struct overlay *o, struct err *e)
 int node_table(struct overlay *o, enum nft_family f, struct err *e)
 {
 	struct kept k[] = { { .set = RULES_PORTS_ANY }, { .set = RULES_PORTS_IP }, { .set = RULES_NODES }, { .set = RULES_PEERS },
-		{ .set = RULES_STORES }, { .set = DOOR_SOURCE_SET } };
+		{ .set = RULES_STORES }, { .set = RULES_GROUPED }, { .set = RULES_GROUP_VNIS }, { .set = DOOR_SOURCE_SET },
+		{ .set = DOOR_SOURCE_OWNERS }, { .set = DOOR_SOURCE_OWNED } };
 	struct rules_node r = { .table = o->table, .uplinks = o->uplinks, .family = f, .deny = o->deny, .ndeny = o->ndeny, .store = o->store,
 		.pool = f == NFT_IPV6 ? plan_uplinks6(o->pool) : o->pool,
 		.vxlan_port = o->vtep.family == (f == NFT_IPV6 ? 6 : 4) ? o->vxlan_port : 0 };

@@ -7,8 +7,6 @@
 
 #include <netinet/in.h>
 
-#define OWNERS      "owners" /* an uplink -> the slot of its owner's first */
-#define OWNED       "owned"  /* that number and an uplink */
 #define OWNER_CHAIN "private"
 #define PRIORITY    98 /* before the blocks of source ports */
 
@@ -17,15 +15,16 @@ static const struct ip on_uplinks = { 4, { 198, 19, 255, 250 } };
 /* The low source ports keep a connection from the stateless path, which would not translate it. */
 static void owner_rules(struct nft *n, const char *uplinks)
 {
-	nft_set(n, OWNERS, (enum nft_key[]){ NFT_KEY_IFNAME, NFT_KEY_END },
+	nft_set(n, DOOR_SOURCE_OWNERS, (enum nft_key[]){ NFT_KEY_IFNAME, NFT_KEY_END },
 	        (enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_END });
-	nft_set(n, OWNED, (enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_IFNAME, NFT_KEY_END }, NULL);
+	nft_set(n, DOOR_SOURCE_OWNED,
+	        (enum nft_key[]){ NFT_KEY_NUMBER, NFT_KEY_IFNAME, NFT_KEY_END }, NULL);
 	nft_chain(n, OWNER_CHAIN, NFT_NAT, NFT_POSTROUTING, PRIORITY, NFT_ACCEPT);
 	for (int tcp = 0; tcp < 2; tcp++) {
 		nft_rule(n, OWNER_CHAIN);
 		nft_oif(n, NFT_IS, uplinks); /* which clears the mark again */
 		nft_ct_dnat(n);
-		nft_links_alike(n, OWNERS, OWNED);
+		nft_links_alike(n, DOOR_SOURCE_OWNERS, DOOR_SOURCE_OWNED);
 		nft_l4proto(n, tcp ? IPPROTO_TCP : IPPROTO_UDP);
 		nft_snat_to_ports(n, on_uplinks, 1024, TRANSIT_FIRST_PORT - 1);
 	}
@@ -51,8 +50,8 @@ void door_source_owners_put(struct overlay *o, bool known)
 		nft_add_ifname(&owner, name);
 		nft_elems_add(&owned, &owner, NULL);
 	}
-	nft_set_become(&o->nft, OWNERS, &o->door_source.owners, known, &owners);
-	nft_set_become(&o->nft, OWNED, &o->door_source.owned, known, &owned);
+	nft_set_become(&o->nft, DOOR_SOURCE_OWNERS, &o->door_source.owners, known, &owners);
+	nft_set_become(&o->nft, DOOR_SOURCE_OWNED, &o->door_source.owned, known, &owned);
 }
 
 void door_source_node_rules(struct nft *n, const char *uplinks)

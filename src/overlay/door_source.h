@@ -12,7 +12,10 @@
 
 struct nft;
 
-#define DOOR_SOURCE_SET "door" /* in the node's table: DOOR_BACKENDS_IP, while this is on */
+/* In the node's table. */
+#define DOOR_SOURCE_SET    "door"   /* DOOR_BACKENDS_IP, while this is on */
+#define DOOR_SOURCE_OWNERS "owners" /* an uplink -> the slot of its owner's first */
+#define DOOR_SOURCE_OWNED  "owned"  /* that number and an uplink */
 
 /* These queue into the IPv4 table in use, ahead of the other rules of its chain "postrouting". */
 void door_source_node_rules(struct nft *n, const char *uplinks);

@@ -196,7 +196,7 @@ void kept_put(struct nft *n, const struct kept *k, size_t count)
 static int replace_tables(struct net *n, struct err *e)
 {
 	static const struct kept sets[] = { { .set = RULES_NET_PORTS }, { .set = RULES_REMOTE }, { .set = RULES_OWN },
-		{ .set = RULES_OWN_OPEN }, { .set = RULES_OWN_REMAP } };
+		{ .set = RULES_OWN_OPEN }, { .set = RULES_OWN_REMAP }, { .set = RULES_OWN_ALL } };
 	enum { SETS = sizeof sets / sizeof *sets };
 	struct kept ip[2][SETS];
 	struct kept bridge[] = { { .set = RELAY_NODES }, { .set = RULES_SENDERS }, { .set = RULES_SENDERS6 } };

@@ -171,10 +171,16 @@ steps() { # OPERATION
 	esac | tr ';' '\n' | awk 'NF == 3'
 }
 
+# A new node role, as an earlier test may have left, takes up an idle network only at its next use.
+counts_begin() {
+	docker run --rm busybox true
+	counts_take >"$TMP/counts"
+}
+
 walk() { # OPERATION
 	local role call most n left row=0
 	need_strace
-	counts_take >"$TMP/counts"
+	counts_begin
 	RANDOM=${SURVIVE_SEED:-1}
 	while read -r role call most <&3; do
 		[[ "$1 $role $call" =~ ${SURVIVE_ROWS:-.} ]] || continue
@@ -238,7 +244,7 @@ test_d04_a_disk_that_fails() {
 	local harm operation call most left came=0
 	need_strace
 	export TMP
-	counts_take >"$TMP/counts"
+	counts_begin
 	RANDOM=${SURVIVE_SEED:-1}
 	for harm in error=EIO error=ENOSPC; do
 		while read -r operation call most <&3; do

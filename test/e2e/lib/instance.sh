@@ -294,7 +294,10 @@ counts_take() {
 	echo "links $(inside grep -c : /proc/net/dev)"    # ip complains of namespaces that other instances are just making
 	# The node's IPv6 table stays from its first network with IPv6 on, as the IPv4 one does from the start: only what is in its maps counts.
 	# The set `door` holds the setting door-source from the first route on.
-	echo "rules $(inside nft list ruleset 2>/dev/null | sed '/^\tset door {/,/^\t}/d' | awk '/^table/ { six = $2 == "ip6" } /^\t[a-z]/ { map = $1 == "map" } !six || (map && /elements/)' | wc -l)"
+	inside nft list ruleset 2>/dev/null | sed '/^\tset door {/,/^\t}/d' | awk '/^table/ { six = $2 == "ip6" } /^\t[a-z]/ { map = $1 == "map" } !six || (map && /elements/)' >"$E2E/rules"
+	i=$(wc -l <"$E2E/rules")
+	mv "$E2E/rules" "$E2E/rules.$i"                   # for counts_compare, which shows the difference
+	echo "rules $i"
 	echo "processes $(instance_processes | wc -l)"
 	echo "workloads $(namespace_processes | wc -l)"
 	echo "root-file-systems $(ls "$DATA/fs/containers" 2>/dev/null | wc -l)"
@@ -331,6 +334,7 @@ counts_compare() { # FILE [TAKER]: what there is more of than then
 		if [ $i -lt 4 ]; then sleep 0.3; else sleep 1; fi
 	done
 	cat "$E2E/counts.diff"
+	awk -v dir="$E2E" '$1 == "rules:" { print dir "/rules." $2, dir "/rules." $4 }' "$E2E/counts.diff" | xargs -r diff -U3 || true
 	for i in $(ls "$DATA/containers"); do             # whether the state knows it
 		echo "container $i: $("$TRITON" state dump c/ --run-dir "$RUN" | grep "$i" | cut -c1-1500)"
 	done
