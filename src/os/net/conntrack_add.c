@@ -11,6 +11,8 @@
 /* Each connection gets up to three answers, and a socket's default buffer holds about 200. */
 #define BATCH_MAX 32
 
+#define WINDOW_SCALE_MAX 14 /* RFC 7323 */
+
 bool conntrack_is_closing(uint8_t state)
 {
 	return state >= TCP_CONNTRACK_FIN_WAIT && state <= TCP_CONNTRACK_CLOSE;
@@ -56,12 +58,18 @@ static void put_state(struct nl_msg *m, uint8_t state)
 	struct nlattr *info = nla_nest_start(m, CTA_PROTOINFO);
 	struct nlattr *tcp = nla_nest_start(m, CTA_PROTOINFO_TCP);
 	uint32_t answered = state == TCP_CONNTRACK_SYN_SENT ? 0 : IPS_SEEN_REPLY | IPS_ASSURED;
-	struct nf_ct_tcp_flags closing = { IP_CT_TCP_FLAG_CLOSE_INIT, IP_CT_TCP_FLAG_CLOSE_INIT };
+	/* Without CLOSE_INIT, a later SYN would pass the firewall as a part of the old connection.
+	 */
+	uint8_t set = IP_CT_TCP_FLAG_WINDOW_SCALE |
+	              (conntrack_is_closing(state) ? IP_CT_TCP_FLAG_CLOSE_INIT : 0);
+	struct nf_ct_tcp_flags flags = { set, set };
 
 	nla_put_u8(m, CTA_PROTOINFO_TCP_STATE, state);
-	/* Without this, a later SYN would pass the firewall as a part of the old connection. */
-	if (conntrack_is_closing(state))
-		nla_put(m, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, sizeof closing, &closing);
+	nla_put(m, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, sizeof flags, &flags);
+	nla_put(m, CTA_PROTOINFO_TCP_FLAGS_REPLY, sizeof flags, &flags);
+	/* Conntrack does not follow what exceeds a window, and would then not believe an RST. */
+	nla_put_u8(m, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL, WINDOW_SCALE_MAX);
+	nla_put_u8(m, CTA_PROTOINFO_TCP_WSCALE_REPLY, WINDOW_SCALE_MAX);
 	nla_nest_end(m, tcp);
 	nla_nest_end(m, info);
 	nla_put_u32(m, CTA_STATUS, htonl(IPS_CONFIRMED | answered));

@@ -2,6 +2,7 @@
 #include "os/net/nft_encode.h"
 
 #include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_nat.h>
 
 void nft_ct_not_dnat(struct nft *n)
 {
@@ -47,6 +48,8 @@ void nft_snat_ports(struct nft *n, uint16_t first, uint16_t last)
 	nft_snat_to_ports(n, (struct ip){ 0 }, first, last);
 }
 
+/* Without PROTO_OFFSET the kernel draws a port at random. A connection would then get another one
+ * whenever conntrack forgets it, as it does after a late RST of the port's previous connection. */
 void nft_snat_to_ports(struct nft *n, struct ip to, uint16_t first, uint16_t last)
 {
 	immediate(n, SLOT(0), &(uint16_t){ htons(first) }, sizeof first);
@@ -58,5 +61,6 @@ void nft_snat_to_ports(struct nft *n, struct ip to, uint16_t first, uint16_t las
 		be32(n, NFTA_NAT_REG_ADDR_MIN, SLOT(2));
 	be32(n, NFTA_NAT_REG_PROTO_MIN, SLOT(0));
 	be32(n, NFTA_NAT_REG_PROTO_MAX, SLOT(1));
+	be32(n, NFTA_NAT_FLAGS, NF_NAT_RANGE_PROTO_OFFSET);
 	expr_end(n);
 }

@@ -35,6 +35,7 @@ BULK = 160_000  # bytes; enough packets each way to be cached
 CACHE_S = 1.1  # after which a cache has asked the kernel again
 TIME_WAIT_S = 120  # conntrack keeps no closed connection longer
 CHANCE_ERRORS = 4  # by which the sides may differ in a whole run
+CLOSING_S = 30  # of a server that has missed a reset; after a minute the door would end idle connections
 DOOR_CONNECT_S = 4  # for which the door tries to connect
 
 
@@ -132,8 +133,8 @@ def routed(namespaces):
     return sum(int(dict(zip(*table))["ForwDatagrams"]) for table in tables)
 
 
-async def until(what, condition):
-    deadline = time.monotonic() + PATIENCE_S
+async def until(what, condition, limit_s=PATIENCE_S):
+    deadline = time.monotonic() + limit_s
     while not (result := await condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(what)
@@ -250,7 +251,7 @@ class Target:
             return not any(line.split()[3] in unfinished for line in proc_net(self.server.netns, "tcp"))
         await self.server.close()
         try:
-            await until(f"{self.name} has closed its connections", all_delivered)
+            await until(f"{self.name} has closed its connections", all_delivered, CLOSING_S)
         except TimeoutError:
             self.note("the server could not close a connection")
         await self.start()
@@ -268,7 +269,7 @@ class Target:
             await conversation(client, visit)
         except ERRORS as error:
             self.note(f"a client saw {name_of(error)} in {kind}")
-            print(f"{self.name}: {name_of(error)} in {kind}: {visit}")
+            print(f"{self.name} from {r.address}: {name_of(error)} in {kind}: {visit}")
         finally:
             client.sock.close()
 

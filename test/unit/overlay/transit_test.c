@@ -2,6 +2,7 @@
 #include "unit/overlay/ways.h"
 
 #include "base/fd.h"
+#include "os/net/conntrack.h"
 #include "os/net/conntrack_add.h"
 #include "os/net/netns.h"
 #include "os/net/nft.h"
@@ -11,6 +12,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -350,6 +352,34 @@ ON_EACH_WAY(guarding_keeps_open_connections_and_admits_nothing_else)
 	check_guarded(w);
 }
 
+static bool count_open(void *count, const struct conntrack_flow *f)
+{
+	*(long *)count += f->tcp_state == TCP_CONNTRACK_ESTABLISHED;
+	return false;
+}
+
+/* More is in flight than the server's window would allow without its scale. */
+ON_EACH_WAY(a_reset_after_guarding_leaves_no_open_entry)
+{
+	static const char segment[300];
+	struct connection c = visit(w, HIGH);
+	long open = 0;
+
+	guard();
+	greet(c);
+	setsockopt(c.client, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
+	setsockopt(c.server, IPPROTO_TCP, TCP_QUICKACK, &(int){ 0 }, sizeof(int));
+	for (int i = 0; i < 3; i++)
+		REQUIRE(write(c.client, segment, sizeof segment) == sizeof segment);
+	REQUIRE(arrives(c.server, c.client, 5000));
+	setsockopt(c.client, SOL_SOCKET, SO_LINGER, &(struct linger){ 1, 0 },
+	           sizeof(struct linger));
+	close(c.client);
+	REQUIRE(poll(&(struct pollfd){ c.server, POLLRDHUP, 0 }, 1, 5000) == 1);
+	REQUIRE_OK(conntrack_forget(w.network, count_open, &open, &e), e);
+	CHECK_INT(open, 0);
+}
+
 ON_EACH_WAY(guarding_lets_a_connection_end_whose_last_ack_was_lost)
 {
 	struct wide_range guarded[] = { range_of_ip(ip(INNER)), range_of_ip(ip(OWN)) };
@@ -583,6 +613,29 @@ TEST_LIMIT(one_client_port_goes_through_two_nodes, 60)
 		}
 	}
 	CHECK_INT(tracked(t.first.network), 2);
+}
+
+static bool is_any(void *ctx, const struct conntrack_flow *f)
+{
+	(void)ctx;
+	return f->tcp;
+}
+
+/* A late reset of the port's previous connection has that effect, also amid a handshake. */
+TEST_LIMIT(a_relayed_connection_keeps_its_port_if_conntrack_forgets_it, 60)
+{
+	struct two_nodes t;
+	struct connection c;
+	int listener;
+
+	setup();
+	t = two_nodes_make();
+	listener = serve(way_start("172.17.0.4", NULL, 8080, 80, ""), "0.0.0.0", 80);
+	c = connect_from(t.client, HIGH, OUTSIDE, 8080, listener);
+	CHECK(ntohs(peer_of(c.server).sin_port) < TRANSIT_FIRST_PORT);
+	CHECK_INT(conntrack_forget(t.first.network, is_any, NULL, &e), 1);
+	CHECK(arrives(c.client, c.server, 5000));
+	greet(c);
 }
 
 TEST_LIMIT(a_syn_that_was_relayed_before_the_start_is_not_stranded, 60)
