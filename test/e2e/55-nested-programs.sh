@@ -95,7 +95,7 @@ with_libraries() { { printf '%s\n' "$@" && "$ROOT/packaging/libraries" "$@"; } |
 
 # The runner's Docker host gets the images `redis` and `tools`, since no registry has them here.
 act_runs_the_job() { # OPTION OF run...
-	local files
+	local files client=(/usr/bin/docker /usr/libexec/docker/cli-plugins/docker-buildx)
 	docker run -d --name runner "$@" -w /job ci sleep 600
 	docker cp $ACT runner:/usr/local/bin/act
 	docker cp test/e2e/sdk/job/. runner:/job
@@ -106,8 +106,7 @@ act_runs_the_job() { # OPTION OF run...
 	docker exec -i runner docker import -c 'CMD ["redis-server", "--protected-mode", "no"]' - redis \
 		<"$TMP/redis.tar"
 	docker exec -i runner sh -c 'cat >/tools.tar' <"$E2E/busybox.tar"
-	files=$(docker exec runner bash -c "$(declare -f with_libraries)"'
-		with_libraries /usr/bin/docker /usr/libexec/docker/cli-plugins/docker-buildx')
+	files=$(printf '%s\n' "${client[@]}" && docker exec -i runner sh -s "${client[@]}" <packaging/libraries)
 	docker exec -i runner sh -c 'tar -C / -rhf /tools.tar -T - && docker import /tools.tar tools' <<<"$files"
 
 	exits 0 docker exec runner act -P linux=tools --network bridge --pull=false
