@@ -359,9 +359,13 @@ int transit_follow_own(struct overlay *o, struct net *n, struct err *e)
 
 /* --- guarding --- */
 
+enum phase { UNTOLD, OPEN, CLOSING };
+
 struct hand_over {
 	struct conntrack_batch batch;
 	struct map by_outer; /* struct static_nat */
+	struct map told;     /* enum phase, by the peer and the outer end */
+	bool corrects;       /* in the second pass */
 	size_t closed;
 	struct err failed;
 };
@@ -371,6 +375,23 @@ static const struct static_nat *mapping_at(const struct hand_over *h, struct ip 
 	struct nft_tuple key = rules_target(ip, port);
 
 	return map_get(&h->by_outer, str_make(key.b, key.n));
+}
+
+static bool is_news(struct hand_over *h, const struct conntrack_flow *f, struct conntrack_end peer,
+                    const struct static_nat *m)
+{
+	enum phase now = conntrack_is_closing(f->tcp_state) ? CLOSING : OPEN, told;
+	struct nft_tuple key = rules_target(peer.ip, peer.port);
+
+	nft_add_ip(&key, m->outer);
+	nft_add_port(&key, m->outer_port);
+	told = (enum phase)map_count(&h->told, str_make(key.b, key.n));
+	if (h->corrects)
+		return told != UNTOLD && told != now;
+	if (f->closed && ++h->closed > CLOSED_MAX)
+		return false;
+	map_count_set(&h->told, str_make(key.b, key.n), now);
+	return true;
 }
 
 /* Conntrack need not know which end has opened an established connection. It must know of closed
@@ -389,7 +410,7 @@ static bool track_in_network(void *hand_over, const struct conntrack_flow *f)
 	}
 	if (!m || !f->tcp || !f->assured || (is_published(m) && peer.port < TRANSIT_FIRST_PORT))
 		return false;
-	if (f->closed && ++h->closed > CLOSED_MAX)
+	if (!is_news(h, f, peer, m))
 		return false;
 	conntrack_batch_add(&h->batch,
 	                    &(struct conntrack_tcp){
@@ -413,7 +434,16 @@ static bool is_among(struct range_set set, struct ip ip)
 	return false;
 }
 
-/* The mappings end first, so that no connection begins unseen while the table is read. */
+static void hand_over_pass(struct overlay *o, struct net *n, struct hand_over *h)
+{
+	if (conntrack_batch_begin(&h->batch, n->netns, &h->failed))
+		return;
+	conntrack_forget(o->netns, track_in_network, h, &h->failed);
+	conntrack_batch_end(&h->batch, &h->failed);
+}
+
+/* The mappings end first, so that no connection begins unseen while the table is read. One may end
+ * between its reading and its writing, and a second pass corrects that. */
 void transit_guard(struct overlay *o, struct net *n, struct range_set guarded)
 {
 	struct hand_over h = { 0 };
@@ -427,13 +457,15 @@ void transit_guard(struct overlay *o, struct net *n, struct range_set guarded)
 		unmap(o, n, m);
 		map_put(&h.by_outer, str_make(key.b, key.n), m);
 	}
-	if (h.by_outer.n && conntrack_batch_begin(&h.batch, n->netns, &h.failed) == 0) {
-		conntrack_forget(o->netns, track_in_network, &h, &h.failed);
-		conntrack_batch_end(&h.batch, &h.failed);
-	}
+	if (h.by_outer.n)
+		hand_over_pass(o, n, &h);
+	h.corrects = true;
+	if (h.told.n)
+		hand_over_pass(o, n, &h);
 	if (h.failed.code)
 		log_failed("open connections of a guarded container may be cut", &h.failed);
 	map_release(&h.by_outer);
+	map_release(&h.told);
 }
 
 /* --- repairs, and the end --- */

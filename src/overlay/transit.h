@@ -66,7 +66,8 @@ bool transit_serves(const struct net *n, const struct overlay_port *p);
 bool transit_strands(const struct net *n, const struct conntrack_flow *f);
 
 /* Before the firewall is loaded: ends the mappings of these addresses, and tells the network's
- * conntrack of their connections. It reads the node's whole conntrack table if there are any. */
+ * conntrack of their connections. It reads the node's whole conntrack table twice if there are
+ * any. */
 void transit_guard(struct overlay *o, struct net *n, struct range_set guarded);
 
 int transit_follow_own(struct overlay *o, struct net *n, struct err *e); /* after its routes */

@@ -16,6 +16,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define FAR  "203.0.113.2"
@@ -432,6 +433,33 @@ TEST_LIMIT(guarding_hands_over_more_connections_than_one_batch_has, 60)
 	guard();
 	CHECK_INT(tracked(w.network), CLOSED + 1);
 	greet(talking);
+}
+
+/* Their FINs pass between the reading of the node's table and the writing of the network's. */
+TEST_LIMIT(connections_that_end_during_guarding_leave_no_open_entry, 60)
+{
+	enum { CONNECTIONS = 400 };
+	static struct connection all[CONNECTIONS];
+	long open = 0;
+	struct way w;
+	pid_t closer;
+
+	setup();
+	w = way_make(POOL);
+	for (int i = 0; i < CONNECTIONS; i++)
+		all[i] = visit(w, (uint16_t)(HIGH + i));
+	REQUIRE((closer = fork()) >= 0);
+	for (int i = 0; !closer && i < CONNECTIONS; i++) {
+		shutdown(all[i].server, SHUT_WR);
+		shutdown(all[i].client, SHUT_WR);
+		usleep(10);
+	}
+	if (!closer)
+		_exit(0);
+	guard();
+	REQUIRE(waitpid(closer, NULL, 0) == closer);
+	REQUIRE_OK(conntrack_forget(w.network, count_open, &open, &e), e);
+	CHECK_INT(open, 0);
 }
 
 TEST(the_answers_to_a_batch_fit_its_socket)
