@@ -136,7 +136,7 @@ static void tunnel_join(int ns, struct wireguard_peer *self, struct wireguard_pe
 TEST(a_flood_through_the_tunnel_keeps_nobody_waiting)
 {
 	struct wireguard_peer near = { .ip = ip(NODE), .port = 2378 };
-	struct wireguard_peer far = { .ip = ip(OUTSIDE), .port = 2378 };
+	struct wireguard_peer far = { .ip = ip(OUTSIDE), .port = 2378 }, astray;
 	struct route way = { .to = host_prefix(far.ip), .table = 7 };
 	auto_netlink nl = NETLINK_INIT;
 	auto_arena a = ARENA_INIT;
@@ -147,7 +147,9 @@ TEST(a_flood_through_the_tunnel_keeps_nobody_waiting)
 	if (tunnel_probe(STR_NONE, &e))
 		SKIP("this kernel has no WireGuard");
 	tunnel_join(node, &near, far);
-	tunnel_join(outside, &far, near);
+	astray = near; /* or the two first handshakes could cross, and both would wait 5 s */
+	astray.port++;
+	tunnel_join(outside, &far, astray);
 	tunnel_join(node, &near, far);
 	REQUIRE_OK(netlink_open(&nl, node, &e), e);
 	REQUIRE_OK(link_list(&nl, &a, &links, &e), e);
