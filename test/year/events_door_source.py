@@ -5,4 +5,4 @@ from shell import run
 
 @event
 def door_source(_world, rng):
-    run(f"triton datacenter set door-source {rng.choice(['private', 'uplink'])}")
+    run(f"operator datacenter set door-source {rng.choice(['private', 'uplink'])}")
