@@ -209,11 +209,16 @@ def start_download(world, rng, node):
     return downloads
 
 
-def drain_node(world, rng, node, move_data):
+def end_drains(world, rng, but=None):
+    """Its checks know only the world's services, so an event that adds one calls this first."""
     for other in world.nodes:
-        if other.drained and other is not node:
+        if other.drained and other is not but:
             activate(world, rng)
             checks.settle(world)
+
+
+def drain_node(world, rng, node, move_data):
+    end_drains(world, rng, but=node)
     allow_gaps(world, [s for s in world.services if not s.pinned and node in world.hosts(s)])
     residents = world.with_data_on(node)
     if move_data:

@@ -1,5 +1,5 @@
 """A CI runner with the grant nesting lives through a fault."""
-from events import NotNow, drain, event, partition, pick, power_cut, reboot
+from events import NotNow, drain, end_drains, event, partition, pick, power_cut, reboot
 from services import serial
 from shell import TASKS, ask_triton, attempt, eventually, require, run
 
@@ -16,6 +16,7 @@ def nested_runner(world, rng):
     if ask_triton("operator status")["records"] < 11:
         raise NotNow
     name, service = f"runner{next(serial)}", pick(rng, world.services)
+    end_drains(world, rng)
     run("operator account allow ann nesting")
     run(f"docker service create --quiet --no-resolve-image --name {name} --init --cap-add ALL "
         f"--network {service.kind}_default {service.image} "

@@ -1,6 +1,6 @@
 """A service that sleeps beside another, under a path of its name."""
 import checks
-from events import drain, event, pick, power_cut, reboot, wrong_clock
+from events import drain, end_drains, event, pick, power_cut, reboot, wrong_clock
 from services import serial
 from shell import ask, ask_docker, eventually, run
 
@@ -15,6 +15,7 @@ def sleep_and_wake(world, rng):
     """It sleeps through a fault without an alert, and then a request wakes it at any door."""
     name = f"lazy{next(serial)}"
     service = pick(rng, [s for s in world.services if s.door])
+    end_drains(world, rng)
     labels = {"http.host": service.host, "http.path": "/lazy", "http.strip": "true",
               "http.port": 8080, "http.allow": "10.77.0.0/24", "scale.min": 0, "scale.idle": "1s"}
     run(f"docker service create --detach --no-resolve-image --init --name {name} "
