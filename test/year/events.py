@@ -210,7 +210,7 @@ def start_download(world, rng, node):
 
 
 def end_drains(world, rng, but=None):
-    """Its checks know only the world's services, so an event that adds one calls this first."""
+    """checks.settle() knows only the world's services, so an event calls this before it adds one."""
     for other in world.nodes:
         if other.drained and other is not but:
             activate(world, rng)

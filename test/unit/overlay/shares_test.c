@@ -147,7 +147,8 @@ TEST(a_flood_through_the_tunnel_keeps_nobody_waiting)
 	if (tunnel_probe(STR_NONE, &e))
 		SKIP("this kernel has no WireGuard");
 	tunnel_join(node, &near, far);
-	astray = near; /* or the two first handshakes could cross, and both would wait 5 s */
+	/* Only the node knows the right port, for handshakes that cross both wait 5 s. */
+	astray = near;
 	astray.port++;
 	tunnel_join(outside, &far, astray);
 	tunnel_join(node, &near, far);
