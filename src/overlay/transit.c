@@ -257,7 +257,8 @@ int overlay_transit_enable(struct overlay *o, const struct overlay_transit *t, s
 	struct net *n = net_get(o, t->network);
 	auto_netlink nl = NETLINK_INIT;
 	struct static_nat_zone zone;
-	int link;
+	struct link_info uplink;
+	int link, found;
 
 	if (!n || !t->nports || !may_cross(o, n))
 		return 0;
@@ -266,6 +267,9 @@ int overlay_transit_enable(struct overlay *o, const struct overlay_transit *t, s
 		return -1;
 	if (link < OVERLAY_PORT_INDEX) /* it is on a leaf */
 		return 0;
+	found = link_find(&nl, OVERLAY_UPLINK, &uplink, e);
+	if (found <= 0)
+		return found ? -1 : err_set(e, ENODEV, "the uplink of network %s is gone", n->id);
 	zone = zone_of(o, n);
 	for (const struct transit_port *p = t->ports; p < t->ports + t->nports; p++) {
 		const struct static_nat *known = port_get(n, t->ip, p->inside);
@@ -285,6 +289,7 @@ int overlay_transit_enable(struct overlay *o, const struct overlay_transit *t, s
 		m.link = link;
 		m.mac = t->mac;
 		m.gateway = mac_of_ip(n->want.self.family ? n->want.self : n->want.gateway);
+		m.uplink = uplink.mac;
 		m.router = mac_of_ip(n->uplink_node);
 		if (static_nat_add(&zone, &m, e))
 			return -1;

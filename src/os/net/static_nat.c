@@ -247,7 +247,7 @@ static int entry_set(const struct static_nat_zone *z, const struct static_nat *m
 	const struct nat_entry entry = {
 		.link = to.link,
 		.destination = inbound ? m->mac : m->router,
-		.source = m->gateway,
+		.source = inbound ? m->gateway : m->uplink,
 		.address = to.address,
 		.port = to.port,
 		.first_peer_port = m->first_peer_port,

@@ -6,7 +6,8 @@
  * so it cannot disagree with either end about one.
  *
  * All other packets take the ordinary way, also fragments, IP options, a TTL of 1 and what exceeds
- * an MTU. Those can belong to a mapping, so the ordinary way must translate them alike. */
+ * an MTU. Those can belong to a mapping, so the ordinary way must translate them alike, down to
+ * the MACs: a flow cache beyond the uplink knows a connection by all its headers. */
 #ifndef OS_NET_STATIC_NAT_H
 #define OS_NET_STATIC_NAT_H
 
@@ -27,9 +28,9 @@ struct static_nat {
 	uint16_t outer_port, inner_port;
 	uint16_t first_peer_port; /* peers with a lower one take the ordinary way */
 	uint16_t outer_mtu, inner_mtu;
-	int link;                   /* a veth; only frames from it and `mac` are translated */
-	struct mac mac;             /* of the inner address */
-	struct mac gateway, router; /* of this namespace, and of the uplink's other end */
+	int link;                  /* a veth; only frames from it and `mac` are translated */
+	struct mac mac, gateway;   /* of the inner address, and of this namespace on that link */
+	struct mac uplink, router; /* of the uplink's two ends */
 };
 
 /* Returns the map that has this number, or else a new one, whose number it stores. A map lives as

@@ -51,6 +51,17 @@ void talk(struct connection c)
 		REQUIRE(arrives(c.client, c.server, 2000) && arrives(c.server, c.client, 2000));
 }
 
+void reset(int from, int to)
+{
+	int error = 0;
+
+	setsockopt(from, SOL_SOCKET, SO_LINGER, &(struct linger){ 1, 0 }, sizeof(struct linger));
+	close(from);
+	REQUIRE(poll(&(struct pollfd){ to, POLLRDHUP, 0 }, 1, 5000) == 1);
+	getsockopt(to, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){ sizeof error });
+	CHECK_INT(error, ECONNRESET);
+}
+
 long figure(int ns, const char *file, const char *word, int column)
 {
 	int back = netns_enter(ns, &e);

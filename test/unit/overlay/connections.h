@@ -14,6 +14,7 @@ struct connection {
 struct connection connect_to(int ns, const char *address, uint16_t port, int listener);
 bool arrives(int from, int to, int timeout_ms);
 void talk(struct connection c);
+void reset(int from, int to);
 
 int namespace_of(const char *network);
 

@@ -6,7 +6,6 @@
 #include "os/net/nft.h"
 #include "os/tunable.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
@@ -339,16 +338,6 @@ TEST(conntrack_keeps_a_connection_after_a_stream)
 	CHECK(seconds_left_between(7000, LONG_MAX));
 	close(c.server);
 	CHECK(recv(c.client, block, 1, 0) == 0 && seconds_left_between(0, 120));
-}
-
-static void reset(int from, int to)
-{
-	char byte;
-
-	setsockopt(from, SOL_SOCKET, SO_LINGER, &(struct linger){ 1, 0 }, sizeof(struct linger));
-	close(from);
-	REQUIRE(poll(&(struct pollfd){ to, POLLIN, 0 }, 1, 2000) == 1);
-	CHECK(read(to, &byte, 1) < 0 && errno == ECONNRESET);
 }
 
 /* An entry that stayed would lead the client's port to a container that is long gone. */

@@ -353,18 +353,11 @@ ON_EACH_WAY(guarding_keeps_open_connections_and_admits_nothing_else)
 	check_guarded(w);
 }
 
-static bool count_open(void *count, const struct conntrack_flow *f)
-{
-	*(long *)count += f->tcp_state == TCP_CONNTRACK_ESTABLISHED;
-	return false;
-}
-
 /* More is in flight than the server's window would allow without its scale. */
 ON_EACH_WAY(a_reset_after_guarding_leaves_no_open_entry)
 {
 	static const char segment[300];
 	struct connection c = visit(w, HIGH);
-	long open = 0;
 
 	guard();
 	greet(c);
@@ -373,12 +366,22 @@ ON_EACH_WAY(a_reset_after_guarding_leaves_no_open_entry)
 	for (int i = 0; i < 3; i++)
 		REQUIRE(write(c.client, segment, sizeof segment) == sizeof segment);
 	REQUIRE(arrives(c.server, c.client, 5000));
-	setsockopt(c.client, SOL_SOCKET, SO_LINGER, &(struct linger){ 1, 0 },
-	           sizeof(struct linger));
-	close(c.client);
-	REQUIRE(poll(&(struct pollfd){ c.server, POLLRDHUP, 0 }, 1, 5000) == 1);
-	REQUIRE_OK(conntrack_forget(w.network, count_open, &open, &e), e);
-	CHECK_INT(open, 0);
+	reset(c.client, c.server);
+	CHECK_INT(tracked_as_open(w.network), 0);
+}
+
+/* The node's flow cache must know the reset as a packet of the connection that it has cached. */
+ON_EACH_WAY(a_cached_connection_that_is_reset_after_guarding_leaves_no_open_entry)
+{
+	struct connection by_server = visit(w, HIGH), by_client = visit(w, HIGH + 1);
+
+	talk(by_server);
+	talk(by_client);
+	guard();
+	reset(by_server.server, by_server.client);
+	reset(by_client.client, by_client.server);
+	CHECK_INT(tracked_as_open(node), 0);
+	CHECK_INT(tracked_as_open(w.network), 0);
 }
 
 ON_EACH_WAY(guarding_lets_a_connection_end_whose_last_ack_was_lost)
@@ -440,7 +443,6 @@ TEST_LIMIT(connections_that_end_during_guarding_leave_no_open_entry, 60)
 {
 	enum { CONNECTIONS = 400 };
 	static struct connection all[CONNECTIONS];
-	long open = 0;
 	struct way w;
 	pid_t closer;
 
@@ -458,8 +460,7 @@ TEST_LIMIT(connections_that_end_during_guarding_leave_no_open_entry, 60)
 		_exit(0);
 	guard();
 	REQUIRE(waitpid(closer, NULL, 0) == closer);
-	REQUIRE_OK(conntrack_forget(w.network, count_open, &open, &e), e);
-	CHECK_INT(open, 0);
+	CHECK_INT(tracked_as_open(w.network), 0);
 }
 
 TEST(the_answers_to_a_batch_fit_its_socket)

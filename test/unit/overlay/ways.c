@@ -9,6 +9,7 @@
 #include <arpa/inet.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -110,6 +111,20 @@ long tracked(int ns)
 	long count = 0;
 
 	REQUIRE_OK(conntrack_forget(ns, count_flow, &count, &e), e);
+	return count;
+}
+
+static bool count_open(void *count, const struct conntrack_flow *f)
+{
+	*(long *)count += f->tcp_state == TCP_CONNTRACK_ESTABLISHED;
+	return false;
+}
+
+long tracked_as_open(int ns)
+{
+	long count = 0;
+
+	REQUIRE_OK(conntrack_forget(ns, count_open, &count, &e), e);
 	return count;
 }
 

@@ -41,6 +41,7 @@ struct connection connect_from(int ns, uint16_t from_port, const char *address, 
                                int listener);
 void greet(struct connection c); /* one word each way */
 long tracked(int ns);            /* connections */
+long tracked_as_open(int ns);
 
 enum { FIN = 1, SYN = 2, RST = 4, ACK = 16 };
 struct end {
