@@ -175,7 +175,7 @@ static struct bpf_map_info map_info(int map)
 	return info;
 }
 
-int bpf_map_reopen(uint32_t id, const char *name)
+static int map_reopen(uint32_t id, const char *name)
 {
 	union bpf_attr attr = { 0 };
 	auto_fd map = -1;
@@ -185,7 +185,14 @@ int bpf_map_reopen(uint32_t id, const char *name)
 	return map >= 0 && strcmp(map_info(map).name, name) == 0 ? fd_take(&map) : -1;
 }
 
-uint32_t bpf_map_id(int map)
+int bpf_map_open(uint32_t *id, enum bpf_map_type type, const char *name, size_t key_bytes,
+                 size_t value_bytes, uint32_t entries, struct err *e)
 {
-	return map_info(map).id;
+	int map = *id ? map_reopen(*id, name) : -1;
+
+	if (map < 0)
+		map = bpf_map_new(type, name, key_bytes, value_bytes, entries, e);
+	if (map >= 0)
+		*id = map_info(map).id;
+	return map;
 }

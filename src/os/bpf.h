@@ -47,9 +47,9 @@ int bpf_map_get(int map, const void *key, void *value, struct err *e);
 int bpf_map_delete(int map, const void *key, struct err *e); /* absent is success */
 bool bpf_map_next(int map, const void *key, void *next);     /* key NULL: the first */
 
-/* A map lives as long as a program uses it, and a later process finds it by its number. Returns a
- * descriptor, or -1 if the map is gone or has another name. */
-int bpf_map_reopen(uint32_t id, const char *name);
-uint32_t bpf_map_id(int map);
+/* A map lives as long as a program uses it, and a later process finds it by its number. Returns the
+ * map that has this number and name, or else a new one, whose number it stores. */
+int bpf_map_open(uint32_t *id, enum bpf_map_type type, const char *name, size_t key_bytes,
+                 size_t value_bytes, uint32_t entries, struct err *e);
 
 #endif

@@ -274,6 +274,7 @@ static int begin(struct overlay *o, const struct overlay_config *c, struct err *
 	o->netns = netns_self(e);
 	if (o->netns < 0 || find_networks(o, e) || forwarding(o, e) || node_table(o, NFT_IPV4, e) || transit_take_over(o, e))
 		return -1;
+	fast_path_take_over(o);
 	for (size_t i = 0; i < o->nnet; i++)
 		if (o->net[i].v6 && node_begin6(o, e))
 			return -1;

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "os/machine.h"
 #include "os/net/netns.h"
+#include "os/path.h"
 #include "os/tunable.h"
 #include "overlay/lan.h"
 #include "overlay/state.h"
@@ -13,6 +14,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#define MAPS_FILE       ".flows" /* in <run dir>/netns: struct flow_cache_ids */
 #define TCP             "netfilter/nf_conntrack_tcp_"
 #define QUOTED(number)  #number
 #define TEXT(number)    QUOTED(number)
@@ -51,6 +53,31 @@ static int relax_conntrack(int netns, bool of_network, struct err *e)
 		rc = netns_sysctl(r->path, crowded ? r->when_crowded : r->value, false, e);
 	netns_leave(back);
 	return rc;
+}
+
+/* --- the maps --- */
+
+/* Without a network the file may be of an earlier boot, and its numbers those of another's maps. */
+void fast_path_take_over(struct overlay *o)
+{
+	struct flow_cache_ids *ids = &o->cache.ids;
+	auto_arena a = ARENA_INIT;
+	struct str found;
+
+	if (o->nnet && path_read(&a, o->dir, MAPS_FILE, sizeof *ids, &found, NULL) == 0 &&
+	    found.n == sizeof *ids)
+		memcpy(ids, found.p, sizeof *ids);
+}
+
+static int maps_open(struct overlay *o, struct err *e)
+{
+	const struct flow_cache_ids *ids = &o->cache.ids;
+
+	if (o->cache.open)
+		return 0;
+	if (flow_cache_open(&o->cache, e))
+		return -1;
+	return path_write(o->dir, MAPS_FILE, str_make(ids, sizeof *ids), 0600, false, e);
 }
 
 /* --- the node's namespace --- */
@@ -180,8 +207,11 @@ int fast_path_remove(struct overlay *o, struct err *e)
 
 	unload(&o->on_lan);
 	unload(&o->on_uplink);
+	flow_cache_close(&o->cache);
 	if (sysctls < 0 || set_lan_links(o, false, e))
 		return -1;
+	if (unlinkat(o->dir, MAPS_FILE, 0) && errno != ENOENT)
+		return err_sys(e, "remove netns/" MAPS_FILE);
 	return tunables_restore(&(struct tunables){ sysctls, o->dir }, e);
 }
 
@@ -232,9 +262,8 @@ static int install_network(struct overlay *o, const struct net *n, struct err *e
 
 	if (!fast_path_counts_direct_packets())
 		out.direct = OVERLAY_UPLINK_INDEX;
-	if (flow_cache_open(cache, e) || transit_zone(o, n, &nat, e) ||
-	    load(cache, in, out, &p, e) || relax_conntrack(n->netns, true, e) ||
-	    netlink_open(&nl, n->netns, e))
+	if (maps_open(o, e) || transit_zone(o, n, &nat, e) || load(cache, in, out, &p, e) ||
+	    relax_conntrack(n->netns, true, e) || netlink_open(&nl, n->netns, e))
 		return -1;
 	tc_hooks_add(&nl, OVERLAY_UPLINK_INDEX);
 	tc_hook_set(&nl, TC_INGRESS, p.ingress);

@@ -14,6 +14,9 @@
 
 struct net;
 
+/* At the start, once the networks are found: keeps the cache of an earlier process. */
+void fast_path_take_over(struct overlay *o);
+
 /* Once the network has its uplink. Again with each repair. The first failure is logged. */
 void fast_path_ensure(struct overlay *o, struct net *n);
 

@@ -11,8 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FLOWS       65536 /* a connection takes two in each namespace */
-#define WARM_UP     64    /* packets; conntrack sees all of a short connection */
+#define FLOWS_NAME  "triton_flows_1" /* the number is that of the layout below */
+#define FLOWS       65536            /* a connection takes two in each namespace */
+#define WARM_UP     64               /* packets; conntrack sees all of a short connection */
 #define SLOT_BITS   14
 #define BUSY        32 /* packets that a slot counts before its connections cost anything */
 #define LIFETIME_NS NS_PER_SECOND
@@ -440,17 +441,17 @@ int flow_cache_open(struct flow_cache *c, struct err *e)
 
 	if (c->open)
 		return 0;
-	flows = bpf_map_new(BPF_MAP_TYPE_LRU_HASH, "triton_flows", sizeof(struct flow_key),
-	                    sizeof(struct flow), FLOWS, e);
+	flows = bpf_map_open(&c->ids.flows, BPF_MAP_TYPE_LRU_HASH, FLOWS_NAME,
+	                     sizeof(struct flow_key), sizeof(struct flow), FLOWS, e);
 	if (flows < 0)
 		return -1;
 	pending = bpf_map_new(BPF_MAP_TYPE_PERCPU_ARRAY, "triton_pending", sizeof(uint32_t),
 	                      sizeof(struct pending), 1, e);
 	if (pending < 0)
 		return -1;
-	generation = bpf_map_new(BPF_MAP_TYPE_ARRAY, "triton_flushes", sizeof(uint32_t),
-	                         sizeof c->flushes, 1, e);
-	if (generation < 0)
+	generation = bpf_map_open(&c->ids.generation, BPF_MAP_TYPE_ARRAY, "triton_flushes",
+	                          sizeof(uint32_t), sizeof c->flushes, 1, e);
+	if (generation < 0 || bpf_map_get(generation, &(uint32_t){ 0 }, &c->flushes, e))
 		return -1;
 	slots = bpf_map_new(BPF_MAP_TYPE_ARRAY, "triton_slots", sizeof(uint32_t), 1 << SLOT_BITS, 1,
 	                    e);
@@ -460,8 +461,10 @@ int flow_cache_open(struct flow_cache *c, struct err *e)
 		                  .flows = fd_take(&flows),
 		                  .pending = fd_take(&pending),
 		                  .generation = fd_take(&generation),
-		                  .slots = fd_take(&slots) };
-	return 0;
+		                  .slots = fd_take(&slots),
+		                  .flushes = c->flushes,
+		                  .ids = c->ids };
+	return flow_cache_flush(c, e);
 }
 
 void flow_cache_close(struct flow_cache *c)

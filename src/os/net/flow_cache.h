@@ -20,10 +20,15 @@ struct flow_cache {
 	bool open;
 	int flows, pending, generation, slots;
 	uint16_t flushes;
+	struct flow_cache_ids {
+		uint32_t flows, generation;
+	} ids;
 };
 
-int flow_cache_open(struct flow_cache *c, struct err *e); /* idempotent */
-void flow_cache_close(struct flow_cache *c);              /* attached programs go on working */
+/* Idempotent. It takes over the maps in `ids` if they still exist, and stores those that it uses.
+ * Conntrack believes a cached connection's RST only while the cache knows that connection. */
+int flow_cache_open(struct flow_cache *c, struct err *e);
+void flow_cache_close(struct flow_cache *c); /* attached programs go on working */
 
 /* The next packet of every connection takes the ordinary way. */
 int flow_cache_flush(struct flow_cache *c, struct err *e);

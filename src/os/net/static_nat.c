@@ -211,14 +211,8 @@ void static_nat_emit(struct bpf_program *p, const struct static_nat_zone *z)
 
 int static_nat_open(uint32_t *id, struct err *e)
 {
-	int map = *id ? bpf_map_reopen(*id, MAP_NAME) : -1;
-
-	if (map < 0)
-		map = bpf_map_new(BPF_MAP_TYPE_HASH, MAP_NAME, sizeof(struct nat_key),
-		                  sizeof(struct nat_entry), ENTRIES, e);
-	if (map >= 0)
-		*id = bpf_map_id(map);
-	return map;
+	return bpf_map_open(id, BPF_MAP_TYPE_HASH, MAP_NAME, sizeof(struct nat_key),
+	                    sizeof(struct nat_entry), ENTRIES, e);
 }
 
 static struct nat_key key_of(const struct static_nat_zone *z, const struct static_nat *m,

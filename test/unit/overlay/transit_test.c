@@ -510,6 +510,22 @@ ON_EACH_WAY(a_later_process_goes_on_and_can_guard)
 	check_guarded(w);
 }
 
+ON_EACH_WAY(a_cached_connection_that_is_reset_after_a_restart_leaves_no_open_entry)
+{
+	struct connection by_server = visit(w, HIGH), by_client = visit(w, HIGH + 1);
+
+	talk(by_server);
+	talk(by_client);
+	for (int i = 0; i < 2; i++) {
+		restart();
+		ensure("one", "172.17.0.0/16");
+	}
+	reset(by_server.server, by_server.client);
+	reset(by_client.client, by_client.server);
+	CHECK_INT(tracked_as_open(node), 0);
+	CHECK_INT(tracked_as_open(w.network), 0);
+}
+
 /* --- published ports --- */
 
 TEST(an_ended_container_can_finish_sending)
