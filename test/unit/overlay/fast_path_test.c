@@ -302,14 +302,14 @@ static long seconds_left_in(int ns)
 {
 	int back = netns_enter(ns, &e);
 	FILE *f = fopen("/proc/thread-self/net/nf_conntrack", "re");
-	long seconds = -1;
+	char seconds[20];
 
 	netns_leave(back);
 	if (!f)
 		SKIP("the kernel does not list connections in /proc");
-	REQUIRE(fscanf(f, "%*s %*s %*s %*s %ld", &seconds) == 1); /* NOLINT(cert-err34-c) */
+	REQUIRE(fscanf(f, "%*s %*s %*s %*s %19s", seconds) == 1);
 	fclose(f);
-	return seconds;
+	return strtol(seconds, NULL, 10);
 }
 
 /* Both namespaces track the connection, and must agree. */
