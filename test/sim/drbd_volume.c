@@ -436,12 +436,18 @@ static void cut_power(void)
 		crash(&w.hosts[i]);
 }
 
-/* The standby's, unless it has the only durable copy of a write. */
+/* Nobody can tell whether an outdated disk lacks a write, so it never serves. */
+static bool is_trusted(const struct host *h)
+{
+	return h->consistent && !(h->device.exists && h->device.disk == DRBD_STALE);
+}
+
+/* The standby's, unless it is the only one that could serve with all durable writes. */
 static void fail_disk(struct host *h)
 {
 	const struct host *home = &w.hosts[index_of(w.record.home)];
 
-	if (!str_eq(w.record.standby, names[h - w.hosts]) || disk_failed(home))
+	if (!str_eq(w.record.standby, names[h - w.hosts]) || disk_failed(home) || !is_trusted(home))
 		return;
 	if (h->attached && !h->device.primary && !h->device_job && has_all(&home->durable))
 		h->device.disk = DRBD_DISKLESS;
