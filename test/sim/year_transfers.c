@@ -104,7 +104,7 @@ static void snapshot_store(const struct host *h, struct str volume, struct str n
 	api_restore_find(r, volume, &last, &year.e);
 	api_volume_snapshot_find(r, arena_printf(&year.tick, "%.*s@latest", STR_ARG(volume)),
 	                         &latest, &year.e);
-	files_ns = MAX(v.created.ns, last.origin_installed.ns);
+	files_ns = MAX(v.created.ns, restore_first_order(&last));
 	archive.path = volume_snapshot_path(r, volume, name);
 	if (by_default) {
 		archive.path = default_snapshot_path(&year.tick, STR(OWNER), volume, name);

@@ -32,7 +32,7 @@ static int latest_check(struct req *r, const struct volume_snapshot *latest, str
 	if (api_volume_record(r, KEY_RESTORE, latest->volume, volume_restore_fields, &last, e) < 0)
 		return -1;
 	restore_settle_origin(&last);
-	if (latest->order >= last.origin_installed.ns)
+	if (latest->order >= restore_first_order(&last))
 		return 0;
 	return err_set(
 		e, ENOENT,

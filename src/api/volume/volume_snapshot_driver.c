@@ -118,7 +118,7 @@ static struct str roles_of(struct taker *k)
 /* It sorts behind the latest thing that it follows: the time may have been set back since. */
 static struct object_meta meta_of(struct taker *k, const struct volume_snapshot *latest)
 {
-	int64_t files_ns = MAX(k->volume.created.ns, k->restore.origin_installed.ns);
+	int64_t files_ns = MAX(k->volume.created.ns, restore_first_order(&k->restore));
 	struct object_meta meta = { .type = STR("application/vnd.triton.volume.v1") };
 	struct arena *a = &k->r->arena;
 

@@ -12,6 +12,7 @@
 #include "store/volume/snapshot_list.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <time.h>
 
 struct str volume_snapshot_path(struct req *r, struct str volume, struct str name)
@@ -100,7 +101,7 @@ static int hand_on(struct req *r, const struct volume_snapshot *s, const struct 
 		    !str_is(source.meta.headers.v[i].key, SNAPSHOT_WITH_HEADER))
 			ARENA_APPEND(a, headers, source.meta.headers.v[i]);
 	pairs_set(a, headers, STR(SNAPSHOT_AFTER_HEADER),
-	          arena_printf(a, "%lld", (long long)to->origin_installed.ns));
+	          arena_printf(a, "%lld", (long long)MAX(v.created.ns, restore_first_order(to))));
 	pairs_set(a, headers, STR(SNAPSHOT_SCHEDULE_HEADER),
 	          arena_printf(a, "%lld", (long long)volume_id(&v)));
 	return object_command(OBJECTS_OF(r), CMD_OBJECT_LINK, &link, NULL, e);

@@ -1,5 +1,7 @@
 #include "model/volume/volume_restore.h"
 
+#include <sys/param.h>
+
 const struct field volume_restore_fields[] = {
 	FIELD(1, volume_restore, id, "id", 0),
 	FIELD(2, volume_restore, account, "account", 0),
@@ -47,6 +49,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(170, volume_restore, set, "set", FIELD_NO_JSON),
 	FIELD(171, volume_restore, untouched, "untouched", FIELD_NO_JSON),
 	FIELD(172, volume_restore, with, "with", FIELD_OMIT_EMPTY),
+	FIELD(173, volume_restore, first_order, "first_order", FIELD_NO_JSON),
 	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,
@@ -82,15 +85,24 @@ bool restore_is_running(const struct volume_restore *r)
 	return str_is(r->state, "running");
 }
 
+bool restore_switch_settles(const struct volume_restore *r)
+{
+	return !r->from_tree && !r->removed.n && (!r->source_lost || r->project.n || r->set.n);
+}
+
 void restore_settle_origin(struct volume_restore *r)
 {
-	if (!r->switch_time.ns || r->installed || r->from_tree || r->removed.n ||
-	    (r->source_lost && !r->project.n && !r->set.n))
+	if (!r->switch_time.ns || r->installed || !restore_switch_settles(r))
 		return;
 	r->origin = r->snapshot;
 	r->origin_installed = r->switch_time;
 	r->had_from.ns = r->had_until.ns = 0;
 	r->had_origin = (struct files_origin){ 0 };
+}
+
+int64_t restore_first_order(const struct volume_restore *last)
+{
+	return MAX(last->origin_installed.ns, last->first_order);
 }
 
 bool restore_claims(const struct volume_restore *r, struct str removed)

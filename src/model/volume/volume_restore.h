@@ -61,6 +61,7 @@ struct volume_restore {
 	struct str staging; /* that of the volume's standby, if that is the target */
 	struct str origin; /* the snapshot that was last put in place, by this restore or another */
 	struct field_time origin_installed;
+	int64_t first_order; /* see restore_first_order() */
 	struct field_time had_from,
 		had_until; /* of undeleted files: when the volume had them before */
 	struct files_origin had_origin;
@@ -85,6 +86,11 @@ bool restore_is_running(const struct volume_restore *r);
  * between. A failover then takes that snapshot. A single volume that was leaving a lost node is
  * left alone. */
 void restore_settle_origin(struct volume_restore *r);
+bool restore_switch_settles(const struct volume_restore *r); /* whether that applies to it */
+
+/* Snapshots with a lower order are of files that a restore has discarded. Once the time has been
+ * set back, orders are ahead of it. */
+int64_t restore_first_order(const struct volume_restore *last);
 /* Whether it is an undelete of this removed volume, and may still need its files. */
 bool restore_claims(const struct volume_restore *r, struct str removed);
 /* Whether the files that the volume had at the record `before` are discarded at the record `now`.

@@ -18,7 +18,9 @@
 #include "store/volume/drbd_volume.h"
 #include "store/volume/migration.h"
 #include "store/volume/node_volume.h"
+#include "store/volume/places.h"
 #include "store/volume/removed.h"
+#include "store/volume/snapshot_list.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -91,6 +93,7 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	restore_settle_origin(&old);
 	r->origin = old.origin;
 	r->origin_installed = old.origin_installed;
+	r->first_order = old.first_order;
 	r->had_from = old.had_from;
 	r->had_until = old.had_until;
 	r->had_origin = old.had_origin;
@@ -101,6 +104,17 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 		(old.switched ? old.origin_installed.ns == old.switch_time.ns : old.untouched);
 	if (v->node.n && !r->source_lost)
 		r->kept = str_is(v->hold, HOLD_REPLACE) ? old.kept : r->id;
+	return 0;
+}
+
+static int snapshots_supersede(struct command_env *c, struct volume_restore *r, struct err *e)
+{
+	struct volume_snapshots all;
+
+	if (snapshots_list_own(command_state(c), c->account, r->volume, &all, e))
+		return -1;
+	if (all.n)
+		r->first_order = MAX(r->first_order, all.v[all.n - 1].order + 1);
 	return 0;
 }
 
@@ -219,6 +233,8 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	if (r->from_tree ? project_leave_tree(c, r, e)
 	                 : str_eq(v.node, r->target) && removed_keep(c, &v, REASON_REPLACED, e))
 		return -1;
+	if (restore_switch_settles(r) && snapshots_supersede(c, r, e))
+		return -1;
 	v.hold = STR(HOLD_REPLACE);
 	r->switched = true;
 	r->switch_time.ns = c->now_ns;
@@ -269,7 +285,7 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 {
 	struct volume v = { 0 };
 
-	if (volume_load(c, r->volume, &v, e))
+	if (volume_load(c, r->volume, &v, e) || snapshots_supersede(c, r, e))
 		return -1;
 	v.hold = STR_NONE;
 	restored_unmark(&v.labels);

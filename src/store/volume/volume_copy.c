@@ -295,6 +295,7 @@ static bool any_has_siblings(const struct volume_snapshots *all)
 static int snapshot_find(struct search *s, struct err *e)
 {
 	const struct files_origin origin = { s->last.origin, { s->since_ns } };
+	const int64_t first_order = MAX(s->since_ns, restore_first_order(&s->last));
 	const struct volume_snapshot *confirmed;
 	struct snapshot_plan plan = { 0 };
 	struct volume_snapshots all;
@@ -305,7 +306,7 @@ static int snapshot_find(struct search *s, struct err *e)
 		return -1;
 	confirmed = FIND_BY(&all, name, plan.turn.snapshot);
 	s->whole_only &= any_has_siblings(&all);
-	for (size_t i = all.n; !found && i-- > 0 && all.v[i].order >= s->since_ns;) {
+	for (size_t i = all.n; !found && i-- > 0 && all.v[i].order >= first_order;) {
 		const struct volume_snapshot *it = &all.v[i];
 		int64_t time_ns = it == confirmed ? plan.turn.current.ns : time_of(s, it);
 
