@@ -302,12 +302,15 @@ static struct failures failures_read(struct problem_search *q, const struct serv
 {
 	auto_map newest = { 0 };
 	auto_map newest_ready = { 0 };
+	auto_map filled = { 0 }; /* as by the old task of a start-first update that has gone back */
 	struct failures f = { 0 };
 
 	for (const struct task *t = all->v; t < all->v + all->n; t++) {
 		serial_raise(&newest, slot_name(q->a, s, t), t->serial);
 		if (t->ready.ns)
 			serial_raise(&newest_ready, slot_name(q->a, s, t), t->serial);
+		if (t->goal == GOAL_RUN && !task_has_ended(t))
+			map_count_set(&filled, slot_name(q->a, s, t), 1);
 	}
 	for (const struct task *t = all->v; t < all->v + all->n; t++) {
 		struct str slot = slot_name(q->a, s, t);
@@ -322,7 +325,8 @@ static struct failures failures_read(struct problem_search *q, const struct serv
 		if (!f.unmended || t->serial > f.unmended->serial)
 			f.unmended = t;
 		if (s->spec.mode == MODE_GLOBAL && t->goal != GOAL_REMOVE &&
-		    t->state != TASK_ORPHANED && map_count(&newest, slot) == (size_t)t->serial)
+		    t->state != TASK_ORPHANED && map_count(&newest, slot) == (size_t)t->serial &&
+		    !map_count(&filled, slot))
 			f.given_up++;
 	}
 	return f;
