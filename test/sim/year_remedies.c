@@ -1,6 +1,7 @@
 /* This plays a person who reads `triton status` and does exactly what it says. */
 #include "sim/year.h"
 
+#include "admin/door/routes.h"
 #include "base/clock.h"
 
 #define REMEDIES_MAX  16
@@ -208,6 +209,14 @@ static bool restore_or_add_node(struct str volume)
 	return owner_restores(name);
 }
 
+static bool restore_or_undelete(struct str volume)
+{
+	struct str name = arena_str(&year.lasting, volume);
+
+	return owner_restores(name) || told(api_handle(OWNER, admin_volume_undelete, name,
+	                                               (struct pair){ STR("replace"), STR("1") }));
+}
+
 /* Returns false if the text names no remedy, or one that is refused or makes no sense. */
 static bool follow(const struct problem *p)
 {
@@ -221,6 +230,7 @@ static bool follow(const struct problem *p)
 		{ "`triton volume set ", do_without_failover },
 		{ "`triton node activate ", operator_activates },
 		{ "bring node ", bring_back },
+		{ "wait until node ", bring_back },
 	};
 	struct str text = p->text;
 
@@ -247,7 +257,9 @@ static bool follow(const struct problem *p)
 	if (says(text, "needs two active nodes"))
 		return open_two_nodes();
 	if (says(text, "restore it again"))
-		return owner_restores(word_after(text, "volume "));
+		return restore_or_undelete(word_after(text, "volume "));
+	if (says(text, "keeps the task's files; wait for it"))
+		return bring_back(word_after(text, "node "));
 	return str_is(p->kind, "service") && follow_for_service(app_named(p->name), text);
 }
 

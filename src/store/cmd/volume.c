@@ -75,7 +75,7 @@ int volume_check_not_held(const struct volume *v, struct err *e)
 	if (str_is(v->hold, HOLD_RESTORE))
 		return err_set(e, EBUSY, "volume %.*s is being restored from a snapshot; if that was interrupted, remove it and create it again", STR_ARG(v->name));
 	if (str_is(v->hold, HOLD_REPLACE))
-		return err_set(e, EBUSY, "volume %.*s is being restored; if `triton volume list` says that this has failed, restore it again", STR_ARG(v->name));
+		return err_set(e, EBUSY, "volume %.*s is being restored; if `triton volume list` says that this has failed, restore it again, or undelete it with --replace", STR_ARG(v->name));
 	return v->hold.n ? err_set(e, EBUSY, "volume %.*s is switching to another node; try again in a moment", STR_ARG(v->name)) : 0;
 }
 
