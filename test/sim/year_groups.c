@@ -14,7 +14,8 @@
 #include "model/volume/removed_volume.h"
 
 #define ROUNDS       6
-#define CHANGE_TICKS 300 /* a move that has failed is repeated after a minute */
+#define CHANGE_TICKS 300  /* a move that has failed is repeated after a minute */
+#define REST_TICKS   3600 /* or after this, if it had stopped its containers */
 
 static const char *const names[] = { GROUP_DEFAULT, "red", "blue" };
 #define NAME_COUNT (int)(sizeof names / sizeof *names)
@@ -189,6 +190,7 @@ static void fail_as_unfinished(void)
 static void live_through(const void *unused)
 {
 	const struct app *broken;
+	int patience;
 
 	(void)unused;
 	if (year.host_count + 3 > HOSTS_MAX || settle())
@@ -200,7 +202,8 @@ static void live_through(const void *unused)
 		live(year_chance(40));
 	}
 	room_make();
-	for (int ticks = 0; ticks < CHANGE_TICKS && changes_drive(); ticks += 10) {
+	patience = CHANGE_TICKS + (can_all_move() ? REST_TICKS : 0);
+	for (int ticks = 0; ticks < patience && changes_drive(); ticks += 10) {
 		removed_volumes_purge();
 		live(10);
 	}

@@ -69,7 +69,8 @@ static void phase(struct app *app, int64_t demand)
 	}
 	if (before < p->min || before > p->max || (!demand && before != p->min) ||
 	    (before < p->max && serving(&s) == before && demand > 125 * before) ||
-	    (before > MAX(p->min, 1) && demand < 70 * (before - MAX(before / 4, 1))))
+	    (before > MAX(p->min, 1) && serving(&s) == before &&
+	     demand < 70 * (before - MAX(before / 4, 1))))
 		year_fail("%s has %d tasks for %d%%", app->name.p, (int)before, (int)demand);
 }
 

@@ -40,6 +40,15 @@ static void suspend(void)
 		year_fail("an intent outlives its end");
 }
 
+/* The record of one on a lost node changes only when that node is back. */
+static bool runs(const struct container *c)
+{
+	const struct host *h = host_named(c->node);
+
+	return (c->want == WANT_RUNNING || container_is_running(c)) &&
+	       !(h && str_is(node_of(h).state, "lost"));
+}
+
 static void expect_stillness(int ticks)
 {
 	for (; ticks > 0 && !year.failed; ticks -= 5) {
@@ -48,7 +57,7 @@ static void expect_stillness(int ticks)
 		year_wait(5);
 		READ_ALL(KEY_CONTAINER "/" OWNER, container, all);
 		EACH_IN (c, all)
-			if (c->want == WANT_RUNNING || container_is_running(c))
+			if (runs(c))
 				return year_fail("container %.*s runs", STR_ARG(c->name));
 	}
 }
@@ -73,6 +82,18 @@ static void disturb(struct host *h)
 	expect_stillness(20);
 }
 
+/* Its tasks may have run where no new one may start, as on a drained node. */
+static bool lacks_a_node(const struct app *app)
+{
+	struct service s = service_of(app);
+	struct tasks all = tasks_of(&s);
+
+	EACH_IN (t, all)
+		if (t->state == TASK_PENDING && str_starts(t->error, STR("no node can take")))
+			return true;
+	return false;
+}
+
 static void resume(void)
 {
 	const struct app *broken;
@@ -81,7 +102,7 @@ static void resume(void)
 	                 { STR(OWNER), .impatient = true }))
 		return year_fail("the resumption is refused: %s", year.e.msg);
 	broken = settle();
-	if (broken) {
+	if (broken && !lacks_a_node(broken)) {
 		app_describe(broken);
 		year_fail("%s does not come back", broken->name.p);
 	}
